@@ -9,7 +9,7 @@ mod simulate;
 mod txn;
 
 pub(crate) use broker::{LogFormat, Serve};
-pub(crate) use chaos::{Chaos, Compared};
+pub(crate) use chaos::{Chaos, Compared, RecordsFormat};
 pub(crate) use client::ClientArgs;
 pub(crate) use cluster::{Cluster, ClusterAccess, ClusterInit, ClusterRecover};
 pub(crate) use conform::{Conform, ConformProfile};

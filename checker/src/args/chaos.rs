@@ -1,5 +1,6 @@
 //! The options of `fencepost chaos`.
 
+use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -12,32 +13,62 @@ use fencepost_model::args::time;
 /// `fencepost chaos`.
 #[derive(Debug, Args)]
 pub(crate) struct Chaos {
-    /// The topic that the application consumes.
-    #[arg(long, value_name = "TOPIC")]
-    pub input: String,
-    /// A topic that the application writes (repeatable).
-    #[arg(long, value_name = "TOPIC", required = true, value_delimiter = ',')]
+    /// A topic that the application consumes (repeatable). Omit it for an outbox relay.
+    #[arg(long, value_name = "TOPIC", value_delimiter = ',')]
+    pub input: Vec<String>,
+    /// A topic that the application writes (repeatable). For a sink, pass --verify instead.
+    #[arg(
+        long,
+        value_name = "TOPIC",
+        required_unless_present = "verify",
+        value_delimiter = ','
+    )]
     pub output: Vec<String>,
-    /// The application's consumer group.
+    /// The application's consumer group. Required with auto.offset.reset=latest.
     #[arg(long, value_parser = NonEmptyStringValueParser::new())]
-    pub group: String,
-    /// The number of input records. Keys and values are the numbers from 1 [default: 40].
-    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000))]
+    pub group: Option<String>,
+    /// The number of records per input topic. Values are the numbers from 1, keys repeat, and timestamps are 10 s apart [default: 40].
+    #[arg(long, value_name = "N", requires = "input", value_parser = value_parser!(u32).range(1..=100_000))]
     pub records: Option<u32>,
-    /// Read the input from a file of up to 4 MiB: one value per line, with the line number as its key.
-    #[arg(long, value_name = "FILE", conflicts_with = "records")]
+    /// Read the input from a file of up to 4 MiB.
+    #[arg(
+        long,
+        value_name = "FILE",
+        requires = "input",
+        conflicts_with = "records"
+    )]
     pub records_from: Option<PathBuf>,
+    /// The format of --records-from [default: lines].
+    #[arg(
+        long,
+        value_name = "FORMAT",
+        requires = "records_from",
+        conflicts_with = "key_separator"
+    )]
+    pub records_format: Option<RecordsFormat>,
     /// Split each line of --records-from into key and value at this text.
     #[arg(long, value_name = "TEXT", requires = "records_from", value_parser = NonEmptyStringValueParser::new())]
     pub key_separator: Option<String>,
+    /// Run this shell command once, and use what it produces to the input topics as the input of every run.
+    #[arg(long, value_name = "COMMAND", requires = "input", conflicts_with_all = ["records", "records_from"])]
+    pub records_command: Option<String>,
+    /// Run this shell command before each run, for example to reset a database or fill an outbox.
+    #[arg(long, value_name = "COMMAND")]
+    pub setup: Option<String>,
+    /// Run this shell command after each run. It must exit with 0 and print the same lines, in any order, as without faults.
+    #[arg(long, value_name = "COMMAND")]
+    pub verify: Option<String>,
+    /// Also accept the application's connections at this fixed address.
+    #[arg(long, value_name = "HOST:PORT", value_parser = fixed_address)]
+    pub listen: Option<SocketAddr>,
     /// Partitions per topic [default: 2, or 1 if the application consumes only partition 0].
     #[arg(long, value_name = "N", value_parser = value_parser!(i32).range(1..=100))]
     pub partitions: Option<i32>,
-    /// What must be equal in the output of two runs.
-    #[arg(long, value_name = "PART", default_value = "record")]
-    pub compare: Compared,
-    /// Compare what this shell command prints. It reads one value per line and prints one line for each.
-    #[arg(long, value_name = "COMMAND", conflicts_with = "compare")]
+    /// What must be equal in the output of two runs [default: record, or value with --compare-with].
+    #[arg(long, value_name = "PART")]
+    pub compare: Option<Compared>,
+    /// Compare what this shell command prints instead of the values. It reads one value per line and prints one line for each.
+    #[arg(long, value_name = "COMMAND")]
     pub compare_with: Option<String>,
     /// Inject only these faults: a kind (kill), a request (EndTxn) or both (kill@EndTxn).
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
@@ -45,6 +76,12 @@ pub(crate) struct Chaos {
     /// Leave these faults out.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     pub skip: Vec<Selector>,
+    /// Selects the positions of faults in the input [default: 0].
+    #[arg(long, value_name = "N")]
+    pub seed: Option<u64>,
+    /// Exit with 2 if a selected fault stays untested.
+    #[arg(long)]
+    pub require_complete: bool,
     /// Continue after a violation.
     #[arg(long)]
     pub keep_going: bool,
@@ -57,7 +94,7 @@ pub(crate) struct Chaos {
     /// The longest delay of a held response [default: 35s for EndTxn, otherwise 3s].
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub hold: Option<Duration>,
-    /// The minimum time without a committed offset that counts as no progress [default: 75s].
+    /// The minimum time that counts as no progress. A tenth of it is allowed for writes after the last request [default: 75s].
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub stall_timeout: Option<Duration>,
     /// Set a broker setting (repeatable), such as transaction.version=1.
@@ -69,8 +106,12 @@ pub(crate) struct Chaos {
     /// Write a JUnit report.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
+    /// Write a self-contained HTML report.
+    #[arg(long, value_name = "FILE")]
+    pub html: Option<PathBuf>,
     /// The application. It gets KAFKA_BOOTSTRAP_SERVERS, FENCEPOST_DIR (empty at the start of each run) and FENCEPOST_INSTANCE
     /// (1 beside another instance, otherwise 0), which also replace {bootstrap}, {dir} and {instance} in its arguments.
+    /// --setup, --verify and --records-command get the first two.
     #[arg(last = true, required = true)]
     pub command: Vec<String>,
 }
@@ -85,4 +126,25 @@ pub(crate) enum Compared {
     Value,
     /// The last value of each key.
     Latest,
+    /// Keys and values, ignoring duplicates.
+    Distinct,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum RecordsFormat {
+    /// One value per line, with the line number as its key.
+    Lines,
+    /// One object per line: topic, partition, timestamp, key, value, headers; key_base64, value_base64, headers_base64.
+    Json,
+}
+
+/// Prefers IPv4, which clients of `localhost` try first or fall back to.
+fn fixed_address(text: &str) -> Result<SocketAddr, String> {
+    let addresses = text
+        .to_socket_addrs()
+        .map_err(|error| format!("expected HOST:PORT ({error})"))?;
+    let address = addresses
+        .min_by_key(SocketAddr::is_ipv6)
+        .filter(|it| it.port() != 0);
+    address.ok_or_else(|| "expected HOST:PORT with a fixed port".to_owned())
 }

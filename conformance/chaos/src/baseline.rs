@@ -1,259 +1,290 @@
-//! A run without faults, which shows the application's requests, output and speed.
+//! The runs without faults, which establish the application's requests, speed and expected results.
 
-use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
-use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use fencepost::types::IsolationLevel;
-use fencepost_conformance::recording::PartitionId;
 use itertools::Itertools;
-use tempfile::TempDir;
 
-use crate::compare::{Difference, identify};
-use crate::config::{Config, Setup};
+use crate::attempt::{Conditions, attempt};
+use crate::cluster::Cluster;
+use crate::compare::Difference;
+use crate::context::{self, Context, Profile, Subscriptions, Tracking};
+use crate::discovery::{Obstacle, discover, is_atomic};
 use crate::error::{Error, Result};
-use crate::fault::Step;
-use crate::instances;
+use crate::experiment::Experiment;
+use crate::hook::Shell;
+use crate::input::{Input, InputRecord};
+use crate::listener::Listener;
+use crate::outcome::{Observation, Outcome};
 use crate::report::{Run, Status};
-use crate::session::{Session, Timeouts};
-use crate::trace::Trace;
-use crate::violation::{ViolationKind, diagnose, usual_fix};
+use crate::session::Session;
+use crate::upstream::{Prelude, capture};
+use crate::violation::Violation;
+use crate::{advice, files};
 
-/// An application that exits this often without a commit is not going to make one.
-const MAX_EXITS: u32 = 5;
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Input {
-    InWaves,
-    /// Shifts the transaction boundaries, which exposes output that depends on them.
-    AtOnce,
-}
+const DEFAULT_PARTITIONS: i32 = 2;
+/// How long a complete output is watched for duplicates.
+const QUIET: Duration = Duration::from_millis(200);
+const MIN_PACE: Duration = Duration::from_millis(400);
+const MAX_PACE: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
-pub(crate) struct Baseline {
-    pub(crate) output: Vec<String>,
-    pub(crate) trace: Trace,
-    /// The longest wait for a commit.
-    pub(crate) gap: Duration,
-    /// Whether output may still arrive after the offsets of its input.
-    pub(crate) output_may_trail: bool,
-    lag: BTreeMap<PartitionId, usize>,
-    output_before_restart: Vec<String>,
-    directory: TempDir,
+pub(crate) struct Baseline<'a> {
+    experiment: &'a Experiment,
+    listener: Option<&'a Listener>,
+    started: Instant,
+    pub(crate) input: Input,
+    pub(crate) profile: Profile,
+    pub(crate) first: Observation,
+    pub(crate) warnings: Vec<String>,
 }
 
-impl Baseline {
-    pub(crate) fn run(setup: Setup<'_>, input: Input) -> Result<Self> {
-        let (config, directory) = (setup.config, setup.directory()?);
-        let timeouts = Timeouts {
-            stall: config.stall_timeout,
-            ..Timeouts::for_gap(Duration::ZERO)
+impl<'a> Baseline<'a> {
+    /// Runs the application once, and again whenever the test can adapt to what kept it from finishing.
+    pub(crate) fn discover(
+        experiment: &'a Experiment,
+        listener: Option<&'a Listener>,
+        started: Instant,
+    ) -> Result<Self> {
+        let records = records(experiment, listener)?;
+        let highest = records
+            .iter()
+            .filter_map(|it| it.partition)
+            .max()
+            .unwrap_or(0);
+        let mut partitions = experiment
+            .partitions
+            .unwrap_or(DEFAULT_PARTITIONS.max(highest + 1));
+        let mut warnings = Vec::new();
+        let mut profile = Profile {
+            pace: MAX_PACE,
+            ..Profile::default()
         };
-        let mut session = Session::new(setup, timeouts, directory.path())?;
-        while input == Input::AtOnce && session.cluster.waves_left() > 0 {
-            session.cluster.feed()?;
-        }
-        session.run_until(is_over)?;
-        if !session.is_caught_up()
-            && session.trace.last_output.is_some()
-            && !ignores_partitions(&session)
-        {
-            // Shows whether the uncommitted input has been processed already.
-            for instance in session.instances.running() {
-                session.kill(instance, "is killed: it does not commit all input")?;
+        loop {
+            let input = Input::new(&records, &experiment.inputs, partitions)?;
+            let context = Context {
+                experiment,
+                input: &input,
+                profile: &profile,
+                listener,
+                started,
+            };
+            let (first, obstacle) = discover(context, Prelude::Nothing)?;
+            let trace = &first.trace;
+            let can_commit = experiment.group.is_some() && !profile.needs_offsets;
+            // This is how `auto.offset.reset=none` looks.
+            let lacks_offsets = trace.fetched.is_empty()
+                && !trace.assigned.is_empty()
+                && first.unsupported.is_empty();
+            let is_first_only =
+                experiment.partitions.is_none() && trace.fetched.keys().all(|it| it.1 == 0);
+            match obstacle {
+                None => {
+                    return Self {
+                        experiment,
+                        listener,
+                        started,
+                        input,
+                        profile: learn(profile, &first, experiment),
+                        first,
+                        warnings,
+                    }
+                    .checked();
+                }
+                Some(Obstacle::SkipsInput) if can_commit => profile.needs_offsets = true,
+                Some(Obstacle::Incomplete) if can_commit && lacks_offsets => {
+                    profile.needs_offsets = true
+                }
+                Some(Obstacle::IgnoresPartitions) if is_first_only => {
+                    warnings.push("the application consumes only partition 0, so it was tested with --partitions 1".to_owned());
+                    partitions = 1;
+                }
+                Some(obstacle) => {
+                    let problem = obstacle.explain(&first, experiment);
+                    return Err(first.into_error(&problem));
+                }
             }
-            session.progress.reset_timer();
-            session.run_until(is_over)?;
         }
-        while session.is_caught_up() && !session.is_stalled() && awaits_output(&mut session)? {
-            let quiet = session.progress.since.elapsed() + session.timeouts.idle;
-            session.run_until(|it| it.is_settled(quiet) || it.is_stalled())?;
+    }
+
+    fn checked(self) -> Result<Self> {
+        let groups = self.first.trace.committed.keys().collect_vec();
+        let is_other = |it: &&String| !groups.is_empty() && !groups.contains(it);
+        let problem = if let Some(group) = self.experiment.group.as_ref().filter(is_other) {
+            format!(
+                "without faults, the application did not commit its input as group {group:?}; it used {groups:?}."
+            )
+        } else if let Some(Violation {
+            message, records, ..
+        }) = self.first.outcome.failure()
+        {
+            format!(
+                "without faults, {message}. If the application writes late, raise --stall-timeout.{}",
+                files::quoted(&records[..records.len().min(10)])
+            )
+        } else {
+            return Ok(self);
+        };
+        Err(self.first.into_error(&problem))
+    }
+
+    pub(crate) fn context(&self) -> Context<'_> {
+        Context {
+            experiment: self.experiment,
+            input: &self.input,
+            profile: &self.profile,
+            listener: self.listener,
+            started: self.started,
         }
-        let output = identify(&session.finish()?, &config.comparison)?;
-        let Session {
-            trace,
-            progress,
-            output_before_restart,
-            ..
-        } = session;
-        Ok(Self {
-            output,
-            gap: progress.longest_gap,
-            output_may_trail: trace.has_plain_output
-                || trace.steps.contains(&Step::OffsetCommit)
-                || trace.last_output > Some(progress.since),
-            trace,
-            lag: progress.lag,
-            output_before_restart: identify(&output_before_restart, &config.comparison)?,
-            directory,
-        })
     }
 
-    pub(crate) fn is_complete(&self) -> bool {
-        self.lag.is_empty() && !self.output.is_empty()
+    /// Runs the application again with its input in waves, and finds out how long its external effects take.
+    pub(crate) fn repeat(&mut self) -> Result<Observation> {
+        let linger = self.context().timeouts().linger;
+        loop {
+            let second = attempt(
+                self.context(),
+                &self.first.outcome,
+                Conditions::undisturbed(self.context()),
+            )?
+            .observation;
+            let (profile, expected) = (&mut self.profile, &self.first.outcome);
+            if profile.quiet < linger && !second.outcome.wrong_effects(expected).is_empty() {
+                profile.quiet = linger.min(profile.quiet * 4);
+                profile.pace = profile.pace.max(profile.quiet.min(MAX_PACE));
+                continue;
+            }
+            profile.gap = profile.gap.max(second.progress.longest_gap);
+            profile.is_atomic &= is_final_at_commit(&second, self.experiment);
+            for (step, count) in &second.trace.steps {
+                let known = profile.requests.entry(*step).or_insert(*count);
+                *known = (*count).min(*known);
+            }
+            return Ok(second);
+        }
     }
 
-    pub(crate) fn consumes_only_partition_0(&self, config: &Config) -> bool {
-        let fetched = self.trace.fetched.iter().filter(|it| it.0 == config.input);
-        !self.lag.is_empty() && fetched.map(|it| it.1).eq([0])
+    /// Checks that `--verify` can tell an application that has run from one that has not.
+    pub(crate) fn check_verifier(&mut self) -> Result<()> {
+        if self.experiment.verify.is_none() {
+            return Ok(());
+        }
+        let outcome = {
+            let mut session =
+                Session::new(self.context(), self.input.waves(1, None), Prelude::Nothing)?;
+            session.send_wave()?;
+            session.outcome()
+        };
+        // A command that crashes or hangs without the application's data has noticed that it is missing.
+        if !outcome.is_ok_and(|it| it.wrong_effects(&self.first.outcome).is_empty()) {
+            return Ok(());
+        }
+        let problem = "--verify has the same result if the application does not run at all, so it cannot detect loss. \
+             Make it print or count the expected data, and reset data outside {dir} with --setup";
+        if self.experiment.outputs.is_empty() {
+            return Err(Error::Setup(problem.to_owned()));
+        }
+        self.warnings.push(problem.to_owned());
+        Ok(())
     }
 
-    /// Explains a baseline that is incomplete or differs from `other`: a violation if a mere restart repeated output.
-    pub(crate) fn into_failure(self, other: Option<&Self>, config: &Config) -> Result<Run> {
-        let before = &self.output_before_restart;
-        let duplicated = Difference::between(before, &self.output).duplicated;
+    /// Explains two runs that differ: a violation if a batch job's restart has repeated output.
+    pub(crate) fn reconcile(self, second: Observation, problem: &str) -> Result<Run> {
+        let (first, context) = (&self.first, self.context());
         // Equal records prove nothing if the application also writes them without a restart.
         let is_distinct = |records: &[String]| records.len() > 1 && records.iter().all_unique();
-        let is_repeated = match other {
-            Some(other) => {
-                is_distinct(&other.output) && before.iter().all(|it| duplicated.contains(it))
-            }
-            None => {
-                self.trace.consumed.len() == 1
-                    && config.records.iter().map(|it| &it.value).all_unique()
+        let has_distinct_input = context
+            .input
+            .records
+            .iter()
+            .map(|it| &it.1.value)
+            .all_unique();
+        let before = &second.output_before_restart;
+        let duplicated = Difference::between(before, &second.outcome.output).duplicated;
+        let is_repeated = match is_distinct(&first.outcome.output) {
+            true => before.iter().all(|it| duplicated.contains(it)),
+            false => {
+                has_distinct_input
+                    && is_distinct(&first.output_before_restart)
+                    && !first.progress.lag.is_empty()
             }
         };
         if duplicated.is_empty() || !is_distinct(before) || !is_repeated {
-            let problem = other.map_or_else(
-                || self.problem(config),
-                |it| nondeterminism(&self.output, &it.output),
-            );
-            let log = instances::log(&self.directory.keep(), 1);
-            return Err(Error::Setup(format!(
-                "{problem}\nThe application's log is {}{}",
-                log.display(),
-                tail(&log)?
-            )));
+            return Err(second.into_error(problem));
         }
-        let difference = Difference {
+        let mut run = Run::new(None, Status::Failed, None);
+        run.violations = Violation::of_output(Difference {
             duplicated,
             ..Difference::default()
-        };
-        Ok(Run {
-            violations: diagnose(difference, None, &self.trace, false),
-            fix: Some(usual_fix(ViolationKind::DuplicateOutput, None, &self.trace)),
-            events: self.trace.events,
-            directory: Some(self.directory.keep()),
-            ..Run::new(None, Status::Failed, None)
-        })
+        });
+        advice::diagnose(&mut run, None, &second, first, self.experiment);
+        run.attach(second.trace.events, second.directory);
+        Ok(run)
     }
 
-    fn problem(
-        &self,
-        Config {
-            input,
-            outputs,
-            group,
-            ..
-        }: &Config,
-    ) -> String {
-        let trace = &self.trace;
-        let fetched = trace.fetched.iter().map(|it| &it.0).dedup().collect_vec();
-        let groups = trace
-            .consumed
-            .keys()
-            .filter(|it| *it != group)
-            .collect_vec();
-        let problem = if !trace.has_connected {
-            "did not connect; it must use KAFKA_BOOTSTRAP_SERVERS or {bootstrap}, without TLS"
-                .to_owned()
-        } else if !fetched.contains(&input) {
-            format!("did not consume {input:?}; it consumed {fetched:?}")
-        } else if self.lag.is_empty() {
-            format!(
-                "committed no output to {outputs:?}; it produced to {:?}",
-                Vec::from_iter(&trace.produced)
-            )
-        } else if !groups.is_empty() {
-            format!("did not commit its input as group {group:?}; it used {groups:?}")
-        } else {
-            let lag = self
-                .lag
-                .iter()
-                .map(|((topic, partition), count)| format!("{count} in {topic}-{partition}"));
-            format!(
-                "left records uncommitted: {}. It needs auto.offset.reset=earliest and input that it can parse (--records-from), \
-                 and must also commit the records that it filters out",
-                lag.format(", ")
-            )
-        };
-        let exit = trace
-            .exit_status
-            .map(|it| format!(" It exited ({it})."))
-            .unwrap_or_default();
-        format!("without faults, the application {problem}.{exit}")
+    pub(crate) fn expected(&self) -> &Outcome {
+        &self.first.outcome
     }
 }
 
-fn is_over(session: &Session<'_>) -> bool {
-    let progress = &session.progress;
-    if session.is_caught_up() {
-        return session.is_settled(progress.longest_gap.max(Duration::from_secs(1)))
-            || session.is_stalled();
+/// The user's records, or those that the seeding command writes to a broker of its own.
+fn records(experiment: &Experiment, listener: Option<&Listener>) -> Result<Vec<InputRecord>> {
+    let Some(script) = &experiment.records_command else {
+        return Ok(experiment.records.clone());
+    };
+    let directory = context::directory(experiment)?;
+    let partitions = experiment.partitions.unwrap_or(DEFAULT_PARTITIONS);
+    let mut cluster = Cluster::start(experiment, partitions, directory.path())?;
+    let shell = Shell {
+        directory: directory.path(),
+        broker: cluster.address(),
+        listener,
+        timeout: experiment.stall_timeout,
+    };
+    shell.run("records-command", script)?.require_success()?;
+    match capture(&mut cluster)? {
+        records if records.is_empty() => Err(Error::Setup(
+            "--records-command committed no records; it must produce to KAFKA_BOOTSTRAP_SERVERS, and flush".to_owned(),
+        )),
+        records => Ok(records),
     }
-    // Committing the last offset instead of the next is common, and not worth the full timeout.
-    let is_off_by_one = progress.committed > 0
-        && progress.lag.values().all(|it| *it == 1)
-        && progress.since.elapsed() > Timeouts::for_gap(progress.longest_gap).stall;
-    is_off_by_one
-        || session.is_stalled()
-        || progress.exits >= MAX_EXITS
-        || ignores_partitions(session)
 }
 
-/// Whether the application has committed all input of the partitions that it assigns itself, and has not fetched the others.
-fn ignores_partitions(session: &Session<'_>) -> bool {
-    let (progress, trace) = (&session.progress, &session.trace);
-    !trace.has_joined
-        && progress.committed > 0
-        && session.cluster.waves_left() == 0
-        && progress.lag.keys().all(|it| !trace.fetched.contains(it))
-}
-
-fn awaits_output(session: &mut Session<'_>) -> Result<bool> {
-    let is_early =
-        session.progress.since.elapsed() < Timeouts::for_gap(session.progress.longest_gap).stall;
-    let is_empty = session
-        .cluster
-        .output(IsolationLevel::ReadCommitted)?
-        .is_empty();
-    Ok(is_early && (is_empty || session.cluster.has_open_transaction()?))
-}
-
-pub(crate) fn nondeterminism(first: &[String], second: &[String]) -> String {
-    let Difference {
-        lost,
-        duplicated,
-        unexpected,
-    } = Difference::between(first, second);
-    let examples = [
-        ("first", lost.first()),
-        ("second", unexpected.first().or(duplicated.first())),
-    ];
-    let examples = examples
+fn learn(profile: Profile, run: &Observation, experiment: &Experiment) -> Profile {
+    let (trace, progress) = (&run.trace, &run.progress);
+    let is_input = |topic: &String| experiment.inputs.contains(topic);
+    let mut complete: Subscriptions = trace.committed.clone();
+    for (group, (topic, _)) in progress.lag.keys() {
+        complete.get_mut(group).map(|it| it.remove(topic));
+    }
+    let commits_input = complete.values().flatten().any(is_input)
+        && !progress.lag.keys().any(|it| is_input(&it.1.0));
+    let first_result = trace
+        .first_output
         .into_iter()
-        .filter_map(|(run, record)| Some(format!("\n  extra in the {run}: {:.200}", record?)));
-    format!(
-        "two runs without faults have different output ({} and {} records){}\n\
-         Ignore timestamps and random IDs with --compare or --compare-with, and keep local state under {{dir}}.\n\
-         If the order across partitions matters, pass --partitions 1.",
-        first.len(),
-        second.len(),
-        examples.format("")
-    )
+        .chain(progress.first_commit)
+        .min();
+    let latency = first_result
+        .zip(trace.first_delivery)
+        .map(|(to, from)| to - from);
+    let pace = (latency.unwrap_or_default() * 3 / 2).clamp(MIN_PACE, MAX_PACE);
+    Profile {
+        tracking: if commits_input {
+            Tracking::Commits(complete)
+        } else {
+            Tracking::Fetches
+        },
+        is_atomic: is_final_at_commit(run, experiment),
+        gap: progress.longest_gap,
+        pace,
+        quiet: if commits_input { QUIET } else { pace },
+        requests: trace.steps.clone(),
+        plain_topics: trace.plain.keys().cloned().collect(),
+        ..profile
+    }
 }
 
-/// The last lines of a log, without control characters.
-fn tail(log: &Path) -> io::Result<String> {
-    let (mut file, mut bytes) = (File::open(log)?, Vec::new());
-    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(1000)))?;
-    file.read_to_end(&mut bytes)?;
-    let text = String::from_utf8_lossy(&bytes);
-    Ok(text
-        .lines()
-        .tail(8)
-        .map(|it| format!("\n  | {}", it.replace(char::is_control, " ")))
-        .collect())
+fn is_final_at_commit(run: &Observation, experiment: &Experiment) -> bool {
+    is_atomic(&run.trace, experiment)
+        && run.progress.lag.is_empty()
+        && run.trace.last_output <= run.progress.last_commit
 }

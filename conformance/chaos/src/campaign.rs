@@ -2,18 +2,24 @@
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Instant, SystemTime};
-use std::{fs, thread};
+use std::thread;
+use std::time::Instant;
 
 use itertools::Itertools;
 
-use crate::baseline::{Baseline, Input};
-use crate::compare::Difference;
-use crate::config::{Config, Setup};
+use crate::baseline::Baseline;
+use crate::context::Tracking;
 use crate::error::{Error, Result};
-use crate::fault::{self, Fault, Kind, Step};
+use crate::experiment::Experiment;
+use crate::fault::Fault;
+use crate::listener::Listener;
+use crate::plan::{Behavior, plan};
 use crate::report::{Report, Run, Status, Verdict};
-use crate::run::run;
+use crate::trial::trial;
+use crate::warnings::warnings;
+
+/// Another fault may still prove a violation, but after this many the application is hardly testable.
+const MAX_INCONCLUSIVE: usize = 3;
 
 /// Reported when a run with a fault starts.
 #[derive(Clone, Debug)]
@@ -30,100 +36,80 @@ pub struct Progress {
 /// Tests an application. None of its processes outlives the call.
 ///
 /// # Errors
-/// If the runs without faults establish no expected output.
-pub fn test(config: &Config, progress: &(dyn Fn(Progress) + Sync)) -> Result<Report> {
-    validate(config)?;
-    let mut setup = Setup {
-        config,
-        partitions: config.partitions.unwrap_or(2),
-        started: Instant::now(),
-        event_time: SystemTime::now(),
-    };
-    let mut baseline = Baseline::run(setup, Input::InWaves)?;
-    let mut warnings = Vec::new();
-    if config.partitions.is_none() && baseline.consumes_only_partition_0(config) {
-        warnings.push(
-            "the application consumes only partition 0, so it was tested with --partitions 1"
-                .to_owned(),
-        );
-        setup.partitions = 1;
-        baseline = Baseline::run(setup, Input::InWaves)?;
-    }
-    if baseline.trace.steps.contains(&Step::OffsetCommit) {
-        warnings.push("the application commits offsets outside a transaction".to_owned());
-    }
-    let unchecked = baseline
-        .trace
-        .produced
+/// If the runs without faults establish no expected results.
+pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Result<Report> {
+    experiment.validate()?;
+    let started = Instant::now();
+    let listener = experiment.listen.map(Listener::bind).transpose()?;
+    let mut baseline = Baseline::discover(experiment, listener.as_ref(), started)?;
+    baseline.check_verifier()?;
+    let second = baseline.repeat()?;
+    let warnings = [
+        baseline.warnings.clone(),
+        warnings(baseline.context(), &baseline.first),
+    ]
+    .concat();
+    let (partitions, expected_records) =
+        (baseline.input.partitions, baseline.expected().output.len());
+    let logs = baseline
+        .input
+        .records
         .iter()
-        .filter(|it| !config.outputs.contains(it))
-        .collect_vec();
-    if !unchecked.is_empty() {
-        warnings.push(format!(
-            "the application also writes to {unchecked:?}; only --output topics are compared"
-        ));
-    }
-    let expected_records = baseline.output.len();
-    let runs = runs(setup, baseline, progress)?;
+        .map(|it| &it.0)
+        .unique()
+        .count();
+    let runs = match second.outcome.disagreement(baseline.expected(), logs) {
+        Some(problem) => vec![baseline.reconcile(second, &problem)?],
+        None => run_all(&baseline, &select(&baseline)?, progress),
+    };
     Ok(Report {
-        verdict: Verdict::of(&runs),
-        partitions: setup.partitions,
+        verdict: Verdict::of(&runs, experiment.require_complete),
+        partitions,
         expected_records,
         warnings,
+        complete: runs
+            .iter()
+            .all(|it| !matches!(it.status, Status::Untested | Status::Inconclusive)),
         runs,
-        seconds: setup.started.elapsed().as_secs_f64(),
+        seconds: started.elapsed().as_secs_f64(),
     })
 }
 
-fn validate(config: &Config) -> Result<()> {
-    let problem = if config.records.is_empty() {
-        "the input has no records".to_owned()
-    } else if config.outputs.contains(&config.input) {
-        "the input topic cannot also be an output topic".to_owned()
-    } else if config.partitions.is_some_and(|it| it < 1) {
-        "a topic needs at least one partition".to_owned()
-    } else if let Err(error) = fs::create_dir_all(&config.artifacts) {
-        format!("cannot create {}: {error}", config.artifacts.display())
-    } else {
-        return Ok(());
+fn select(baseline: &Baseline<'_>) -> Result<Vec<Fault>> {
+    let (experiment, trace) = (baseline.context().experiment, &baseline.first.trace);
+    let is_checked =
+        |topic: &String| experiment.verify.is_some() || experiment.outputs.contains(topic);
+    // The first write of all has a fault already.
+    let is_first_write = |topic: &String| {
+        trace.produced.len() == 1
+            && trace
+                .plain
+                .get(topic)
+                .is_none_or(|it| *it == trace.produced[topic])
     };
-    Err(Error::Setup(problem))
-}
-
-fn runs(
-    setup: Setup<'_>,
-    mut baseline: Baseline,
-    progress: &(dyn Fn(Progress) + Sync),
-) -> Result<Vec<Run>> {
-    let config = setup.config;
-    if !baseline.is_complete() {
-        return Ok(vec![baseline.into_failure(None, config)?]);
-    }
-    let faults = select(config, &baseline)?;
-    let second = Baseline::run(setup, Input::AtOnce)?;
-    if !second.is_complete() {
-        return Ok(vec![second.into_failure(None, config)?]);
-    }
-    if !Difference::between(&baseline.output, &second.output).is_empty() {
-        return Ok(vec![baseline.into_failure(Some(&second), config)?]);
-    }
-    baseline.gap = baseline.gap.max(second.gap);
-    baseline.output_may_trail |= second.output_may_trail;
-    drop(second);
-    Ok(run_all(setup, &baseline, &faults, progress))
-}
-
-fn select(config: &Config, baseline: &Baseline) -> Result<Vec<Fault>> {
-    let steps = &baseline.trace.steps;
-    let mut faults = fault::plan(steps);
-    faults.retain(|fault| {
-        let needs_group = matches!(fault.kind, Kind::Rebalance | Kind::SessionTimeout);
-        (baseline.trace.has_joined || !needs_group)
-            && (config.only.is_empty() || config.only.iter().any(|it| it.matches(fault)))
-            && !config.skip.iter().any(|it| it.matches(fault))
-    });
+    let topics = trace
+        .produced
+        .keys()
+        .filter(|it| is_checked(it) && !is_first_write(it));
+    let behavior = Behavior {
+        steps: baseline.profile.requests.keys().copied().collect(),
+        joins_group: trace.has_joined,
+        has_plain_writes: !trace.plain.is_empty(),
+        has_hidden_effects: experiment.verify.is_some() || !baseline.profile.is_atomic,
+        topics: topics.cloned().collect(),
+        records: match baseline.input.records.len() {
+            0 => trace.produced.values().sum(),
+            count => count,
+        },
+    };
+    let faults = plan(
+        &behavior,
+        experiment.seed,
+        &experiment.only,
+        &experiment.skip,
+    );
     if faults.is_empty() {
-        let steps = steps.iter().format(", ");
+        let steps = behavior.steps.iter().format(", ");
         return Err(Error::Setup(format!(
             "no selected fault applies to the application, which sends {steps:?}"
         )));
@@ -132,19 +118,31 @@ fn select(config: &Config, baseline: &Baseline) -> Result<Vec<Fault>> {
 }
 
 fn run_all(
-    setup: Setup<'_>,
-    baseline: &Baseline,
+    baseline: &Baseline<'_>,
     faults: &[Fault],
     progress: &(dyn Fn(Progress) + Sync),
 ) -> Vec<Run> {
+    let context = baseline.context();
+    // Such an application could be wrong without any fault, which would otherwise be blamed on the first that restarts it.
+    let has_uncommitted =
+        context.profile.tracking == Tracking::Fetches && !context.experiment.outputs.is_empty();
+    let restart = has_uncommitted.then(|| trial(baseline, None));
+    let restart = restart.filter(|it| it.status != Status::Passed);
     let results: Vec<OnceLock<Run>> = vec![OnceLock::new(); faults.len()];
     let finished = || results.iter().filter_map(OnceLock::get);
-    let run_or_skip = |fault: Fault| {
+    let run_or_skip = |fault: &Fault| {
+        let count = |status| {
+            restart
+                .iter()
+                .chain(finished())
+                .filter(|it| it.status == status)
+                .count()
+        };
         let has_failed =
-            finished().any(|it| matches!(it.status, Status::Failed | Status::Inconclusive));
-        let reason = if has_failed && !setup.config.keep_going {
+            count(Status::Failed) > 0 || count(Status::Inconclusive) >= MAX_INCONCLUSIVE;
+        let reason = if has_failed && !context.experiment.keep_going {
             "an earlier run failed; pass --keep-going".to_owned()
-        } else if setup.is_out_of_time() {
+        } else if context.is_out_of_time() {
             Error::OutOfTime.to_string()
         } else {
             progress(Progress {
@@ -152,23 +150,21 @@ fn run_all(
                 planned: faults.len(),
                 fault: fault.to_string(),
             });
-            return run(setup, baseline, fault);
+            return trial(baseline, Some(fault));
         };
         Run::new(Some(fault), Status::Untested, Some(reason))
     };
     let next = AtomicUsize::new(0);
     let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|it| *it < faults.len());
     thread::scope(|scope| {
-        for _ in 0..setup.config.jobs.clamp(1, faults.len()) {
+        for _ in 0..context.experiment.jobs.clamp(1, faults.len()) {
             scope.spawn(|| {
                 while let Some(index) = take() {
-                    results[index].get_or_init(|| run_or_skip(faults[index]));
+                    results[index].get_or_init(|| run_or_skip(&faults[index]));
                 }
             });
         }
     });
-    results
-        .into_iter()
-        .filter_map(OnceLock::into_inner)
-        .collect()
+    let results = results.into_iter().filter_map(OnceLock::into_inner);
+    restart.into_iter().chain(results).collect()
 }

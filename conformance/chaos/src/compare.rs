@@ -12,8 +12,8 @@ use bytes::Bytes;
 use fencepost_simulation::history::{self, Event, Kind, Property, Sent, Txn, What};
 use itertools::Itertools;
 
-use crate::config::Comparison;
 use crate::error::{Error, Result};
+use crate::experiment::{Comparison, Experiment};
 
 /// A record of an output topic.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -23,8 +23,20 @@ pub(crate) struct Output {
     pub(crate) value: Option<Bytes>,
 }
 
+/// The compared part of each record, after the user's filter.
+pub(crate) fn compared(mut output: Vec<Output>, experiment: &Experiment) -> Result<Vec<String>> {
+    if let Some(command) = &experiment.value_filter {
+        let lines = filter(command, &output)?;
+        for (record, line) in output.iter_mut().zip(lines) {
+            // A tombstone stays one.
+            record.value = record.value.as_ref().map(|_| line);
+        }
+    }
+    identify(&output, &experiment.comparison)
+}
+
 /// The compared part of each record, as printable text that is equal only for equal parts.
-pub(crate) fn identify(output: &[Output], comparison: &Comparison) -> Result<Vec<String>> {
+fn identify(output: &[Output], comparison: &Comparison) -> Result<Vec<String>> {
     let whole = |it: &Output| {
         format!(
             "{}: key {}, value {}",
@@ -48,10 +60,10 @@ pub(crate) fn identify(output: &[Output], comparison: &Comparison) -> Result<Vec
             .filter(|it| it.value.is_some())
             .map(whole)
             .collect(),
-        Comparison::Command(_) if output.is_empty() => Vec::new(),
+        Comparison::Distinct => records.unique().map(whole).collect(),
         Comparison::Command(command) => records
             .zip(filter(command, output)?)
-            .map(|(it, line)| format!("{}: {line}", it.topic))
+            .map(|(it, line)| format!("{}: {}", it.topic, quote(Some(&line))))
             .collect(),
     })
 }
@@ -67,7 +79,10 @@ fn quote(bytes: Option<&[u8]>) -> String {
 }
 
 /// Pipes the values through the user's command. Line breaks within a value become spaces, which keeps JSON valid.
-fn filter(command: &str, output: &[Output]) -> Result<Vec<String>> {
+fn filter(command: &str, output: &[Output]) -> Result<Vec<Bytes>> {
+    if output.is_empty() {
+        return Ok(Vec::new());
+    }
     let mut lines = Vec::new();
     for record in output {
         let value = record.value.as_deref().unwrap_or(b"null");
@@ -87,7 +102,7 @@ fn filter(command: &str, output: &[Output]) -> Result<Vec<String>> {
         .output()?;
     let lines = result.stdout.split_inclusive(|it| *it == b'\n');
     let lines = lines
-        .map(|it| quote(Some(it.strip_suffix(b"\n").unwrap_or(it))))
+        .map(|it| Bytes::copy_from_slice(it.strip_suffix(b"\n").unwrap_or(it)))
         .collect_vec();
     if !result.status.success() || lines.len() != output.len() {
         return Err(Error::Setup(format!(
@@ -131,6 +146,10 @@ impl Difference {
 
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    pub(crate) fn has_surplus(&self) -> bool {
+        !self.duplicated.is_empty() || !self.unexpected.is_empty()
     }
 }
 
@@ -194,6 +213,14 @@ mod tests {
         ] {
             assert_eq!(identify(&output, &comparison).unwrap().join("; "), expected);
         }
+        let mut experiment = Experiment::new([""]);
+        experiment.comparison = Comparison::Distinct;
+        experiment.value_filter = Some("tr -cd 'x\\n'".to_owned());
+        let twice = [output.clone(), output.clone()].concat();
+        assert_eq!(
+            compared(twice, &experiment).unwrap(),
+            [r#"t: key "a", value "x""#, r#"t: key "a", value """#]
+        );
         for broken in ["true", "cat; false"] {
             assert!(identify(&output, &command(broken)).is_err());
         }

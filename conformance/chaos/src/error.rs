@@ -12,7 +12,7 @@ pub enum Error {
     /// The configuration is invalid, or does not fit the application.
     #[error("{0}")]
     Setup(String),
-    /// [`Config::budget`](crate::Config::budget) is used up.
+    /// [`Experiment::budget`](crate::Experiment::budget) is used up.
     #[error("the time budget is used up")]
     OutOfTime,
     /// A file or a process cannot be created.

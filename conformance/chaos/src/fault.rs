@@ -1,12 +1,9 @@
 //! The catalogue of faults, and the protocol steps at which each can occur on Apache Kafka.
 
-use std::collections::BTreeSet;
 use std::fmt;
-use std::str::FromStr;
 
 use fencepost::client::Api;
 use fencepost::error_code::ErrorCode;
-use itertools::Itertools;
 
 /// A request at which a fault can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,10 +15,12 @@ pub(crate) enum Step {
     AddOffsetsToTxn,
     AddPartitionsToTxn,
     InitProducerId,
+    /// Its response, when it delivers input.
+    Fetch,
 }
 
 impl Step {
-    const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 8] = [
         Self::Produce,
         Self::EndTxn,
         Self::OffsetCommit,
@@ -29,6 +28,7 @@ impl Step {
         Self::AddOffsetsToTxn,
         Self::AddPartitionsToTxn,
         Self::InitProducerId,
+        Self::Fetch,
     ];
 
     pub(crate) fn retriable_error(self) -> Option<(Api, ErrorCode)> {
@@ -41,7 +41,7 @@ impl Step {
                 (Api::AddPartitionsToTxn, ErrorCode::ConcurrentTransactions)
             }
             Self::InitProducerId => (Api::InitProducerId, ErrorCode::CoordinatorLoadInProgress),
-            Self::OffsetCommit => return None,
+            Self::OffsetCommit | Self::Fetch => return None,
         })
     }
 
@@ -54,138 +54,142 @@ impl Step {
             }
             Self::TxnOffsetCommit => (Api::TxnOffsetCommit, ErrorCode::GroupAuthorizationFailed),
             Self::AddOffsetsToTxn => (Api::AddOffsetsToTxn, ErrorCode::GroupAuthorizationFailed),
-            Self::EndTxn | Self::InitProducerId | Self::OffsetCommit => return None,
+            Self::EndTxn | Self::InitProducerId | Self::OffsetCommit | Self::Fetch => return None,
         })
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
     AbortedInput,
     Kill,
     AbortableError,
+    Sigterm,
     TransactionTimeout,
     LostResponse,
-    DelayedKill,
     Takeover,
+    PendingOffsets,
+    DelayedKill,
     SessionTimeout,
-    HeldResponse,
     RetriableError,
     CoordinatorMove,
     Rebalance,
     BrokerRestart,
+    HeldResponse,
 }
 
 /// In the order of injection: quick faults that reach application code come before those that clients usually absorb.
 #[rustfmt::skip]
-const KINDS: [(Kind, &str, &str); 13] = [
+pub(crate) const KINDS: [(Kind, &str, &str); 15] = [
     (Kind::AbortedInput, "aborted-input", "the upstream producer aborts a transaction and sends its records again"),
     (Kind::Kill, "kill", "the request is applied, and the application is killed before the response"),
     (Kind::AbortableError, "abortable-error", "the request fails with an error that requires an abort"),
+    (Kind::Sigterm, "sigterm", "the application receives SIGTERM before the request reaches the broker"),
     (Kind::TransactionTimeout, "transaction-timeout", "the transaction times out at the request"),
     (Kind::LostResponse, "lost-response", "the request is applied, and the connection closes before the response"),
-    (Kind::DelayedKill, "delayed-kill", "the request is lost, and the application is killed while it waits"),
     (Kind::Takeover, "takeover", "the application pauses before the request until a second instance has taken over"),
+    (Kind::PendingOffsets, "pending-offsets", "the commit is delayed until a second instance has fetched the group's offsets"),
+    (Kind::DelayedKill, "delayed-kill", "the request is lost, and the application is killed while it waits"),
     (Kind::SessionTimeout, "session-timeout", "the consumer is removed from its group before the request"),
-    (Kind::HeldResponse, "held-response", "the request is applied, and the response is delayed past the client's timeout"),
     (Kind::RetriableError, "retriable-error", "the request fails with a retriable error"),
     (Kind::CoordinatorMove, "coordinator-move", "the transaction coordinator moves before the request"),
     (Kind::Rebalance, "rebalance", "a second instance joins the group before the request"),
     (Kind::BrokerRestart, "broker-restart", "the request is applied, and the broker restarts before the response"),
+    (Kind::HeldResponse, "held-response", "the request is applied, and the response is delayed past the client's timeout"),
 ];
 
 impl Kind {
-    fn applies_at(self, step: Step) -> bool {
+    pub(crate) fn applies_at(self, step: Step) -> bool {
+        use Step::*;
         match self {
             Self::AbortedInput => false,
+            Self::Kill => true,
             Self::AbortableError => step.abortable_error().is_some(),
             Self::RetriableError => step.retriable_error().is_some(),
-            Self::DelayedKill => step == Step::EndTxn,
-            Self::TransactionTimeout => !matches!(step, Step::InitProducerId | Step::OffsetCommit),
-            Self::CoordinatorMove => step != Step::OffsetCommit,
-            Self::Takeover | Self::SessionTimeout | Self::Rebalance => step != Step::InitProducerId,
-            Self::Kill | Self::LostResponse | Self::HeldResponse | Self::BrokerRestart => true,
+            Self::Sigterm => !matches!(step, InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn),
+            Self::PendingOffsets => step == EndTxn,
+            Self::DelayedKill => matches!(step, EndTxn | OffsetCommit | Produce),
+            Self::TransactionTimeout => !matches!(step, InitProducerId | OffsetCommit | Fetch),
+            Self::CoordinatorMove => !matches!(step, OffsetCommit | Fetch),
+            Self::Takeover | Self::SessionTimeout | Self::Rebalance => step != InitProducerId,
+            Self::LostResponse | Self::HeldResponse | Self::BrokerRestart => step != Fetch,
         }
+    }
+
+    /// Whether the application may be left with records that another instance now owns.
+    pub(crate) fn reassigns_partitions(self) -> bool {
+        matches!(
+            self,
+            Self::Takeover | Self::PendingOffsets | Self::Rebalance | Self::SessionTimeout
+        )
+    }
+
+    /// Whether the application cannot know if its request was applied.
+    pub(crate) fn hides_response(self) -> bool {
+        matches!(
+            self,
+            Self::LostResponse | Self::HeldResponse | Self::BrokerRestart
+        )
+    }
+
+    fn row(self) -> (Self, &'static str, &'static str) {
+        KINDS[self as usize]
     }
 }
 
+/// Which of the requests of one type gets the fault.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Position {
+    /// The first after a quarter of the input.
+    Usual,
+    /// The very first, when the group has no offset to rewind to.
+    First,
+    /// The first write to this topic, or the first outside a transaction if there is one.
+    Topic(String),
+    /// The first after this input record, counted from 1. Without input, output records are counted.
+    Record(usize),
+}
+
 /// One run's fault.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Fault {
     pub(crate) kind: Kind,
     /// `None` for a fault that is not tied to a request.
     pub(crate) step: Option<Step>,
-    /// Whether it occurs in the first transaction, when the group has no offset to rewind to.
-    pub(crate) is_first: bool,
-    name: &'static str,
-    pub(crate) description: &'static str,
+    pub(crate) position: Position,
+}
+
+impl Fault {
+    pub(crate) fn at(&self, position: Position) -> Self {
+        Self { position, ..*self }
+    }
+
+    pub(crate) fn description(&self) -> &'static str {
+        match (self.kind, self.step) {
+            (Kind::Kill, Some(Step::Fetch)) => {
+                "the application is killed repeatedly while it processes fetched records"
+            }
+            (Kind::Sigterm, Some(Step::Fetch)) => {
+                "the application receives SIGTERM while it processes fetched records"
+            }
+            (Kind::Takeover, Some(Step::Fetch)) => {
+                "the application pauses with fetched records until a second instance has taken over"
+            }
+            (kind, _) => kind.row().2,
+        }
+    }
 }
 
 impl fmt::Display for Fault {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let step = self.step.map(|it| format!("@{it:?}")).unwrap_or_default();
-        let first = if self.is_first { ":first" } else { "" };
-        write!(out, "{}{step}{first}", self.name)
-    }
-}
-
-/// Every fault that applies to an application that sends these requests.
-pub(crate) fn plan(steps: &BTreeSet<Step>) -> Vec<Fault> {
-    let mut faults = Vec::new();
-    for (kind, name, description) in KINDS {
-        let mut add = |step, is_first| {
-            faults.push(Fault {
-                kind,
-                step,
-                is_first,
-                name,
-                description,
-            })
-        };
-        if kind == Kind::AbortedInput {
-            add(None, false);
+        out.write_str(self.kind.row().1)?;
+        self.step.map_or(Ok(()), |it| write!(out, "@{it:?}"))?;
+        match &self.position {
+            Position::Usual => Ok(()),
+            Position::First => out.write_str(":first"),
+            Position::Topic(topic) => write!(out, ":to={topic}"),
+            Position::Record(number) => write!(out, ":record={number}"),
         }
-        for &step in steps.iter().filter(|it| kind.applies_at(**it)) {
-            add(Some(step), false);
-            if step == Step::Produce && matches!(kind, Kind::AbortableError | Kind::Kill) {
-                add(Some(step), true);
-            }
-        }
-    }
-    faults
-}
-
-/// Selects faults by kind (`kill`), by request (`EndTxn`) or by full name (`kill@EndTxn`).
-#[derive(Clone, Debug)]
-pub struct Selector(String);
-
-impl Selector {
-    pub(crate) fn matches(&self, fault: &Fault) -> bool {
-        let name = fault.to_string();
-        name == self.0 || name.split(['@', ':']).contains(self.0.as_str())
-    }
-}
-
-impl FromStr for Selector {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let selector = Self(text.to_owned());
-        let all = plan(&Step::ALL.into());
-        if all.iter().any(|it| selector.matches(it)) {
-            return Ok(selector);
-        }
-        let similar = all.iter().filter(|it| text.starts_with(it.name)).join(", ");
-        if !similar.is_empty() {
-            return Err(format!("expected one of {similar}"));
-        }
-        let (kinds, steps) = (
-            KINDS.map(|it| it.1).join(", "),
-            Step::ALL.iter().format(", "),
-        );
-        Err(format!(
-            "expected KIND, REQUEST or KIND@REQUEST; the kinds are {kinds}; the requests are {steps:?}"
-        ))
     }
 }
 
@@ -194,13 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_printed_name_selects_exactly_its_fault() {
-        let all = plan(&Step::ALL.into());
-        for name in all.iter().map(Fault::to_string) {
-            let selector: Selector = name.parse().unwrap();
-            assert_eq!(all.iter().filter(|it| selector.matches(it)).join(" "), name);
-            assert!(name[1..].parse::<Selector>().is_err());
-        }
-        assert!("abortable-error@EndTxn".parse::<Selector>().is_err());
+    fn each_kind_finds_its_row() {
+        assert!(KINDS.iter().all(|it| it.0.row() == *it));
     }
 }

@@ -5,25 +5,29 @@ use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
-use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencepost_conformance::recording::Proxy;
 
+use crate::context::Context;
 use crate::error::{Error, Result};
-use crate::process::ProcessTree;
-use crate::traffic::{Message, Tap};
+use crate::files;
+use crate::process::{ProcessGroup, ProcessTree};
+use crate::traffic::{Details, Message, Tap};
 
 struct Instance {
     processes: ProcessTree,
     /// The frames that have arrived since it was paused; `None` while it runs.
     paused: Option<Vec<Message>>,
-    _proxy: Proxy,
+    is_terminating: bool,
+    proxy: Proxy,
 }
 
 pub(crate) struct Instances<'a> {
-    command: &'a [String],
+    context: Context<'a>,
+    details: Arc<Mutex<Details>>,
     directory: PathBuf,
     broker: SocketAddr,
     running: BTreeMap<usize, Instance>,
@@ -34,10 +38,16 @@ pub(crate) struct Instances<'a> {
 }
 
 impl<'a> Instances<'a> {
-    pub(crate) fn new(command: &'a [String], directory: &Path, broker: SocketAddr) -> Self {
+    pub(crate) fn new(
+        context: Context<'a>,
+        directory: &Path,
+        broker: SocketAddr,
+        details: Arc<Mutex<Details>>,
+    ) -> Self {
         let (sender, messages) = mpsc::channel();
         Self {
-            command,
+            context,
+            details,
             directory: directory.to_owned(),
             broker,
             running: BTreeMap::new(),
@@ -55,19 +65,24 @@ impl<'a> Instances<'a> {
         let tap = Tap {
             instance,
             messages: self.sender.clone(),
+            details: Arc::clone(&self.details),
         };
-        let proxy = Proxy::intercepted(
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?,
-            self.broker,
-            Arc::new(tap),
-        )?;
-        let state = self.directory.join("state");
+        let experiment = self.context.experiment;
+        let host = experiment
+            .listen
+            .map_or(Ipv4Addr::LOCALHOST.into(), |it| it.ip());
+        let proxy = Proxy::intercepted(TcpListener::bind((host, 0))?, self.broker, Arc::new(tap))?;
+        let mut bootstrap = proxy.address();
+        if host.is_unspecified() {
+            bootstrap.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
+        let state = self.state();
         fs::create_dir_all(&state)?;
         let variables = [
             (
                 "KAFKA_BOOTSTRAP_SERVERS",
                 "{bootstrap}",
-                proxy.address().to_string(),
+                bootstrap.to_string(),
             ),
             (
                 "FENCEPOST_INSTANCE",
@@ -76,7 +91,7 @@ impl<'a> Instances<'a> {
             ),
             ("FENCEPOST_DIR", "{dir}", state.display().to_string()),
         ];
-        let mut words = self.command.iter().map(|word| {
+        let mut words = experiment.command.iter().map(|word| {
             variables
                 .iter()
                 .fold(word.clone(), |word, (_, placeholder, value)| {
@@ -84,7 +99,7 @@ impl<'a> Instances<'a> {
                 })
         });
         let program = words.next().unwrap_or_default();
-        let log = File::create(log(&self.directory, instance))?;
+        let log = File::create(files::log(&self.directory, instance))?;
         let mut command = Command::new(&program);
         command
             .args(words)
@@ -92,16 +107,18 @@ impl<'a> Instances<'a> {
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)
             .stderr(log);
-        let run = self.directory.file_name().unwrap_or_default().display();
-        let id = format!("{}-{run}-{instance}", std::process::id());
-        let processes = ProcessTree::spawn(&mut command, &id)
+        self.context
+            .listener
+            .inspect(|it| it.point_at(proxy.address()));
+        let processes = ProcessTree::spawn(&mut command)
             .map_err(|error| Error::Setup(format!("cannot run {program:?}: {error}")))?;
         self.running.insert(
             instance,
             Instance {
                 processes,
                 paused: None,
-                _proxy: proxy,
+                is_terminating: false,
+                proxy,
             },
         );
         Ok(instance)
@@ -118,12 +135,41 @@ impl<'a> Instances<'a> {
 
     pub(crate) fn kill(&mut self, instance: usize) {
         self.running.remove(&instance);
+        if let Some((listener, newest)) = self.context.listener.zip(self.running.values().last()) {
+            listener.point_at(newest.proxy.address());
+        }
+    }
+
+    /// Sends SIGTERM.
+    pub(crate) fn terminate(&mut self, instance: usize) {
+        if let Some(instance) = self.running.get_mut(&instance) {
+            instance.is_terminating = true;
+            instance.processes.group().terminate();
+        }
+    }
+
+    pub(crate) fn is_terminating(&self, instance: usize) -> bool {
+        self.running
+            .get(&instance)
+            .is_some_and(|it| it.is_terminating)
+    }
+
+    pub(crate) fn group(&self, instance: usize) -> Option<ProcessGroup> {
+        Some(self.running.get(&instance)?.processes.group())
+    }
+
+    /// The application's `{dir}`.
+    pub(crate) fn state(&self) -> PathBuf {
+        files::state(&self.directory)
     }
 
     /// An instance whose command has exited.
     pub(crate) fn exited(&mut self) -> Result<Option<(usize, ExitStatus)>> {
         for (number, instance) in &mut self.running {
-            if let Some(status) = instance.processes.exit_status()? {
+            // SIGTERM ends a wrapper script at once, while its child is still shutting down.
+            if let Some(status) = instance.processes.exit_status()?
+                && !(instance.is_terminating && instance.processes.group().is_alive())
+            {
                 return Ok(Some((*number, status)));
             }
         }
@@ -159,9 +205,4 @@ impl<'a> Instances<'a> {
         held.push(message);
         None
     }
-}
-
-/// The file with an instance's stdout and stderr.
-pub(crate) fn log(directory: &Path, instance: usize) -> PathBuf {
-    directory.join(format!("instance-{instance}.log"))
 }

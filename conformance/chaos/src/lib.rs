@@ -1,38 +1,57 @@
 //! Tests an unmodified Kafka application for exactly-once processing. This is the library behind `fencepost chaos`.
 //!
-//! Runs without faults establish the application's requests and its expected output. Each further run starts a new broker,
-//! injects one fault at one request, and compares the committed output.
+//! Runs without faults establish the application's requests and its expected results. Each further run starts a new broker,
+//! injects one fault at one request, and compares the committed output and the result of the user's verification command.
 //!
 //! ```no_run
-//! use fencepost_chaos::{Config, Verdict};
+//! use fencepost_chaos::{Experiment, Verdict};
 //!
-//! let config = Config::new(["python3", "app.py"], "orders", ["invoices"], "billing");
-//! let report = fencepost_chaos::test(&config, &|_progress| {})?;
+//! let mut experiment = Experiment::new(["python3", "app.py"]);
+//! experiment.inputs = vec!["orders".to_owned(), "payments".to_owned()];
+//! experiment.outputs = vec!["invoices".to_owned()];
+//! let report = fencepost_chaos::run(&experiment, &|_progress| {})?;
 //! assert_eq!(report.verdict, Verdict::ExactlyOnce);
 //! # Ok::<(), fencepost_chaos::Error>(())
 //! ```
 
+mod advice;
+mod attempt;
 mod baseline;
 mod campaign;
 mod cluster;
 mod compare;
-mod config;
+mod compat;
+mod conduct;
+mod context;
+mod discovery;
 mod error;
+mod experiment;
 mod fault;
+mod files;
+mod hook;
 mod inject;
+mod input;
 mod instances;
+mod listener;
+mod outcome;
+mod plan;
 mod process;
+mod progress;
 mod report;
-mod run;
 mod session;
 mod trace;
 mod traffic;
+mod trial;
+mod upstream;
 mod violation;
+mod warnings;
 
-pub use campaign::{Progress, test};
-pub use config::{Comparison, Config, InputRecord};
+pub use campaign::{Progress, run};
+pub use compat::{Config, test};
 pub use error::Error;
-pub use fault::Selector;
+pub use experiment::{Comparison, Experiment};
+pub use input::InputRecord;
+pub use plan::Selector;
 pub use report::{Report, Run, Status, Verdict};
 pub use trace::Event;
 pub use violation::{Violation, ViolationKind};

@@ -3,6 +3,9 @@
 use std::io::{self, Read, Write};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+#[cfg(unix)]
+use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
+
 const MARK: &str = "FENCEPOST_PROCESS_TREE";
 
 /// A process and its descendants. Dropping it kills them.
@@ -13,8 +16,8 @@ pub(crate) struct ProcessTree {
 }
 
 impl ProcessTree {
-    /// `id` must be unique on this machine.
-    pub(crate) fn spawn(command: &mut Command, id: &str) -> io::Result<Self> {
+    pub(crate) fn spawn(command: &mut Command) -> io::Result<Self> {
+        let id = format!("{}-{:x}", std::process::id(), fastrand::u64(..));
         // The watchdog comes first, so that the application is never without one.
         let mut watchdog = Command::new("/bin/sh");
         watchdog
@@ -50,6 +53,10 @@ impl ProcessTree {
         acknowledgements.read_exact(&mut [0])
     }
 
+    pub(crate) fn group(&self) -> ProcessGroup {
+        ProcessGroup(self.root.id())
+    }
+
     pub(crate) fn exit_status(&mut self) -> io::Result<Option<ExitStatus>> {
         self.root.try_wait()
     }
@@ -61,6 +68,44 @@ impl Drop for ProcessTree {
         let _ = self.watchdog.wait();
         let _ = self.root.kill();
         let _ = self.root.wait();
+    }
+}
+
+/// The process group of a [`ProcessTree`], for signals that must arrive at once, or only once.
+///
+/// A signal fails only if the group is gone.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ProcessGroup(u32);
+
+#[cfg(unix)]
+impl ProcessGroup {
+    pub(crate) fn terminate(self) {
+        let _ = self.id().map(|it| kill_process_group(it, Signal::TERM));
+    }
+
+    pub(crate) fn stop(self) {
+        let _ = self.id().map(|it| kill_process_group(it, Signal::STOP));
+    }
+
+    pub(crate) fn is_alive(self) -> bool {
+        self.id()
+            .is_some_and(|it| test_kill_process_group(it).is_ok())
+    }
+
+    fn id(self) -> Option<Pid> {
+        Pid::from_raw(self.0.cast_signed())
+    }
+}
+
+/// No process tree can be started on these systems.
+#[cfg(not(unix))]
+impl ProcessGroup {
+    pub(crate) fn terminate(self) {}
+
+    pub(crate) fn stop(self) {}
+
+    pub(crate) fn is_alive(self) -> bool {
+        self.0 != 0
     }
 }
 

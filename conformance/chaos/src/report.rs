@@ -3,10 +3,14 @@
 use std::path::PathBuf;
 
 use serde::Serialize;
+use tempfile::TempDir;
 
 use crate::fault::Fault;
+use crate::files;
 use crate::trace::Event;
 use crate::violation::Violation;
+
+pub(crate) const RESTART: &str = "the application is restarted between transactions";
 
 /// The result of all runs.
 #[derive(Clone, Debug, Serialize)]
@@ -18,8 +22,10 @@ pub struct Report {
     pub partitions: i32,
     /// The number of compared records in a run without faults.
     pub expected_records: usize,
-    /// Risky behaviour that is no violation by itself.
+    /// What weakens the verdict, and risky behaviour that is no violation by itself.
     pub warnings: Vec<String>,
+    /// Whether every selected fault was tested.
+    pub complete: bool,
     /// One run per selected fault.
     pub runs: Vec<Run>,
     /// Wall-clock time.
@@ -40,10 +46,12 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    pub(crate) fn of(runs: &[Run]) -> Self {
+    pub(crate) fn of(runs: &[Run], require_complete: bool) -> Self {
         let any = |status| runs.iter().any(|it| it.status == status);
         if any(Status::Failed) {
             Self::Violation
+        } else if require_complete && any(Status::Untested) {
+            Self::Inconclusive
         } else if !any(Status::Inconclusive) && (any(Status::Passed) || any(Status::Hung)) {
             Self::ExactlyOnce
         } else {
@@ -83,30 +91,40 @@ pub struct Run {
     pub reason: Option<String>,
     /// What went wrong.
     pub violations: Vec<Violation>,
-    /// The usual fix.
+    /// The usual fix, if the run shows the cause.
     pub fix: Option<&'static str>,
     /// What happened, unless the run passed or is untested.
     pub events: Vec<Event>,
     /// The directory with the application's logs, for the same runs.
     pub directory: Option<PathBuf>,
+    /// The last lines of each instance's log, for the same runs.
+    pub logs: Vec<String>,
     /// Wall-clock time.
     pub seconds: f64,
 }
 
 impl Run {
-    pub(crate) fn new(fault: Option<Fault>, status: Status, reason: Option<String>) -> Self {
+    pub(crate) fn new(fault: Option<&Fault>, status: Status, reason: Option<String>) -> Self {
         Self {
             fault: fault.map(|it| it.to_string()),
-            description: fault.map_or("the application is restarted between transactions", |it| {
-                it.description
-            }),
+            description: fault.map_or(RESTART, Fault::description),
             status,
             reason,
             violations: Vec::new(),
             fix: None,
             events: Vec::new(),
             directory: None,
+            logs: Vec::new(),
             seconds: 0.0,
         }
+    }
+
+    /// Keeps the run's directory.
+    pub(crate) fn attach(&mut self, events: Vec<Event>, directory: TempDir) {
+        let directory = directory.keep();
+        let logs = (1..).map_while(|it| files::tail(&files::log(&directory, it), 25).ok());
+        self.logs = logs.map(|it| it.join("\n")).collect();
+        self.events = events;
+        self.directory = Some(directory);
     }
 }

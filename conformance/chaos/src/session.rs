@@ -1,141 +1,118 @@
 //! Keeps the application running and supplied with input, as a process supervisor and an upstream producer would.
 
-use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use fencepost::types::IsolationLevel;
-use fencepost_conformance::recording::{PartitionId, RecordedRequest};
+use fencepost_conformance::recording::RecordedRequest;
+use tempfile::TempDir;
 
 use crate::cluster::Cluster;
-use crate::compare::Output;
-use crate::config::Setup;
-use crate::error::{Error, Result};
-use crate::fault::Step;
+use crate::compare::{Output, compared};
+use crate::context::{self, Context, Subscriptions, Timeouts, Tracking};
+use crate::error::Error;
+use crate::error::Result;
+use crate::hook::{Finished, Shell};
+use crate::input::Schedule;
 use crate::instances::Instances;
+use crate::outcome::{Observation, Outcome, Verification};
+use crate::progress::Progress;
 use crate::trace::Trace;
 use crate::traffic::{Body, Message};
+use crate::upstream::{Prelude, Upstream};
 
 const TICK: Duration = Duration::from_millis(25);
 /// Offsets are polled at this interval even without traffic: the response to a commit may have been lost.
 const POLL: Duration = Duration::from_millis(500);
 const RESTART_BACKOFF: Duration = Duration::from_millis(200);
+/// An application that takes longer to commit what it has fetched is assumed to commit periodically.
+const TIMER_COMMIT: Duration = Duration::from_millis(1500);
+/// An application that exits this often without progress is not going to make any.
+pub(crate) const MAX_EXITS: u32 = 5;
 
-/// Time limits, scaled to the application's measured speed.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Timeouts {
-    /// After this long without a commit, the application may be waiting for more input.
-    pub(crate) idle: Duration,
-    /// After this long without a commit, it has stalled.
-    pub(crate) stall: Duration,
-}
-
-impl Timeouts {
-    /// For an application that took at most `gap` to commit new input, including its start.
-    pub(crate) fn for_gap(gap: Duration) -> Self {
-        Self {
-            idle: gap.max(Duration::from_secs(2)),
-            stall: (gap * 5).max(Duration::from_secs(15)),
-        }
-    }
-}
-
-/// The committed offsets of the application's groups over time.
-#[derive(Debug)]
-pub(crate) struct Progress {
-    /// The highest sum of offsets so far.
-    pub(crate) committed: i64,
-    pub(crate) lag: BTreeMap<PartitionId, usize>,
-    /// The last commit, new input or end of a fault.
-    pub(crate) since: Instant,
-    last_commit: Instant,
-    /// The longest wait for a commit.
-    pub(crate) longest_gap: Duration,
-    /// How often the application has exited since the last commit.
-    pub(crate) exits: u32,
-}
-
-impl Progress {
-    fn advance(&mut self, committed: i64) {
-        self.longest_gap = self.longest_gap.max(self.last_commit.elapsed());
-        (self.committed, self.last_commit, self.exits) = (committed, Instant::now(), 0);
-        self.reset_timer();
-    }
-
-    pub(crate) fn reset_timer(&mut self) {
-        self.since = Instant::now();
-    }
-}
-
+/// The fields are dropped in this order, so that nothing loses what it still uses.
 pub(crate) struct Session<'a> {
-    pub(crate) setup: Setup<'a>,
+    pub(crate) context: Context<'a>,
     pub(crate) timeouts: Timeouts,
     pub(crate) instances: Instances<'a>,
-    pub(crate) cluster: Cluster<'a>,
+    setup: Option<Finished>,
+    pub(crate) cluster: Cluster,
+    pub(crate) upstream: Upstream<'a>,
     pub(crate) trace: Trace,
     pub(crate) progress: Progress,
     /// Waves of input that are kept for after the fault.
     pub(crate) reserved_waves: usize,
-    /// The committed output when an instance first ended with any.
-    pub(crate) output_before_restart: Vec<Output>,
+    /// The number of records that `--setup` has written to the output topics.
+    pub(crate) initial_output: usize,
+    output_before_restart: Vec<Output>,
     restart_at: Option<Instant>,
-    /// Whether a dead instance may have left a transaction open.
-    has_orphans: bool,
-    /// The requests that have no response yet.
-    awaited: BTreeMap<(usize, u64), Step>,
+    last_start: Instant,
+    /// Whether a running instance would now wait for the transactions of dead ones.
+    awaits_orphans: bool,
     next_poll: Instant,
+    directory: TempDir,
 }
 
 impl<'a> Session<'a> {
-    /// Starts the broker. The application starts with the first call of [`Self::next`].
-    pub(crate) fn new(setup: Setup<'a>, timeouts: Timeouts, directory: &Path) -> Result<Self> {
-        let cluster = Cluster::start(setup, directory)?;
-        let (config, now) = (setup.config, Instant::now());
-        let mut trace = Trace::default();
-        let input = (0..setup.partitions).map(|it| (config.input.clone(), it));
-        trace.consumed.insert(config.group.clone(), input.collect());
-        Ok(Self {
-            setup,
-            timeouts,
-            instances: Instances::new(&config.command, directory, cluster.address()),
+    /// Starts the broker and runs `--setup`. The application starts with the first call of [`Self::next`].
+    pub(crate) fn new(context: Context<'a>, waves: Schedule, prelude: Prelude) -> Result<Self> {
+        let (experiment, input) = (context.experiment, context.input);
+        let directory = context::directory(experiment)?;
+        let mut cluster = Cluster::start(experiment, input.partitions, directory.path())?;
+        for group in experiment
+            .group
+            .iter()
+            .filter(|_| context.profile.needs_offsets)
+        {
+            experiment
+                .inputs
+                .iter()
+                .try_for_each(|it| cluster.commit_start(group, it))?;
+        }
+        let (trace, now) = (Trace::default(), Instant::now());
+        let details = trace.shared_details.clone();
+        let mut session = Self {
+            context,
+            timeouts: context.timeouts(),
+            instances: Instances::new(context, directory.path(), cluster.address(), details),
+            setup: None,
+            upstream: Upstream::start(input, waves, prelude, &mut cluster)?,
             cluster,
             trace,
-            progress: Progress {
-                committed: 0,
-                lag: BTreeMap::new(),
-                since: now,
-                last_commit: now,
-                longest_gap: Duration::ZERO,
-                exits: 0,
-            },
+            progress: Progress::new(),
             reserved_waves: 0,
+            initial_output: 0,
             output_before_restart: Vec::new(),
             restart_at: Some(now),
-            has_orphans: false,
-            awaited: BTreeMap::new(),
+            last_start: now,
+            awaits_orphans: false,
             next_poll: now,
-        })
+            directory,
+        };
+        if let Some(script) = &experiment.setup {
+            session.setup = Some(session.shell().run("setup", script)?.require_success()?);
+            session.initial_output = session.read(IsolationLevel::ReadUncommitted)?.len();
+            session.progress = Progress::new();
+        }
+        session.send_wave()?;
+        Ok(session)
     }
 
     /// Supervises for one tick, or until a frame arrives. The caller forwards, holds or drops the frame.
     pub(crate) fn next(&mut self) -> Result<Option<Message>> {
-        if self.setup.is_out_of_time() {
+        if self.context.is_out_of_time() {
             return Err(Error::OutOfTime);
         }
         if Instant::now() >= self.next_poll {
-            self.poll_offsets()?;
-            if self.wants_input() {
-                self.cluster.feed()?;
-                self.poll_offsets()?;
-                self.progress.reset_timer();
-            }
+            self.poll()?;
+        }
+        if self.wants_input() {
+            self.send_wave()?;
         }
         self.supervise()?;
         let Some(message) = self.instances.receive(TICK) else {
             return Ok(None);
         };
-        self.trace.observe(&message, self.setup.config);
-        self.react(&message)?;
+        self.observe(&message)?;
         Ok(Some(message))
     }
 
@@ -159,21 +136,78 @@ impl<'a> Session<'a> {
         self.forward_until(|_, _| false, is_over).map(drop)
     }
 
-    /// Whether all input is committed.
-    pub(crate) fn is_caught_up(&self) -> bool {
-        self.cluster.waves_left() == 0
-            && self.progress.committed > 0
-            && self.progress.lag.is_empty()
+    pub(crate) fn run_for(&mut self, time: Duration) -> Result<()> {
+        let start = Instant::now();
+        self.run_until(|_| start.elapsed() >= time)
     }
 
-    /// Whether all input is committed, and there has been no commit and no output for `quiet`.
-    pub(crate) fn is_settled(&self, quiet: Duration) -> bool {
-        let mut activity = self
+    pub(crate) fn send_wave(&mut self) -> Result<()> {
+        let is_all_committed = self.tracked().is_some() && self.progress.lag.is_empty();
+        self.upstream.send(&mut self.cluster, is_all_committed)?;
+        self.progress.reset_timer();
+        self.poll()
+    }
+
+    /// The committed offsets that show the application's progress, if any do. Those of a group that is new in every process do not.
+    pub(crate) fn tracked(&self) -> Option<&'a Subscriptions> {
+        let Tracking::Commits(known) = &self.context.profile.tracking else {
+            return None;
+        };
+        let inputs = &self.context.experiment.inputs;
+        let mut new_groups = self
             .trace
-            .last_output
-            .into_iter()
-            .chain([self.progress.since]);
-        self.is_caught_up() && activity.all(|it| it.elapsed() >= quiet)
+            .committed
+            .iter()
+            .filter(|it| !known.contains_key(it.0));
+        (!new_groups.any(|it| inputs.iter().any(|input| it.1.contains(input)))).then_some(known)
+    }
+
+    /// Whether the running instances have fetched the input so far.
+    pub(crate) fn has_fetched(&self) -> bool {
+        let running = self.instances.running();
+        self.upstream
+            .ends
+            .iter()
+            .all(|it| self.progress.is_at(&running, it))
+    }
+
+    /// Whether the application has committed the input so far or, where it commits none, fetched it.
+    fn has_consumed(&self) -> bool {
+        let Some(tracked) = self.tracked() else {
+            // Without input, only the time since its start shows that it has looked for work.
+            let has_started =
+                !self.upstream.ends.is_empty() || self.last_start.elapsed() > self.timeouts.idle;
+            let is_running = !self.instances.running().is_empty();
+            return self.restart_at.is_none()
+                && (!is_running || (has_started && self.has_fetched()));
+        };
+        let is_tracked = |topic| tracked.values().any(|it| it.contains(topic));
+        let mut ends = self.upstream.ends.iter();
+        self.progress.lag.is_empty()
+            && ends.all(|it| is_tracked(&it.0.0) || self.progress.has_reached(it))
+    }
+
+    pub(crate) fn is_caught_up(&self) -> bool {
+        self.upstream.waves_left() == 0 && self.has_consumed()
+    }
+
+    /// The time since the last sign of work.
+    pub(crate) fn silence(&self) -> Duration {
+        let trace = &self.trace;
+        let fetches = trace
+            .first_fetch
+            .values()
+            .copied()
+            .chain(trace.last_delivery);
+        let fetches = fetches.filter(|_| self.tracked().is_none());
+        fetches
+            .chain(trace.last_output)
+            .fold(self.progress.since, Instant::max)
+            .elapsed()
+    }
+
+    pub(crate) fn is_settled(&self, quiet: Duration) -> bool {
+        self.is_caught_up() && self.silence() >= quiet
     }
 
     pub(crate) fn is_stalled(&self) -> bool {
@@ -183,48 +217,122 @@ impl<'a> Session<'a> {
     pub(crate) fn start_instance(&mut self) -> Result<usize> {
         let instance = self.instances.start()?;
         self.trace.note(instance, "starts");
+        self.last_start = Instant::now();
         Ok(instance)
     }
 
     /// Kills an instance. The last one is restarted.
     pub(crate) fn kill(&mut self, instance: usize, note: &str) -> Result<()> {
         self.instances.kill(instance);
+        self.progress.remove(instance);
         self.trace.note(instance, note);
         // Saves the wait for `session.timeout.ms`.
         self.cluster.control.expire_sessions()?;
-        if self.instances.running().is_empty() {
-            self.has_orphans = true;
+        self.awaits_orphans = !self.instances.running().is_empty();
+        if !self.awaits_orphans {
             self.restart_at = Some(Instant::now() + RESTART_BACKOFF * self.progress.exits.min(10));
-        } else {
-            self.cluster.control.expire_transactions()?;
         }
         if self.output_before_restart.is_empty() {
-            self.output_before_restart = self.cluster.output(IsolationLevel::ReadCommitted)?;
+            self.output_before_restart = self.read(IsolationLevel::ReadCommitted)?;
         }
-        self.poll_offsets()
+        self.poll()
     }
 
-    /// Stops the application, and returns its committed output.
-    pub(crate) fn finish(&mut self) -> Result<Vec<Output>> {
+    /// Kills the newest instance, or starts one if none is running.
+    pub(crate) fn restart(&mut self, note: &str) -> Result<()> {
+        match self.instances.running().last() {
+            Some(newest) => self.kill(*newest, note)?,
+            None => self.restart_at = Some(Instant::now()),
+        }
+        self.progress.reset_timer();
+        Ok(())
+    }
+
+    /// Aborts the open transactions of the selected instances, and of no other.
+    pub(crate) fn abort_transactions(&mut self, is_selected: impl Fn(usize) -> bool) -> Result<()> {
+        if self.trace.owners.values().any(|it| is_selected(*it)) {
+            for id in self.cluster.open_transactions()? {
+                if self
+                    .trace
+                    .owners
+                    .get(&id)
+                    .is_some_and(|it| is_selected(*it))
+                {
+                    self.cluster.abort_transaction(&id)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn read(&mut self, isolation: IsolationLevel) -> Result<Vec<Output>> {
+        self.cluster
+            .read(&self.context.experiment.outputs, isolation)
+    }
+
+    /// The compared part of each committed record.
+    pub(crate) fn output(&mut self) -> Result<Vec<String>> {
+        compared(
+            self.read(IsolationLevel::ReadCommitted)?,
+            self.context.experiment,
+        )
+    }
+
+    /// Stops the application.
+    pub(crate) fn stop(&mut self) -> Result<()> {
         for instance in self.instances.running() {
             self.instances.kill(instance);
+            self.progress.remove(instance);
         }
+        self.cluster.control.expire_sessions()?;
         // An open transaction would hide the committed records after it.
         self.cluster.control.expire_transactions()?;
-        self.poll_offsets()?;
-        self.cluster.output(IsolationLevel::ReadCommitted)
+        self.poll()
+    }
+
+    /// Stops the application, whose locks could get in the way of `--verify`, and collects its results.
+    pub(crate) fn outcome(&mut self) -> Result<Outcome> {
+        self.stop()?;
+        let output = self.output()?;
+        let verify = |script: &String| {
+            Verification::of(self.shell().run("verify", script)?, &self.instances.state())
+        };
+        let verification = self.context.experiment.verify.as_ref().map(verify);
+        Ok(Outcome {
+            output,
+            verification: verification.transpose()?,
+        })
+    }
+
+    pub(crate) fn into_observation(mut self, outcome: Outcome) -> Result<Observation> {
+        Ok(Observation {
+            outcome,
+            unsupported: self.cluster.unsupported(&self.trace.details().versions)?,
+            trace: self.trace,
+            progress: self.progress,
+            output_before_restart: compared(self.output_before_restart, self.context.experiment)?,
+            directory: self.directory,
+        })
+    }
+
+    fn shell(&self) -> Shell<'_> {
+        Shell {
+            directory: self.directory.path(),
+            broker: self.cluster.address(),
+            listener: self.context.listener,
+            timeout: self.timeouts.conclusive,
+        }
     }
 
     fn supervise(&mut self) -> Result<()> {
         if let Some((instance, status)) = self.instances.exited()? {
+            let is_voluntary = status.success() && !self.instances.is_terminating(instance);
             self.kill(instance, &format!("exits ({status})"))?;
             self.progress.exits += 1;
             self.trace.exit_status = Some(status);
-            if status.success() && self.is_caught_up() {
+            if is_voluntary && self.has_run_out_of_work(instance) {
                 self.restart_at = None;
             }
-            // A batch job finds the next wave when it starts again.
-            self.next_poll = Instant::now();
         } else if self
             .restart_at
             .take_if(|it| *it <= Instant::now())
@@ -235,55 +343,78 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    fn react(&mut self, message: &Message) -> Result<()> {
-        let completed = match message.body {
-            Body::Response(error) => message
-                .exchange
-                .and_then(|it| self.awaited.remove(&it))
-                .filter(|_| error == 0),
-            Body::Request(_) | Body::Join(_) | Body::OtherRequest => {
-                self.awaited.extend(message.exchange.zip(message.step()));
-                None
+    /// Whether a batch job need not start again.
+    fn has_run_out_of_work(&self, instance: usize) -> bool {
+        let ends = &self.upstream.ends;
+        let is_repeating = !ends.is_empty() && self.progress.exits >= MAX_EXITS;
+        let is_idle = !self.trace.busy.contains(&instance) || is_repeating;
+        match self.tracked() {
+            Some(_) => self.is_caught_up() && (is_idle || self.context.profile.is_atomic),
+            None => {
+                is_idle
+                    && self.upstream.waves_left() == 0
+                    && ends.iter().all(|it| self.progress.has_reached(it))
             }
-        };
-        if matches!(completed, Some(Step::EndTxn | Step::OffsetCommit)) {
-            self.next_poll = self.next_poll.min(Instant::now() + TICK);
+        }
+    }
+
+    fn observe(&mut self, message: &Message) -> Result<()> {
+        let (experiment, had_work) = (self.context.experiment, !self.trace.busy.is_empty());
+        let completed = self.trace.observe(message, experiment);
+        self.progress.observe(message, &experiment.inputs);
+        if !had_work && !self.trace.busy.is_empty() {
+            self.progress.note_start(Instant::now());
+            self.progress.reset_timer();
         }
         // A successor with the same transactional ID aborts the orphan itself. Any other would wait for its timeout.
-        let would_wait = completed == Some(Step::InitProducerId)
-            || matches!(
-                message.body,
-                Body::Request(RecordedRequest::OffsetFetch { .. })
-            );
-        if would_wait && std::mem::take(&mut self.has_orphans) {
-            self.cluster.control.expire_transactions()?;
+        let would_wait = match (&completed, &message.body) {
+            (Some(RecordedRequest::EndTxn { .. } | RecordedRequest::OffsetCommit { .. }), _) => {
+                self.next_poll = self.next_poll.min(Instant::now() + TICK);
+                false
+            }
+            (Some(RecordedRequest::InitProducerId { id, .. }), _) => id.is_some(),
+            (
+                _,
+                Body::Request(RecordedRequest::Fetch {
+                    committed: true,
+                    partitions,
+                }),
+            ) => partitions
+                .iter()
+                .any(|it| self.trace.produced.contains_key(&it.0.0)),
+            _ => message.is_offset_fetch(),
+        };
+        if would_wait && !std::mem::replace(&mut self.awaits_orphans, true) {
+            self.poll()?;
         }
         Ok(())
     }
 
-    fn poll_offsets(&mut self) -> Result<()> {
-        let progress = &mut self.progress;
-        let mut committed = 0_i64;
-        progress.lag.clear();
-        for (group, partitions) in &self.trace.consumed {
-            let position = self.cluster.position(group, partitions)?;
-            committed = committed.saturating_add(position.committed);
-            progress.lag.extend(position.lag);
+    fn poll(&mut self) -> Result<()> {
+        if self.awaits_orphans {
+            let running = self.instances.running();
+            self.abort_transactions(|it| !running.contains(&it))?;
         }
-        if committed > progress.committed {
-            progress.advance(committed);
-        }
+        let subscriptions = self.tracked().unwrap_or(&self.trace.committed);
+        self.progress.poll(&mut self.cluster, subscriptions)?;
         self.next_poll = Instant::now() + POLL;
         Ok(())
     }
 
     /// An idle application may be filling a batch, or may have dropped records that only its next commit will skip.
     fn wants_input(&self) -> bool {
-        let idle = self.timeouts.idle;
         let running = self.instances.running();
         let first_fetch = running.last().and_then(|it| self.trace.first_fetch.get(it));
-        let is_idle = first_fetch.is_some_and(|it| self.progress.since.max(*it).elapsed() >= idle);
-        let wants_input = self.progress.lag.is_empty() || is_idle || self.progress.exits > 1;
-        wants_input && self.cluster.waves_left() > self.reserved_waves
+        let is_idle = first_fetch
+            .is_some_and(|it| self.progress.since.max(*it).elapsed() >= self.timeouts.idle);
+        let is_ready = self.has_consumed()
+            && (self.tracked().is_some() || self.silence() >= self.context.profile.pace);
+        // Only the last wave waits for a commit that comes on a timer.
+        let is_waiting_for_timer = !self.context.profile.is_atomic
+            && self.upstream.waves_left() > 1
+            && self.has_fetched()
+            && self.silence() >= TIMER_COMMIT;
+        self.upstream.waves_left() > self.reserved_waves
+            && (is_ready || is_idle || is_waiting_for_timer || self.progress.exits > 1)
     }
 }

@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitStatus;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use fencepost_broker::protocol::ErrorCode;
-use fencepost_conformance::recording::{PartitionId, RecordedRequest};
+use fencepost_conformance::recording::{PartitionId, RecordedRequest, Sent};
 use itertools::Itertools;
-use kafka_protocol::ResponseError;
 use serde::Serialize;
 
-use crate::config::Config;
+use crate::conduct::Conduct;
+use crate::context::Subscriptions;
+use crate::experiment::Experiment;
 use crate::fault::Step;
-use crate::traffic::{Body, Message};
+use crate::traffic::{Body, Details, Message};
 
 /// A request of the application, or something that happened to it.
 #[derive(Clone, Debug, Serialize)]
@@ -24,128 +26,243 @@ pub struct Event {
     pub text: String,
     /// For a request: `ok`, the error's name, or `no response`.
     pub response: Option<String>,
+    /// Whether the fault kept the response from the application, or delayed it.
+    pub is_withheld: bool,
     /// Whether this is the injected fault.
     pub is_fault: bool,
+    #[serde(skip)]
+    exchange: Option<(usize, u64)>,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Trace {
     pub(crate) events: Vec<Event>,
-    /// The event of each request that has no response yet.
-    pending: BTreeMap<(usize, u64), usize>,
-    pub(crate) steps: BTreeSet<Step>,
+    /// The requests that have no response yet.
+    pending: BTreeMap<(usize, u64), RecordedRequest>,
+    pub(crate) shared_details: Arc<Mutex<Details>>,
+    pub(crate) conduct: Conduct,
+    /// The number of requests of each type.
+    pub(crate) steps: BTreeMap<Step, usize>,
     pub(crate) has_connected: bool,
     pub(crate) has_joined: bool,
-    pub(crate) has_aborted: bool,
-    pub(crate) has_plain_output: bool,
-    /// The partitions whose offsets each group is expected to commit, including intermediate topics.
-    pub(crate) consumed: BTreeMap<String, BTreeSet<PartitionId>>,
-    pub(crate) fetched: BTreeSet<PartitionId>,
-    pub(crate) produced: BTreeSet<String>,
-    pub(crate) last_output: Option<Instant>,
-    pub(crate) exit_status: Option<ExitStatus>,
+    pub(crate) committed: Subscriptions,
+    /// The topics of OffsetFetch requests.
+    pub(crate) assigned: BTreeSet<String>,
+    /// The offset at which each partition was first fetched.
+    pub(crate) fetched: BTreeMap<PartitionId, i64>,
+    /// The topics that were fetched with `read_uncommitted`.
+    pub(crate) read_uncommitted: BTreeSet<String>,
+    /// The number of records that were sent to each topic, including retries.
+    pub(crate) produced: BTreeMap<String, usize>,
+    /// The number of those that were sent outside a transaction.
+    pub(crate) plain: BTreeMap<String, usize>,
+    /// The instance that last initialized each transactional ID.
+    pub(crate) owners: BTreeMap<String, usize>,
+    /// The instances that have received input or produced.
+    pub(crate) busy: BTreeSet<usize>,
     /// When each instance first fetched.
     pub(crate) first_fetch: BTreeMap<usize, Instant>,
-    /// The last error of each instance that a client library passes on to the application instead of retrying.
-    pub(crate) surfaced_errors: BTreeMap<usize, String>,
+    pub(crate) first_delivery: Option<Instant>,
+    pub(crate) last_delivery: Option<Instant>,
+    pub(crate) first_output: Option<Instant>,
+    pub(crate) last_output: Option<Instant>,
+    pub(crate) exit_status: Option<ExitStatus>,
 }
 
 impl Trace {
+    pub(crate) fn details(&self) -> Details {
+        self.shared_details
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    pub(crate) fn has_sent(&self, step: Step) -> bool {
+        self.steps.contains_key(&step)
+    }
+
+    pub(crate) fn has_fetched(&self, topic: &str) -> bool {
+        self.fetched.keys().any(|it| it.0 == topic)
+    }
+
+    pub(crate) fn has_committed(&self, topic: &str) -> bool {
+        self.committed.values().any(|it| it.contains(topic))
+    }
+
+    /// The topics that the application consumes or looks up, although nothing writes to them.
+    pub(crate) fn empty_topics(&self, experiment: &Experiment) -> BTreeSet<String> {
+        let mut topics = self.details().looked_up;
+        topics.extend(
+            self.fetched
+                .keys()
+                .map(|it| &it.0)
+                .chain(&self.assigned)
+                .cloned(),
+        );
+        let is_named = |it| experiment.inputs.contains(it) || experiment.outputs.contains(it);
+        let is_empty = |it| !is_named(it) && !self.produced.contains_key(it);
+        topics
+            .iter()
+            .filter(|it| is_empty(it) && !it.starts_with("__"))
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) fn has_restarted(&self) -> bool {
+        self.events.iter().any(|it| it.instance > 1)
+    }
+
     pub(crate) fn note(&mut self, instance: usize, text: impl Into<String>) {
-        self.push(instance, text.into(), None, false);
+        self.events.push(event(instance, text.into()));
     }
 
-    pub(crate) fn fault(&mut self, instance: usize, text: &str) {
-        self.push(instance, text.to_owned(), None, true);
+    /// Records the fault, before the request that it affects.
+    pub(crate) fn fault(&mut self, instance: usize, text: &str, request: Option<&Message>) {
+        let index = request.and_then(|it| self.index_of(it));
+        let fault = Event {
+            is_fault: true,
+            ..event(instance, text.to_owned())
+        };
+        self.events
+            .insert(index.unwrap_or(self.events.len()), fault);
     }
 
-    fn push(&mut self, instance: usize, text: String, response: Option<String>, is_fault: bool) {
-        self.events.push(Event {
-            instance,
-            text,
-            response,
-            is_fault,
-        });
+    pub(crate) fn withhold(&mut self, response: &Message) {
+        if let Some(index) = self.index_of(response) {
+            self.events[index].is_withheld = true;
+        }
     }
 
-    pub(crate) fn observe(&mut self, message: &Message, config: &Config) {
+    fn index_of(&self, message: &Message) -> Option<usize> {
+        let exchange = Some(message.exchange?);
+        self.events.iter().rposition(|it| it.exchange == exchange)
+    }
+
+    /// Returns the request to which this is a successful response.
+    pub(crate) fn observe(
+        &mut self,
+        message: &Message,
+        experiment: &Experiment,
+    ) -> Option<RecordedRequest> {
         self.has_connected = true;
-        self.has_aborted |= message.is_abort();
+        let instance = message.instance;
         match &message.body {
             Body::Join(_) => self.has_joined = true,
             Body::OtherRequest => {}
             Body::Request(request) => {
-                self.learn(message.instance, request, config);
-                if let Some((step, exchange)) = message.step().zip(message.exchange) {
-                    self.steps.insert(step);
-                    self.pending.insert(exchange, self.events.len());
-                    let text = format!("{step:?}{}", fields(request));
-                    self.push(
-                        message.instance,
-                        text,
-                        Some("no response".to_owned()),
-                        false,
-                    );
-                }
+                self.learn(instance, request, experiment);
+                let step = message.step();
+                step.inspect(|it| *self.steps.entry(*it).or_default() += 1);
+                let name = step.map(|it| format!("{it:?}"));
+                let name = name.or(message.is_offset_fetch().then(|| "OffsetFetch".to_owned()))?;
+                self.pending.insert(message.exchange?, request.clone());
+                self.events.push(Event {
+                    response: Some("no response".to_owned()),
+                    exchange: message.exchange,
+                    ..event(instance, name + &fields(request))
+                });
             }
+            Body::Delivery(_) if message.delivers(&experiment.inputs) => {
+                *self.steps.entry(Step::Fetch).or_default() += 1;
+                self.busy.insert(instance);
+                self.first_delivery.get_or_insert_with(Instant::now);
+                self.last_delivery = Some(Instant::now());
+            }
+            Body::Delivery(_) => {}
             Body::Response(code) => {
-                let Some(event) = message.exchange.and_then(|it| self.pending.remove(&it)) else {
-                    return;
-                };
-                let error = ResponseError::try_from_code(*code);
-                let name = error.map_or("ok".to_owned(), |_| ErrorCode(*code).name());
-                if error.is_some_and(|it| {
-                    !it.is_retriable() && it != ResponseError::ConcurrentTransactions
-                }) {
-                    self.surfaced_errors.insert(message.instance, name.clone());
-                }
-                self.events[event].response = Some(name);
+                let request = self.pending.remove(&message.exchange?)?;
+                self.conduct.observe(instance, &request, *code);
+                let index = self.index_of(message)?;
+                self.events[index].response = Some(match code {
+                    0 => "ok".to_owned(),
+                    _ => ErrorCode(*code).name(),
+                });
+                return (*code == 0).then_some(request);
             }
         }
+        None
     }
 
-    fn learn(&mut self, instance: usize, request: &RecordedRequest, config: &Config) {
+    fn learn(&mut self, instance: usize, request: &RecordedRequest, experiment: &Experiment) {
         match request {
+            RecordedRequest::InitProducerId {
+                id: Some(id),
+                expected: None,
+                ..
+            } => {
+                self.owners.insert(id.clone(), instance);
+            }
             RecordedRequest::Produce { batches, .. } => {
+                self.busy.insert(instance);
                 for batch in batches {
-                    self.produced.insert(batch.at.0.clone());
-                    if config.outputs.contains(&batch.at.0) {
+                    let (topic, count) = (&batch.at.0, batch.count.unsigned_abs() as usize);
+                    *self.produced.entry(topic.clone()).or_default() += count;
+                    if !batch.transactional {
+                        *self.plain.entry(topic.clone()).or_default() += count;
+                    }
+                    if experiment.outputs.is_empty() || experiment.outputs.contains(topic) {
+                        self.first_output.get_or_insert_with(Instant::now);
                         self.last_output = Some(Instant::now());
-                        self.has_plain_output |= !batch.transactional;
                     }
                 }
             }
-            RecordedRequest::Fetch { partitions, .. } => {
+            RecordedRequest::Fetch {
+                committed,
+                partitions,
+            } => {
                 self.first_fetch
                     .entry(instance)
                     .or_insert_with(Instant::now);
-                self.fetched
-                    .extend(partitions.iter().map(|it| it.0.clone()));
+                for (partition, offset) in partitions {
+                    self.fetched.entry(partition.clone()).or_insert(*offset);
+                    self.read_uncommitted
+                        .extend((!committed).then(|| partition.0.clone()));
+                }
             }
             RecordedRequest::TxnOffsetCommit { group, offsets, .. }
             | RecordedRequest::OffsetCommit { group, offsets } => {
-                let consumed = self.consumed.entry(group.clone()).or_default();
-                consumed.extend(offsets.iter().map(|it| it.0.clone()));
+                for ((topic, _), _) in offsets {
+                    self.committed
+                        .entry(group.clone())
+                        .or_default()
+                        .insert(topic.clone());
+                }
             }
             RecordedRequest::OffsetFetch { groups, .. } => {
-                for (group, partitions) in groups.iter().filter(|it| it.0 == config.group) {
-                    let consumed = self.consumed.entry(group.clone()).or_default();
-                    consumed.extend(partitions.iter().flatten().cloned());
-                }
+                let partitions = groups.iter().flat_map(|it| it.1.iter().flatten());
+                self.assigned.extend(partitions.map(|it| it.0.clone()));
             }
             _ => {}
         }
     }
 }
 
+fn event(instance: usize, text: String) -> Event {
+    Event {
+        instance,
+        text,
+        response: None,
+        is_withheld: false,
+        is_fault: false,
+        exchange: None,
+    }
+}
+
 fn fields(request: &RecordedRequest) -> String {
+    let batch = |it: &Sent| format!(" {} to {}-{}", it.count, it.at.0.escape_debug(), it.at.1);
     match request {
         RecordedRequest::EndTxn { commit: true, .. } => " commit".to_owned(),
         RecordedRequest::EndTxn { commit: false, .. } => " abort".to_owned(),
-        RecordedRequest::Produce { batches, .. } => batches
-            .iter()
-            .map(|it| format!(" {} to {}-{}", it.count, it.at.0.escape_debug(), it.at.1))
-            .join(","),
+        RecordedRequest::OffsetFetch {
+            require_stable: false,
+            ..
+        } => " without require_stable".to_owned(),
+        RecordedRequest::Produce { batches, .. } if batches.iter().all(|it| it.transactional) => {
+            batches.iter().map(batch).join(",")
+        }
+        RecordedRequest::Produce { batches, .. } => {
+            batches.iter().map(batch).join(",") + " (no transaction)"
+        }
         RecordedRequest::TxnOffsetCommit { offsets, .. }
         | RecordedRequest::OffsetCommit { offsets, .. } => offsets
             .iter()

@@ -1,9 +1,15 @@
 //! Hands the requests and responses that reach a proxy to the run's thread, which decides when each goes on.
 
+use std::collections::BTreeSet;
 use std::sync::mpsc::{self, Sender};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use fencepost_conformance::recording::{Interceptor, RecordedRequest, RecordedResponse};
-use kafka_protocol::messages::ApiKey;
+use bytes::Bytes;
+use fencepost_conformance::recording::{
+    Fetched, Interceptor, PartitionId, RecordedRequest, RecordedResponse, Sent,
+};
+use kafka_protocol::messages::{ApiKey, MetadataRequest, RequestHeader, TxnOffsetCommitRequest};
+use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
 use crate::fault::Step;
 
@@ -25,6 +31,37 @@ pub(crate) enum Body {
     OtherRequest,
     /// The first error code of a response, or 0.
     Response(i16),
+    /// The partitions of a Fetch response that have batches.
+    Delivery(Vec<Delivered>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Delivered {
+    pub(crate) partition: PartitionId,
+    pub(crate) next_offset: i64,
+    /// False if the batches are only markers.
+    pub(crate) has_records: bool,
+}
+
+impl Delivered {
+    fn of(fetched: &Fetched) -> Option<Self> {
+        Some(Self {
+            partition: fetched.at.clone(),
+            next_offset: fetched.batches.last()?.last + 1,
+            has_records: fetched.batches.iter().any(|it| it.marker.is_none()),
+        })
+    }
+}
+
+/// What a run's requests show beyond the fields of [`RecordedRequest`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Details {
+    /// API keys and versions.
+    pub(crate) versions: BTreeSet<(i16, i16)>,
+    /// The topics of Metadata requests.
+    pub(crate) looked_up: BTreeSet<String>,
+    /// Whether a TxnOffsetCommit had no group generation.
+    pub(crate) lacks_generation: bool,
 }
 
 impl Message {
@@ -49,6 +86,27 @@ impl Message {
         })
     }
 
+    /// Whether this is a Fetch response with records of these topics.
+    pub(crate) fn delivers(&self, topics: &[String]) -> bool {
+        let is_wanted = |it: &Delivered| it.has_records && topics.contains(&it.partition.0);
+        matches!(&self.body, Body::Delivery(all) if all.iter().any(is_wanted))
+    }
+
+    /// The batches of a Produce request.
+    pub(crate) fn batches(&self) -> &[Sent] {
+        match &self.body {
+            Body::Request(RecordedRequest::Produce { batches, .. }) => batches,
+            _ => &[],
+        }
+    }
+
+    pub(crate) fn is_offset_fetch(&self) -> bool {
+        matches!(
+            self.body,
+            Body::Request(RecordedRequest::OffsetFetch { .. })
+        )
+    }
+
     pub(crate) fn is_abort(&self) -> bool {
         matches!(
             self.body,
@@ -61,6 +119,7 @@ impl Message {
 pub(crate) struct Tap {
     pub(crate) instance: usize,
     pub(crate) messages: Sender<Message>,
+    pub(crate) details: Arc<Mutex<Details>>,
 }
 
 impl Tap {
@@ -76,7 +135,26 @@ impl Tap {
     }
 }
 
+fn decode<R: Decodable + HeaderVersion>(version: i16, frame: &Bytes) -> Option<R> {
+    let mut frame = frame.clone();
+    RequestHeader::decode(&mut frame, R::header_version(version)).ok()?;
+    R::decode(&mut frame, version).ok()
+}
+
 impl Interceptor for Tap {
+    fn inspect(&self, api_key: i16, version: i16, frame: &Bytes) {
+        let mut details = self.details.lock().unwrap_or_else(PoisonError::into_inner);
+        details.versions.insert((api_key, version));
+        if api_key == ApiKey::Metadata as i16 {
+            let topics = decode::<MetadataRequest>(version, frame).and_then(|it| it.topics);
+            let names = topics.into_iter().flatten().filter_map(|it| it.name);
+            details.looked_up.extend(names.map(|it| it.to_string()));
+        } else if api_key == ApiKey::TxnOffsetCommit as i16 {
+            let request = decode::<TxnOffsetCommitRequest>(version, frame);
+            details.lacks_generation |= request.is_some_and(|it| it.generation_id < 0);
+        }
+    }
+
     fn request(&self, api_key: i16, recorded: Option<(u64, &RecordedRequest)>) -> bool {
         match (ApiKey::try_from(api_key), recorded) {
             (Ok(api @ (ApiKey::JoinGroup | ApiKey::ConsumerGroupHeartbeat)), _) => {
@@ -100,7 +178,14 @@ impl Interceptor for Tap {
             RecordedResponse::Produce { written } => {
                 written.iter().map(|it| it.error).find(|it| *it != 0)
             }
-            RecordedResponse::Offsets { .. } | RecordedResponse::Fetch { .. } => None,
+            RecordedResponse::Offsets { groups } => groups
+                .iter()
+                .flat_map(|it| it.offsets.iter().map(|it| it.2).chain([it.error]))
+                .find(|it| *it != 0),
+            RecordedResponse::Fetch { partitions } => {
+                let delivered = partitions.iter().filter_map(Delivered::of).collect();
+                return self.submit(Some(exchange), Body::Delivery(delivered));
+            }
         };
         self.submit(Some(exchange), Body::Response(error.unwrap_or(0)))
     }

@@ -16,6 +16,11 @@ fn excerpt(run: &Run, length: usize) -> impl Iterator<Item = (usize, &Event)> + 
         .take(length)
 }
 
+fn response(event: &Event) -> Option<String> {
+    let suffix = if event.is_withheld { " (withheld)" } else { "" };
+    event.response.as_ref().map(|it| format!("{it}{suffix}"))
+}
+
 pub(super) fn text(run: &Run) -> String {
     let events = excerpt(run, 28);
     let requests = events.clone().filter(|(_, it)| it.response.is_some());
@@ -23,7 +28,7 @@ pub(super) fn text(run: &Run) -> String {
     let mut chart = String::new();
     for (index, event) in events {
         let Event { instance, text, .. } = event;
-        let line = match &event.response {
+        let line = match response(event) {
             Some(response) => format!(
                 "app {instance} -- {:-<width$}-> {response}",
                 format!("{text} ")
@@ -36,16 +41,17 @@ pub(super) fn text(run: &Run) -> String {
     chart
 }
 
-pub(super) fn svg(run: &Run) -> String {
-    let events = excerpt(run, 400);
+/// `id` must be unique within a page.
+pub(super) fn svg(run: &Run, length: usize, id: &str) -> String {
+    let events = excerpt(run, length);
     let broker = events.clone().map(|(_, it)| it.instance).max().unwrap_or(0);
     let step = |(index, event): (usize, &Event)| {
         let lane = event.instance - 1;
         let sender = event.response.as_ref().map(|_| lane);
-        let response = |it: &String| Response {
+        let arrow = |label: String| Response {
             lane,
-            label: it.clone(),
-            is_error: it != "ok",
+            is_error: label != "ok",
+            label,
         };
         let (label, notes) = match event.is_fault {
             true => ("Fault".to_owned(), vec![(Note::Fault, event.text.clone())]),
@@ -57,7 +63,7 @@ pub(super) fn svg(run: &Run) -> String {
             label,
             sender,
             sent_at: None,
-            responses: event.response.iter().map(response).collect(),
+            responses: response(event).into_iter().map(arrow).collect(),
             notes,
             is_marker: false,
             is_error: false,
@@ -79,5 +85,5 @@ pub(super) fn svg(run: &Run) -> String {
         at_end: vec![Vec::new(); broker + 1],
         steps,
     };
-    export::svg(&chart, run.description, "chaos")
+    export::svg(&chart, run.description, id)
 }

@@ -1,13 +1,15 @@
 //! `fencepost chaos`: tests an application for exactly-once processing.
 
 mod chart;
+mod html;
 mod report;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use fencepost_chaos::{Comparison, Config, InputRecord, Progress, Verdict};
+use fencepost_chaos::{Comparison, Experiment, InputRecord, Progress, Verdict};
 
-use crate::args::{Chaos, Compared};
+use crate::args::{Chaos, Compared, RecordsFormat};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
@@ -15,13 +17,20 @@ use fencepost_model::progress::{self, Pace};
 use fencepost_model::{input, traces};
 
 pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit, Failure> {
-    let config = config(args)?;
+    let experiment = experiment(args)?;
     open_files::allow_many();
     progress::note("Running the application without faults to learn its requests and output.");
     let pace = Pace::of(shows_progress);
     // The first call only starts the timer.
     pace.report(String::new);
-    let result = fencepost_chaos::test(&config, &|it| pace.report(|| bar(&it)));
+    let result = fencepost_chaos::run(&experiment, &|it| pace.report(|| bar(&it)));
+    if let Some(path) = &args.html {
+        let page = match &result {
+            Ok(report) => html::report(report, args),
+            Err(error) => html::error(&error.to_string(), args),
+        };
+        traces::write(path, &page)?;
+    }
     let result = result.map_err(|error| Failure::Usage(format!("nothing was checked: {error}")))?;
     match json {
         true => print_json(
@@ -32,7 +41,8 @@ pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit
     }
     for run in &result.runs {
         if let Some(directory) = &run.directory {
-            traces::write(&directory.join("chart.svg"), &chart::svg(run))?;
+            traces::write(&directory.join("chart.svg"), &chart::svg(run, 400, "chaos"))?;
+            traces::write(&directory.join("report.html"), &html::report(&result, args))?;
         }
     }
     if let Some(path) = &args.junit {
@@ -57,36 +67,72 @@ fn bar(
     format!("[{filled:<20}] {finished}/{planned} {fault}")
 }
 
-fn config(args: &Chaos) -> Result<Config, Failure> {
-    let mut config = Config::new(&args.command, &args.input, &args.output, &args.group);
+fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
+    let mut experiment = Experiment::new(&args.command);
+    experiment.inputs = distinct(&args.input);
+    experiment.outputs = distinct(&args.output);
+    experiment.group = args.group.clone();
     if let Some(count) = args.records {
-        config.records = InputRecord::numbered(count);
+        experiment.records = InputRecord::sample(count);
     }
     if let Some(path) = &args.records_from {
-        config.records = records(path, args.key_separator.as_deref())?;
+        experiment.records = match args.records_format {
+            None | Some(RecordsFormat::Lines) => lines(path, args.key_separator.as_deref())?,
+            Some(RecordsFormat::Json) => InputRecord::from_json(&text(path)?)
+                .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?,
+        };
     }
-    config.comparison = match (&args.compare_with, args.compare) {
-        (Some(command), _) => Comparison::Command(command.clone()),
-        (None, Compared::Record) => Comparison::Record,
-        (None, Compared::Key) => Comparison::Key,
-        (None, Compared::Value) => Comparison::Value,
-        (None, Compared::Latest) => Comparison::Latest,
+    experiment.records_command = args.records_command.clone();
+    experiment.value_filter = args.compare.and(args.compare_with.clone());
+    experiment.comparison = match args.compare {
+        None => args
+            .compare_with
+            .clone()
+            .map_or(Comparison::Record, Comparison::Command),
+        Some(Compared::Record) => Comparison::Record,
+        Some(Compared::Key) => Comparison::Key,
+        Some(Compared::Value) => Comparison::Value,
+        Some(Compared::Latest) => Comparison::Latest,
+        Some(Compared::Distinct) => Comparison::Distinct,
     };
-    config.partitions = args.partitions;
-    config.only = args.fault.clone();
-    config.skip = args.skip.clone();
-    config.keep_going = args.keep_going;
-    config.jobs = args.jobs.into();
-    config.budget = args.budget.unwrap_or(config.budget);
-    config.hold = args.hold;
-    config.stall_timeout = args.stall_timeout.unwrap_or(config.stall_timeout);
-    config.broker_settings = args.set.clone();
-    config.artifacts = args.artifacts.clone().unwrap_or(config.artifacts);
-    Ok(config)
+    experiment.setup = args.setup.clone();
+    experiment.verify = args.verify.clone();
+    experiment.listen = args.listen;
+    experiment.seed = args.seed.unwrap_or(experiment.seed);
+    experiment.require_complete = args.require_complete;
+    experiment.partitions = args.partitions;
+    experiment.only = args.fault.clone();
+    experiment.skip = args.skip.clone();
+    experiment.keep_going = args.keep_going;
+    experiment.jobs = args.jobs.into();
+    experiment.budget = args.budget.unwrap_or(experiment.budget);
+    experiment.hold = args.hold;
+    experiment.stall_timeout = args.stall_timeout.unwrap_or(experiment.stall_timeout);
+    experiment.broker_settings = args.set.clone();
+    experiment.artifacts = args.artifacts.clone().unwrap_or(experiment.artifacts);
+    Ok(experiment)
 }
 
-fn records(path: &Path, separator: Option<&str>) -> Result<Vec<InputRecord>, Failure> {
-    let text = input::small_text(path)?;
+fn distinct(topics: &[String]) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    topics
+        .iter()
+        .filter(|it| seen.insert(*it))
+        .cloned()
+        .collect()
+}
+
+fn text(path: &Path) -> Result<String, Failure> {
+    input::small_text(path).map_err(|failure| match failure {
+        Failure::File { ref source, .. } if source.raw_os_error().is_none() => Failure::Usage(format!(
+            "{failure}. Binary records need --records-format json with value_base64, or --records-command"
+        )),
+        _ => failure,
+    })
+}
+
+fn lines(path: &Path, separator: Option<&str>) -> Result<Vec<InputRecord>, Failure> {
+    let text = text(path)?;
     let lines = (1..)
         .zip(text.lines())
         .filter(|(_, it)| !it.trim().is_empty());

@@ -1,6 +1,7 @@
 //! The report as text, JSON and JUnit XML.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::time::Duration;
 
 use fencepost_chaos::{Report, Run, Status, Verdict};
@@ -8,7 +9,7 @@ use fencepost_junit as junit;
 use serde_json::{Value, json};
 
 use super::chart;
-use crate::args::Chaos;
+use crate::args::{Chaos, Compared};
 use fencepost_model::numbers::{seconds, several};
 
 /// Longer lists are complete only in JSON.
@@ -18,7 +19,7 @@ fn count(report: &Report, status: Status) -> usize {
     report.runs.iter().filter(|it| it.status == status).count()
 }
 
-fn name(run: &Run) -> &str {
+pub(super) fn name(run: &Run) -> &str {
     run.fault.as_deref().unwrap_or("without a fault")
 }
 
@@ -40,30 +41,49 @@ pub(super) fn text(report: &Report, args: &Chaos) -> String {
         text += &format!("untested: {faults} ({reason})\n");
     }
     text.extend(report.warnings.iter().map(|it| format!("warning: {it}\n")));
-    let verdict = match report.verdict {
+    if args.require_complete
+        && report.verdict == Verdict::Inconclusive
+        && count(report, Status::Untested) > 0
+    {
+        text +=
+            "--require-complete: test every fault, or leave the untested ones out with --skip\n";
+    }
+    text + &format!("{}: {}\n", verdict(report, args), counts(report, args))
+}
+
+pub(super) fn verdict(report: &Report, args: &Chaos) -> &'static str {
+    match report.verdict {
+        Verdict::ExactlyOnce if matches!(args.compare, Some(Compared::Distinct)) => {
+            "At least once in every tested run"
+        }
         Verdict::ExactlyOnce => "Exactly once in every tested run",
         Verdict::Violation => "Violation found",
         _ => "Inconclusive",
-    };
-    let counts = [
-        Status::Passed,
-        Status::Failed,
-        Status::Hung,
-        Status::Inconclusive,
-        Status::Untested,
-    ]
-    .map(|it| (count(report, it), it));
+    }
+}
+
+pub(super) fn status(status: Status) -> String {
+    format!("{status:?}").to_lowercase()
+}
+
+pub(super) fn counts(report: &Report, args: &Chaos) -> String {
+    use Status::*;
+    let counts =
+        [Passed, Failed, Hung, Inconclusive, Untested].map(|it| (count(report, it), status(it)));
     let counts = counts
         .iter()
         .filter(|it| it.0 > 0)
-        .map(|(count, status)| format!("{count} {status:?}").to_lowercase());
-    let (counts, records) = (
+        .map(|(count, status)| format!("{count} {status}"));
+    let facts = [
+        (!args.output.is_empty()).then(|| several(report.expected_records, "output record")),
+        args.verify.as_ref().map(|_| "--verify".to_owned()),
+        Some(seconds(report.seconds)),
+    ];
+    let facts = Vec::from_iter(facts.into_iter().flatten());
+    format!(
+        "{} ({})",
         Vec::from_iter(counts).join(", "),
-        several(report.expected_records, "output record"),
-    );
-    text + &format!(
-        "{verdict}: {counts} ({records}, {})\n",
-        seconds(report.seconds)
+        facts.join(", ")
     )
 }
 
@@ -84,25 +104,32 @@ fn details(run: &Run, args: &Chaos) -> String {
             text += &format!("    and {} more\n", violation.records.len() - LISTED);
         }
     }
-    if let Some(fix) = run.fix {
-        text += &format!("\n{}\n  Usual fix: {fix}\n", chart::text(run));
+    if run.status == Status::Failed {
+        text += &format!("\n{}\n", chart::text(run));
     }
+    text.extend(run.fix.map(|it| format!("  Usual fix: {it}\n")));
     text.extend(
         run.directory
             .iter()
-            .map(|it| format!("  Logs and chart.svg: {}\n", it.display())),
+            .map(|it| format!("  Logs, chart.svg and report.html: {}\n", it.display())),
     );
     text + &format!("  Replay: {}\n", replay(run, args))
 }
 
 /// The shell command that repeats one run.
-fn replay(run: &Run, args: &Chaos) -> String {
+pub(super) fn replay(run: &Run, args: &Chaos) -> String {
+    command(run.fault.as_deref(), args)
+}
+
+/// The shell command that tests the same application on the same input, with one fault or all.
+pub(super) fn command(fault: Option<&str>, args: &Chaos) -> String {
+    let list = |it: &[String]| (!it.is_empty()).then(|| it.join(","));
     let time = |it: Duration| format!("{}s", it.as_secs());
-    let compare = format!("{:?}", args.compare).to_lowercase();
+    let word = |it: &dyn Debug| format!("{it:?}").to_lowercase();
     let options = [
-        ("input", Some(args.input.clone())),
-        ("output", Some(args.output.join(","))),
-        ("group", Some(args.group.clone())),
+        ("input", list(&args.input)),
+        ("output", list(&args.output)),
+        ("group", args.group.clone()),
         ("records", args.records.map(|it| it.to_string())),
         (
             "records-from",
@@ -110,14 +137,20 @@ fn replay(run: &Run, args: &Chaos) -> String {
                 .as_ref()
                 .map(|it| it.display().to_string()),
         ),
+        ("records-format", args.records_format.map(|it| word(&it))),
         ("key-separator", args.key_separator.clone()),
+        ("records-command", args.records_command.clone()),
+        ("setup", args.setup.clone()),
+        ("verify", args.verify.clone()),
+        ("listen", args.listen.map(|it| it.to_string())),
+        ("seed", args.seed.map(|it| it.to_string())),
         ("partitions", args.partitions.map(|it| it.to_string())),
-        ("compare", Some(compare).filter(|it| it != "record")),
+        ("compare", args.compare.map(|it| word(&it))),
         ("compare-with", args.compare_with.clone()),
         ("budget", args.budget.map(time)),
         ("hold", args.hold.map(time)),
         ("stall-timeout", args.stall_timeout.map(time)),
-        ("fault", run.fault.clone()),
+        ("fault", fault.map(str::to_owned)),
     ];
     let settings = args.set.iter().map(|it| ("set", Some(it.clone())));
     // Only NUL cannot be quoted, and no argument contains it.

@@ -1,0 +1,156 @@
+//! The report as one self-contained page. It has no scripts, and its policy forbids them.
+
+use fencepost_chaos::{Report, Run, Status, Verdict};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use super::{chart, report};
+use crate::args::Chaos;
+
+/// Longer lists are complete only in JSON.
+const LISTED: usize = 100;
+const CHART_EVENTS: usize = 32;
+
+pub(super) fn report(result: &Report, args: &Chaos) -> String {
+    let class = match result.verdict {
+        Verdict::ExactlyOnce => "passed",
+        Verdict::Violation => "failed",
+        _ => "inconclusive",
+    };
+    let runs = || result.runs.iter().enumerate();
+    let mut untested: Vec<(&str, Vec<&str>)> = Vec::new();
+    for run in result
+        .runs
+        .iter()
+        .filter(|it| it.status == Status::Untested)
+    {
+        let reason = run.reason.as_deref().unwrap_or_default();
+        match untested.iter_mut().find(|it| it.0 == reason) {
+            Some((_, faults)) => faults.push(report::name(run)),
+            None => untested.push((reason, vec![report::name(run)])),
+        }
+    }
+    let body = html! {
+        p { (report::counts(result, args)) }
+        pre { (report::command(None, args)) }
+        @if !result.warnings.is_empty() {
+            h2 { "Warnings" }
+            ul { @for warning in &result.warnings { li { (warning) } } }
+        }
+        h2 { "Faults" }
+        (matrix(result))
+        @for (reason, faults) in untested {
+            details { summary { (faults.len()) " untested: " (reason) } p { (faults.join(", ")) } }
+        }
+        @for (index, run) in runs().filter(|it| has_section(it.1)) { (section(index, run, args)) }
+    };
+    page(report::verdict(result, args), class, &body)
+}
+
+/// Replaces an earlier report, which could otherwise be taken for this one.
+pub(super) fn error(message: &str, args: &Chaos) -> String {
+    let body = html! { pre { (report::command(None, args)) } pre { (message) } };
+    page("Nothing was checked", "inconclusive", &body)
+}
+
+fn page(title: &str, class: &str, body: &Markup) -> String {
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
+                title { "fencepost chaos: " (title) }
+                style { (PreEscaped(include_str!("report.css"))) }
+            }
+            body { h1 class=(class) { (title) } (body) }
+        }
+    };
+    page.into_string()
+}
+
+fn has_section(run: &Run) -> bool {
+    !matches!(run.status, Status::Passed | Status::Untested)
+}
+
+/// A fault's kind, request and position.
+fn coordinates(run: &Run) -> (&str, &str, &str) {
+    let name = report::name(run);
+    let (kind, rest) = name.split_once('@').unwrap_or((name, ""));
+    let (request, position) = rest.split_once(':').unwrap_or((rest, ""));
+    (kind, request, position)
+}
+
+fn matrix(result: &Report) -> Markup {
+    const REQUESTS: [&str; 9] = [
+        "",
+        "InitProducerId",
+        "Fetch",
+        "AddPartitionsToTxn",
+        "Produce",
+        "AddOffsetsToTxn",
+        "TxnOffsetCommit",
+        "EndTxn",
+        "OffsetCommit",
+    ];
+    let all: Vec<_> = result.runs.iter().map(coordinates).collect();
+    let requests = REQUESTS
+        .into_iter()
+        .filter(|request| all.iter().any(|it| it.1 == *request));
+    let mut kinds = Vec::new();
+    for (kind, ..) in &all {
+        if !kinds.contains(kind) {
+            kinds.push(*kind);
+        }
+    }
+    let cell = |kind, request| {
+        let runs = result.runs.iter().zip(&all).enumerate();
+        html! {
+            @for (index, (run, (.., position))) in runs.filter(|(_, (_, it))| (it.0, it.1) == (kind, request)) {
+                a class=(report::status(run.status)) href=[has_section(run).then(|| format!("#run-{index}"))]
+                    title=(run.reason.as_deref().unwrap_or(run.description)) {
+                    (report::status(run.status))
+                    @if !position.is_empty() { " " small { (position) } }
+                }
+            }
+        }
+    };
+    html! {
+        div.scroll { table {
+            tr { th {} @for request in requests.clone() { th scope="col" { (if request.is_empty() { "No request" } else { request }) } } }
+            @for kind in kinds {
+                tr { th scope="row" { (kind) } @for request in requests.clone() { td { (cell(kind, request)) } } }
+            }
+        } }
+    }
+}
+
+fn section(index: usize, run: &Run, args: &Chaos) -> Markup {
+    let (status, id) = (report::status(run.status), format!("run-{index}"));
+    html! {
+        section id=(id) {
+            h2 { span class=(status) { (status) } " " code { (report::name(run)) } }
+            p { "Fault: " (run.description) "." }
+            @if let Some(reason) = &run.reason { pre { (reason) } }
+            @for violation in &run.violations {
+                h3 { (violation.message) }
+                @if !violation.records.is_empty() {
+                    pre.list {
+                        @for record in violation.records.iter().take(LISTED) { (format!("{record:.500}\n")) }
+                        @if violation.records.len() > LISTED { "and " (violation.records.len() - LISTED) " more" }
+                    }
+                }
+            }
+            @if let Some(fix) = run.fix { p.fix { strong { "Usual fix: " } (fix) } }
+            h3 { "Replay" }
+            pre { (report::replay(run, args)) }
+            @if !run.events.is_empty() {
+                h3 { "Requests around the fault" }
+                div.scroll { (PreEscaped(chart::svg(run, CHART_EVENTS, &id))) }
+            }
+            @for (instance, log) in (1..).zip(&run.logs).filter(|it| !it.1.is_empty()) {
+                details { summary { "End of the log of app " (instance) } pre { (log) } }
+            }
+        }
+    }
+}

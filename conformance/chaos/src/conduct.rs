@@ -1,0 +1,82 @@
+//! How the application handled transactions and errors in one run. This is the evidence for naming a cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencepost_broker::protocol::ErrorCode;
+use fencepost_conformance::recording::RecordedRequest;
+use kafka_protocol::ResponseError;
+
+#[derive(Debug, Default)]
+pub(crate) struct Conduct {
+    /// The last error of each instance that a client library passes on to the application instead of retrying.
+    pub(crate) surfaced_errors: BTreeMap<usize, String>,
+    /// The instances that have had a Produce rejected, and have not aborted since.
+    failed_sends: BTreeSet<usize>,
+    /// The instances that have aborted, or whose transaction has failed.
+    interrupted: BTreeSet<usize>,
+    /// Whether the open transaction of each transactional ID has offsets.
+    open: BTreeMap<String, bool>,
+    /// Whether an instance went on to commit, or to produce without a transaction, after a rejected Produce.
+    pub(crate) ignored_failed_send: bool,
+    /// Whether an instance committed again after an abort, without a restart.
+    pub(crate) continued_after_abort: bool,
+    /// Whether a transaction committed records without offsets.
+    pub(crate) committed_without_offsets: bool,
+    /// Whether an OffsetFetch did not require stable offsets.
+    pub(crate) fetched_unstable_offsets: bool,
+}
+
+impl Conduct {
+    pub(crate) fn has_pending_offsets(&self) -> bool {
+        self.open.values().any(|it| *it)
+    }
+
+    /// Takes note of a request that the broker has processed.
+    pub(crate) fn observe(&mut self, instance: usize, request: &RecordedRequest, code: i16) {
+        if let Some(error) = ResponseError::try_from_code(code) {
+            if !error.is_retriable() && error != ResponseError::ConcurrentTransactions {
+                self.surfaced_errors
+                    .insert(instance, ErrorCode(code).name());
+                match request {
+                    RecordedRequest::Produce { .. } => self.failed_sends.insert(instance),
+                    _ => self.interrupted.insert(instance),
+                };
+            }
+            return;
+        }
+        let has_failed_send = self.failed_sends.contains(&instance);
+        match request {
+            RecordedRequest::Produce { id: Some(id), .. } => {
+                _ = self.open.entry(id.clone()).or_default()
+            }
+            RecordedRequest::TxnOffsetCommit { id, .. } => _ = self.open.insert(id.clone(), true),
+            RecordedRequest::EndTxn {
+                id, commit: true, ..
+            } => {
+                self.committed_without_offsets |= self.open.remove(id) == Some(false);
+                self.ignored_failed_send |= has_failed_send;
+                self.continued_after_abort |= self.interrupted.contains(&instance);
+            }
+            RecordedRequest::EndTxn {
+                id, commit: false, ..
+            } => {
+                self.open.remove(id);
+                self.failed_sends.remove(&instance);
+                self.interrupted.insert(instance);
+            }
+            RecordedRequest::InitProducerId { id: Some(id), .. } => {
+                self.open.remove(id);
+                if self.failed_sends.remove(&instance) {
+                    self.interrupted.insert(instance);
+                }
+            }
+            RecordedRequest::Produce { id: None, .. } | RecordedRequest::OffsetCommit { .. } => {
+                self.ignored_failed_send |= has_failed_send;
+            }
+            RecordedRequest::OffsetFetch { require_stable, .. } => {
+                self.fetched_unstable_offsets |= !require_stable
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,328 @@
+//! How each fault is injected, and the evidence that it has fired.
+
+mod handover;
+mod processing;
+
+use std::cell::Cell;
+use std::time::{Duration, Instant};
+
+use fencepost::client::Api;
+use fencepost::error_code::ErrorCode;
+use fencepost_broker::testing::Refusal;
+use fencepost_conformance::recording::Sent;
+
+use crate::error::Result;
+use crate::fault::{Fault, Kind, Position, Step};
+use crate::input::{Input, Schedule};
+use crate::session::Session;
+use crate::traffic::{Body, Message};
+
+/// The input arrives in this many waves, so that there are transactions before, during and after the fault.
+const WAVES: usize = 4;
+/// Longer than the default `request.timeout.ms`. A commit with an unknown outcome is worth the wait.
+const HOLD_END_TXN: Duration = Duration::from_secs(35);
+const HOLD_OTHER: Duration = Duration::from_secs(3);
+/// Longer than the default `auto.commit.interval.ms`.
+const KILL_DELAY: Duration = Duration::from_secs(6);
+/// Time for other threads to react while a request is held.
+const REACTION: Duration = Duration::from_secs(1);
+/// The time between SIGTERM and SIGKILL, as with `docker stop`.
+const GRACE: Duration = Duration::from_secs(10);
+
+/// `Err` is the reason why the fault has not fired.
+pub(crate) type Fired = std::result::Result<(), String>;
+
+fn fired_if(has_fired: bool, otherwise: &str) -> Result<Fired> {
+    Ok(has_fired.then_some(()).ok_or_else(|| otherwise.to_owned()))
+}
+
+/// The waves of a run's input.
+pub(crate) fn waves(input: &Input, fault: Option<&Fault>) -> Schedule {
+    let count = match fault.map(|it| (it.kind, it.step)) {
+        Some((Kind::Kill, Some(Step::Fetch))) => processing::KILLS + 1,
+        _ => WAVES,
+    };
+    let isolated = fault.and_then(|it| match it.position {
+        Position::Record(number) => Some((number - 1).min(input.records.len())),
+        Position::Usual | Position::First | Position::Topic(_) => None,
+    });
+    input.waves(count, isolated)
+}
+
+/// Runs the application up to the fault's request, and injects the fault.
+///
+/// Also returns the index of the first input record that was not known to be committed by then.
+pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired, usize)> {
+    let Some(step) = fault.step else {
+        session.trace.fault(1, fault.description(), None);
+        return Ok((Ok(()), session.context.input.records.len()));
+    };
+    let seen = Cell::new(0);
+    let is_wanted = |session: &Session<'_>, it: &Message| {
+        let is_step = match step {
+            Step::Fetch => it.delivers(&session.context.experiment.inputs),
+            _ => it.step() == Some(step) && !it.is_abort(),
+        };
+        is_step
+            && is_due(
+                session,
+                &fault.position,
+                step,
+                it,
+                seen.replace(seen.get() + 1),
+            )
+    };
+    let quiet = match session.context.profile.is_atomic {
+        true => session.timeouts.idle,
+        false => session.timeouts.linger,
+    };
+    let Some(request) =
+        session.forward_until(is_wanted, |it| it.is_stalled() || it.is_settled(quiet))?
+    else {
+        return Ok((
+            Err("the application did not send the request".to_owned()),
+            0,
+        ));
+    };
+    let first_affected = session.upstream.barriers.last().copied().unwrap_or(0);
+    session
+        .trace
+        .fault(request.instance, fault.description(), Some(&request));
+    session.reserved_waves = 1;
+    session.progress.reset_timer();
+    let fired = inject_at(session, fault, step, request)?;
+    session.reserved_waves = 0;
+    session.progress.reset_timer();
+    Ok((fired, first_affected))
+}
+
+/// `earlier` is the number of requests of this type before this one.
+fn is_due(
+    session: &Session<'_>,
+    position: &Position,
+    step: Step,
+    request: &Message,
+    earlier: usize,
+) -> bool {
+    let (input, profile, upstream) = (
+        session.context.input,
+        session.context.profile,
+        &session.upstream,
+    );
+    let has_input = !input.records.is_empty();
+    match position {
+        Position::First => true,
+        Position::Usual if step == Step::InitProducerId => true,
+        Position::Usual if has_input => {
+            upstream.waves_sent > 1 + usize::from(input.table > 0) || upstream.waves_left() == 0
+        }
+        Position::Usual => earlier >= profile.requests.get(&step).map_or(0, |it| it / WAVES),
+        Position::Record(number) if has_input => upstream.records_sent >= *number,
+        Position::Record(number) => session.trace.produced.values().sum::<usize>() >= *number,
+        Position::Topic(topic) => request.batches().iter().any(|it| {
+            it.at.0 == *topic && !(it.transactional && profile.plain_topics.contains(topic))
+        }),
+    }
+}
+
+fn inject_at(
+    session: &mut Session<'_>,
+    fault: &Fault,
+    step: Step,
+    request: Message,
+) -> Result<Fired> {
+    match fault.kind {
+        Kind::AbortedInput => unreachable!("aborted input has no step"),
+        Kind::Kill if step == Step::Fetch => processing::kill_repeatedly(session, request).map(Ok),
+        Kind::Sigterm => terminate(session, step, request).map(Ok),
+        Kind::RetriableError => reject(session, request, &fault.position, step.retriable_error()),
+        Kind::AbortableError => reject(session, request, &fault.position, step.abortable_error()),
+        Kind::LostResponse => withhold(session, request, |_, _dropped| Ok(Ok(()))),
+        Kind::Kill => withhold(session, request, |session, response| {
+            session.kill(response.instance, "is killed").map(Ok)
+        }),
+        Kind::BrokerRestart => withhold(session, request, |session, _dropped| {
+            session.cluster.restart().map(Ok)
+        }),
+        Kind::HeldResponse => {
+            let original = request.body.clone();
+            withhold(session, request, |session, response| {
+                hold(session, step, &original, response)
+            })
+        }
+        Kind::DelayedKill => kill_later(session, &request),
+        Kind::TransactionTimeout if !session.cluster.open_transactions()?.is_empty() => {
+            session.cluster.control.expire_transactions()?;
+            request.forward();
+            Ok(Ok(()))
+        }
+        // This request opens the transaction.
+        Kind::TransactionTimeout => once_applied(session, request, |session, response| {
+            let is_open = !session.cluster.open_transactions()?.is_empty();
+            session.cluster.control.expire_transactions()?;
+            response.forward();
+            fired_if(is_open, "no transaction was open")
+        }),
+        Kind::CoordinatorMove => {
+            session.cluster.control.set_coordinator_available(false)?;
+            let response = exchange(session, request)?;
+            session.cluster.control.set_coordinator_available(true)?;
+            fired_if(
+                response.map(Message::forward).is_some(),
+                "the request got no response",
+            )
+        }
+        Kind::SessionTimeout => {
+            session.cluster.control.expire_sessions()?;
+            request.forward();
+            fired_if(session.trace.has_joined, "the consumer was not in a group")
+        }
+        Kind::Rebalance => handover::rebalance(session, request),
+        Kind::Takeover => handover::take_over(session, request),
+        Kind::PendingOffsets => handover::with_pending_offsets(session, request),
+    }
+}
+
+/// Forwards a request, and intercepts its response.
+fn exchange(session: &mut Session<'_>, request: Message) -> Result<Option<Message>> {
+    let (instance, exchange) = (request.instance, request.exchange);
+    request.forward();
+    session.forward_until(
+        |_, it| it.exchange == exchange,
+        |it| it.is_stalled() || !it.instances.is_running(instance),
+    )
+}
+
+/// Forwards a request, and passes its response to `then` if it reports success.
+fn once_applied(
+    session: &mut Session<'_>,
+    request: Message,
+    then: impl FnOnce(&mut Session<'_>, Message) -> Result<Fired>,
+) -> Result<Fired> {
+    match exchange(session, request)? {
+        Some(response) if response.body == Body::Response(0) => then(session, response),
+        Some(response) => {
+            response.forward();
+            fired_if(false, "the request failed by itself")
+        }
+        None => fired_if(false, "the request got no response"),
+    }
+}
+
+/// As [`once_applied`], for a fault that does not pass the response on at once.
+fn withhold(
+    session: &mut Session<'_>,
+    request: Message,
+    then: impl FnOnce(&mut Session<'_>, Message) -> Result<Fired>,
+) -> Result<Fired> {
+    once_applied(session, request, |session, response| {
+        session.trace.withhold(&response);
+        then(session, response)
+    })
+}
+
+fn reject(
+    session: &mut Session<'_>,
+    request: Message,
+    position: &Position,
+    error: Option<(Api, ErrorCode)>,
+) -> Result<Fired> {
+    let (api, code) = error.expect("the plan has only steps with such an error");
+    let mut refusal = Refusal::next(api, code);
+    // Our own writes to the input topic must not use it up.
+    let is_meant = |it: &&Sent| !matches!(position, Position::Topic(topic) if *topic != it.at.0);
+    if let Some(batch) = request.batches().iter().find(is_meant) {
+        refusal = refusal.at(&batch.at.0, batch.at.1);
+    }
+    session.cluster.control.refuse(refusal)?;
+    if let Some(response) = exchange(session, request)? {
+        response.forward();
+    }
+    fired_if(
+        session.cluster.control.pending_refusals()? == 0,
+        "the request failed by itself",
+    )
+}
+
+/// Holds a response, and those to its retries, until the application gives the request up.
+fn hold(
+    session: &mut Session<'_>,
+    step: Step,
+    original: &Body,
+    response: Message,
+) -> Result<Fired> {
+    let default = if step == Step::EndTxn {
+        HOLD_END_TXN
+    } else {
+        HOLD_OTHER
+    };
+    let (limit, start) = (
+        session.context.experiment.hold.unwrap_or(default),
+        Instant::now(),
+    );
+    let instance = response.instance;
+    let (mut held, mut retries, mut gave_up) = (vec![response], Vec::new(), false);
+    while !gave_up && start.elapsed() < limit {
+        match session.next()? {
+            Some(message) if retries.contains(&message.exchange) => held.push(message),
+            Some(message) => {
+                if message.body == *original {
+                    retries.push(message.exchange);
+                } else {
+                    gave_up = message.is_abort() || message.step() == Some(Step::InitProducerId);
+                }
+                message.forward();
+            }
+            None => {}
+        }
+        gave_up |= !session.instances.is_running(instance);
+    }
+    held.into_iter().for_each(Message::forward);
+    fired_if(
+        gave_up || !retries.is_empty(),
+        &format!("no timeout was observed in {limit:?}; raise --hold"),
+    )
+}
+
+/// Gives a background thread time to commit offsets for output that never commits.
+fn kill_later(session: &mut Session<'_>, lost: &Message) -> Result<Fired> {
+    let (instance, step, start) = (lost.instance, lost.step(), Instant::now());
+    let delay = if step == Some(Step::OffsetCommit) {
+        REACTION
+    } else {
+        KILL_DELAY
+    };
+    let is_over = |it: &Session<'_>| start.elapsed() > delay || !it.instances.is_running(instance);
+    let mut retries = Vec::new();
+    while let Some(retry) =
+        session.forward_until(|_, it| it.step() == step && !it.is_abort(), is_over)?
+    {
+        retries.push(retry);
+    }
+    if session.instances.is_running(instance) {
+        session.kill(instance, "is killed")?;
+    }
+    Ok(Ok(()))
+}
+
+/// Holds the request briefly, so that a shutdown handler on another thread finds the work unfinished.
+fn terminate(session: &mut Session<'_>, step: Step, request: Message) -> Result<()> {
+    let (instance, start) = (request.instance, Instant::now());
+    let has_exited = |it: &Session<'_>| !it.instances.is_running(instance);
+    if step == Step::Fetch {
+        request.forward();
+        session.run_for(Duration::from_millis(5))?;
+        session.instances.terminate(instance);
+    } else {
+        session.instances.terminate(instance);
+        session.run_until(|it| has_exited(it) || start.elapsed() > REACTION)?;
+        if !has_exited(session) {
+            request.forward();
+        }
+    }
+    session.run_until(|it| has_exited(it) || start.elapsed() > GRACE)?;
+    if !has_exited(session) {
+        session.kill(instance, "is killed: it has not exited after SIGTERM")?;
+    }
+    Ok(())
+}

@@ -1,0 +1,164 @@
+//! One fault's verdict, with the checks that keep a slow or nondeterministic application from being blamed for it.
+
+use std::time::Instant;
+
+use itertools::Itertools;
+
+use crate::advice;
+use crate::attempt::{Attempt, Conditions, attempt};
+use crate::baseline::Baseline;
+use crate::context::{Context, MARGIN, Tracking};
+use crate::discovery::discover;
+use crate::error::{Error, Result};
+use crate::fault::Fault;
+use crate::input::Order;
+use crate::outcome::Outcome;
+use crate::report::{Run, Status};
+use crate::upstream::Prelude;
+use crate::violation::{Violation, ViolationKind};
+
+/// Without a fault, the application is only restarted.
+pub(crate) fn trial(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Run {
+    let start = Instant::now();
+    let result = match judge(baseline, fault) {
+        // Another socket can take the broker's port while it restarts.
+        Err(Error::Start(_)) => judge(baseline, fault),
+        result => result,
+    };
+    let mut run = result.unwrap_or_else(|error| {
+        let status = match error {
+            Error::OutOfTime => Status::Untested,
+            _ => Status::Inconclusive,
+        };
+        Run::new(fault, status, Some(error.to_string()))
+    });
+    run.seconds = start.elapsed().as_secs_f64();
+    run
+}
+
+fn judge(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> {
+    let (context, mut expected) = (baseline.context(), baseline.expected());
+    let conditions = Conditions::disturbed(context, fault);
+    let mut result = attempt(context, expected, conditions.clone())?;
+    let shifted;
+    if result.status == Status::Failed && conditions.prelude == Prelude::Aborted {
+        // The aborted records have shifted the input's offsets, which the results may contain.
+        shifted = discover(context, Prelude::Gap)?;
+        if shifted.1.is_some() || shifted.0.outcome.failure().is_some() {
+            let reason = "the application or --verify fails on gaps in the input's offsets, even without aborted records";
+            return Ok(Run::new(fault, Status::Untested, Some(reason.to_owned())));
+        }
+        if shifted.0.outcome.disagreement(expected, 0).is_some() {
+            expected = &shifted.0.outcome;
+            result = attempt(context, expected, conditions.clone())?;
+        }
+    }
+    let confirmation = confirm(context, expected, conditions, &mut result);
+    let mut run = Run::new(fault, result.status, result.reason);
+    run.violations = result.violations;
+    match confirmation {
+        Ok(()) => advice::diagnose(
+            &mut run,
+            fault,
+            &result.observation,
+            &baseline.first,
+            context.experiment,
+        ),
+        Err(doubt) => (run.status, run.reason) = (Status::Inconclusive, Some(doubt.to_string())),
+    }
+    if !matches!(run.status, Status::Passed | Status::Untested) {
+        run.attach(
+            result.observation.trace.events,
+            result.observation.directory,
+        );
+    }
+    Ok(run)
+}
+
+/// Repeats a run that made no progress with a longer timeout. Then checks that the application passes, in time, without the fault.
+fn confirm(
+    context: Context<'_>,
+    expected: &Outcome,
+    conditions: Conditions<'_>,
+    failed: &mut Attempt,
+) -> Result<()> {
+    let conclusive = context.timeouts().conclusive;
+    let prelude = match conditions.prelude {
+        Prelude::Aborted | Prelude::Gap => Prelude::Gap,
+        Prelude::Nothing => Prelude::Nothing,
+    };
+    if failed
+        .violations
+        .iter()
+        .any(|it| it.kind == ViolationKind::NoProgress)
+    {
+        let patient = Conditions {
+            stall: conclusive,
+            ..conditions
+        };
+        *failed = attempt(context, expected, patient)?;
+    }
+    if failed.status != Status::Failed {
+        return Ok(());
+    }
+    if let Some(request) = failed
+        .observation
+        .unsupported
+        .first()
+        .filter(|_| failed.has_timed_out)
+    {
+        return Err(Error::Setup(format!("the application sent {request}")));
+    }
+    let partitions = context
+        .input
+        .records
+        .iter()
+        .map(|it| &it.0)
+        .unique()
+        .count();
+    for control in controls(context, failed, prelude) {
+        let control = attempt(context, expected, control)?.observation;
+        if let Some(problem) = control.outcome.disagreement(expected, partitions) {
+            return Err(Error::Setup(problem));
+        }
+        if failed.has_timed_out && control.progress.longest_gap * MARGIN > conclusive {
+            return Err(Error::Setup(
+                "the application has slowed down even without faults; raise --stall-timeout"
+                    .to_owned(),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// A fault may change the order in which the application meets its partitions. Kafka promises none, so the control runs vary it.
+fn controls(context: Context<'_>, failed: &Attempt, prelude: Prelude) -> Vec<Conditions<'static>> {
+    let mut usual = Conditions {
+        prelude,
+        ..Conditions::undisturbed(context)
+    };
+    if context.experiment.verify.is_some() {
+        usual.quiet = context.timeouts().linger;
+    }
+    let orders = [Order::Descending, Order::Ascending].into_iter();
+    let schedules = orders.map(|it| {
+        context
+            .input
+            .by_partition(&failed.barriers, failed.first_affected, it)
+    });
+    let control = |waves| Conditions {
+        waves,
+        ..usual.clone()
+    };
+    let mut controls = schedules.dedup().map(control).collect_vec();
+    // The runs without faults may have ended before a timer that the disturbance has brought forward.
+    let may_be_late = |it: &Violation| match it.kind {
+        ViolationKind::UnexpectedOutput => !context.profile.is_atomic,
+        ViolationKind::ExternalEffect => context.profile.tracking == Tracking::Fetches,
+        _ => false,
+    };
+    if failed.violations.iter().any(may_be_late) {
+        controls[0].quiet = usual.stall;
+    }
+    controls
+}

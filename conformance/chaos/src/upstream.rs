@@ -1,0 +1,117 @@
+//! The producer of a run's input.
+
+use std::collections::BTreeMap;
+
+use fencepost::batch::NewRecord;
+use fencepost_conformance::recording::PartitionId;
+use itertools::Itertools;
+
+use crate::cluster::Cluster;
+use crate::error::Result;
+use crate::input::{Input, InputRecord, Schedule};
+
+/// The number of records in the aborted transaction.
+const ABORTED: usize = 10;
+
+/// What precedes the input in its partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Prelude {
+    Nothing,
+    /// An aborted copy of some input. It is valid input, so the application cannot filter it out.
+    Aborted,
+    /// Unused offsets in the place of [`Self::Aborted`], so that the input has the same offsets in a run without the fault.
+    Gap,
+}
+
+#[derive(Debug)]
+pub(crate) struct Upstream<'a> {
+    input: &'a Input,
+    waves: Schedule,
+    pub(crate) waves_sent: usize,
+    pub(crate) records_sent: usize,
+    /// The offset after the last record of each partition.
+    pub(crate) ends: BTreeMap<PartitionId, i64>,
+    /// The numbers of records that were all committed before the next was sent.
+    pub(crate) barriers: Vec<usize>,
+}
+
+impl<'a> Upstream<'a> {
+    pub(crate) fn start(
+        input: &'a Input,
+        waves: Schedule,
+        prelude: Prelude,
+        cluster: &mut Cluster,
+    ) -> Result<Self> {
+        let aborted = by_partition(input, (input.table..input.records.len()).take(ABORTED));
+        match prelude {
+            Prelude::Nothing => {}
+            Prelude::Aborted => cluster.produce_aborted(&aborted)?,
+            Prelude::Gap => {
+                for (partition, records) in aborted {
+                    cluster.skip_offsets(partition, records.len() + 1)?;
+                }
+            }
+        }
+        Ok(Self {
+            input,
+            waves,
+            waves_sent: 0,
+            records_sent: 0,
+            ends: BTreeMap::new(),
+            barriers: Vec::new(),
+        })
+    }
+
+    pub(crate) fn waves_left(&self) -> usize {
+        self.waves.len()
+    }
+
+    /// Writes the next wave, if there is one.
+    pub(crate) fn send(&mut self, cluster: &mut Cluster, is_all_committed: bool) -> Result<()> {
+        let Some(wave) = self.waves.pop_front() else {
+            return Ok(());
+        };
+        self.barriers
+            .extend(is_all_committed.then_some(self.records_sent));
+        self.waves_sent += 1;
+        self.records_sent += wave.len();
+        for (partition, records) in by_partition(self.input, wave.into_iter()) {
+            self.ends
+                .insert(partition.clone(), cluster.produce(partition, &records)?);
+        }
+        Ok(())
+    }
+}
+
+fn by_partition(
+    input: &Input,
+    indices: impl Iterator<Item = usize>,
+) -> Vec<(&PartitionId, Vec<NewRecord>)> {
+    let records = indices.map(|it| &input.records[it]);
+    let partitions = records.map(|it| (&it.0, it.1.clone())).into_group_map();
+    partitions.into_iter().sorted_by_key(|it| it.0).collect()
+}
+
+/// All records that a seeding command has written, merged by timestamp.
+pub(crate) fn capture(cluster: &mut Cluster) -> Result<Vec<InputRecord>> {
+    let mut logs = Vec::new();
+    for topic in cluster.topics()? {
+        for partition in cluster.partitions(&topic)? {
+            let records = cluster.read_whole(&partition)?.into_iter();
+            let records = records.map(|it| InputRecord {
+                topic: Some(topic.clone()),
+                partition: Some(partition.1),
+                timestamp: Some(it.timestamp.as_millis()),
+                key: it.key,
+                value: it.value,
+                headers: it.headers,
+            });
+            logs.push(records.enumerate().collect_vec());
+        }
+    }
+    // Equal timestamps alternate between the partitions.
+    let merged = logs
+        .into_iter()
+        .kmerge_by(|a, b| (a.1.timestamp, a.0) < (b.1.timestamp, b.0));
+    Ok(merged.map(|it| it.1).collect())
+}
