@@ -1,5 +1,9 @@
 //! `fencepost chaos` on the copiers, with and without planted bugs, and on Kafka Streams.
 
+mod fixture;
+mod shapes;
+mod verdicts;
+
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
@@ -8,10 +12,9 @@ use std::time::Duration;
 
 use fencepost_tests::program::{program, root};
 use fencepost_tests::setup::{self, folder, install};
-use serde_json::Value;
-use tempfile::TempDir;
 
 use Application::{Go, Java, Python, Streams};
+use fixture::{Fixture, STATEFUL_FAULTS, runs, script};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Application {
@@ -62,54 +65,6 @@ impl Application {
     }
 }
 
-/// A shell script, with `command` as its arguments.
-fn script(text: &str, command: &[String]) -> Vec<String> {
-    [&["sh", "-c", text, "sh"].map(String::from), command].concat()
-}
-
-/// A working directory for `fencepost chaos`.
-struct Fixture(TempDir);
-
-impl Fixture {
-    fn new() -> Self {
-        Self(TempDir::new().unwrap())
-    }
-
-    fn command(&self, options: &str, application: &[String]) -> Command {
-        let group = if options.contains("--group") {
-            ""
-        } else {
-            "--group copier"
-        };
-        let options = format!("chaos --json --input input --output output {group} {options} --");
-        let mut command = Command::new(program());
-        command
-            .current_dir(&self.0)
-            .env("TMPDIR", self.0.path())
-            .args(shlex::split(&options).unwrap())
-            .args(application);
-        command
-    }
-
-    /// Checks the exit code, and returns the report and stderr.
-    fn run(&self, options: &str, application: &[String], code: i32) -> (Value, String) {
-        let output = self.command(options, application).output().unwrap();
-        let [stdout, stderr] =
-            [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
-        assert_eq!(
-            output.status.code(),
-            Some(code),
-            "{application:?}\n{stdout}{stderr}"
-        );
-        (serde_json::from_str(&stdout).unwrap_or_default(), stderr)
-    }
-}
-
-fn runs<'a>(report: &'a Value, status: &str) -> Vec<&'a Value> {
-    let runs = report["runs"].as_array().unwrap().iter();
-    runs.filter(|it| it["status"] == status).collect()
-}
-
 /// The runs mostly wait, so they run concurrently.
 fn assert_found(bugs: &[(Application, &str, &str, &str)]) {
     std::thread::scope(|scope| {
@@ -119,7 +74,7 @@ fn assert_found(bugs: &[(Application, &str, &str, &str)]) {
             };
             command.push(bug.to_owned());
             scope.spawn(move || {
-                let (report, _) = Fixture::new().run(&format!("--fault {fault}"), &command, 1);
+                let (report, _) = Fixture::copier().run(&format!("--fault {fault}"), &command, 1);
                 let violations = runs(&report, "failed")[0]["violations"].as_array().unwrap();
                 assert!(
                     violations.iter().any(|it| it["kind"] == violation),
@@ -144,18 +99,18 @@ fn finds_the_other_bugs() {
 #[test]
 fn faults_reach_a_correct_application_and_it_passes() {
     let Some(go) = Go.command() else { return };
-    let fixture = Fixture::new();
+    let fixture = Fixture::copier();
     let options = "--fault TxnOffsetCommit,aborted-input --hold 1s --jobs 4 --junit report.xml";
     let (report, _) = fixture.run(options, &go, 0);
     assert_eq!(report["expected_records"], 40);
-    assert_eq!(runs(&report, "passed").len(), 11, "{report:#}");
+    assert_eq!(runs(&report, "passed").len(), 12, "{report:#}");
     assert_eq!(
         runs(&report, "untested")[0]["fault"],
         "held-response@TxnOffsetCommit"
     );
     let junit = fs::read_to_string(fixture.0.path().join("report.xml")).unwrap();
     assert!(
-        junit.contains(r#"tests="12" failures="0" errors="0" skipped="1""#),
+        junit.contains(r#"tests="13" failures="0" errors="0" skipped="1""#),
         "{junit}"
     );
     assert_eq!(
@@ -168,20 +123,21 @@ fn faults_reach_a_correct_application_and_it_passes() {
 #[test]
 fn faults_beyond_the_budget_are_untested() {
     let Some(go) = Go.command() else { return };
-    // Its 42 faults then take over 42 s.
+    // Its 53 faults then take over 53 s.
     let command = script(r#"sleep 1; exec "$@""#, &go);
-    let (report, stderr) = Fixture::new().run("--progress --hold 1s --budget 30s", &command, 0);
+    let (report, stderr) = Fixture::copier().run("--progress --hold 1s --budget 30s", &command, 0);
     assert!(!runs(&report, "passed").is_empty(), "{report:#}");
+    assert_eq!(report["complete"], false);
     let last = report["runs"].as_array().unwrap().last().unwrap();
     assert_eq!(last["status"], "untested");
     assert_eq!(last["reason"], "the time budget is used up");
-    assert!(stderr.contains("] 1/42 "), "{stderr}");
+    assert!(stderr.contains("] 1/53 "), "{stderr}");
 }
 
 #[test]
 fn the_printed_command_replays_a_failure() {
     let Some(go) = Go.command() else { return };
-    let fixture = Fixture::new();
+    let fixture = Fixture::copier();
     fs::write(
         fixture.0.path().join("it's"),
         "\u{feff}é;<1>\r\n\r\nb;2\r\n",
@@ -218,7 +174,7 @@ fn the_printed_command_replays_a_failure() {
 #[test]
 fn a_failure_that_also_occurs_without_the_fault_is_inconclusive() {
     let Some(go) = Go.command() else { return };
-    let fixture = Fixture::new();
+    let fixture = Fixture::copier();
     // The compared output changes after the two runs without faults, as a coarse timestamp would.
     let filter = r#"sed "s/$/ $(($(wc -l <starts) > 2))/""#;
     fs::write(fixture.0.path().join("filter"), filter).unwrap();
@@ -243,7 +199,7 @@ fn a_hang_without_lost_data_is_no_violation() {
         r#"cd "$FENCEPOST_DIR"; mkdir first || ! mkdir second || exec sleep 600; exec "$@""#,
         &go,
     );
-    let (report, _) = Fixture::new().run("--fault kill@EndTxn", &command, 0);
+    let (report, _) = Fixture::copier().run("--fault kill@EndTxn", &command, 0);
     assert!(!runs(&report, "hung").is_empty(), "{report:#}");
     assert_eq!(runs(&report, "passed").len(), 0, "{report:#}");
 }
@@ -257,12 +213,12 @@ fn finds_no_violation_in_a_slow_application() {
         r#"mkdir "$FENCEPOST_DIR/started" || sleep 17; exec "$@""#,
         &go,
     );
-    Fixture::new().run("--fault kill@EndTxn", &command, 0);
+    Fixture::copier().run("--fault kill@EndTxn", &command, 0);
 }
 
 #[test]
 fn an_application_that_crashes_at_once_is_not_checked() {
-    let (_, error) = Fixture::new().run("", &script("echo no config >&2; exit 3", &[]), 2);
+    let (_, error) = Fixture::copier().run("", &script("echo no config >&2; exit 3", &[]), 2);
     assert!(
         error.contains("did not connect") && error.contains("| no config"),
         "{error}"
@@ -272,7 +228,7 @@ fn an_application_that_crashes_at_once_is_not_checked() {
 #[test]
 #[cfg(target_os = "linux")]
 fn no_descendant_survives_kill_9_of_the_test() {
-    let fixture = Fixture::new();
+    let fixture = Fixture::copier();
     let pipe = fixture.0.path().join("pipe");
     assert!(
         Command::new("mkfifo")
@@ -305,11 +261,21 @@ fn no_descendant_survives_kill_9_of_the_test() {
 }
 
 fn assert_no_false_alarm(application: Application) {
+    let rounds = std::env::var("FENCEPOST_CHAOS_ROUNDS").map_or(20, |it| it.parse().unwrap());
+    assert_no_false_alarm_under(application, "--jobs 3", rounds, 30);
+}
+
+fn assert_no_false_alarm_under(
+    application: Application,
+    options: &str,
+    rounds: u32,
+    min_passed: usize,
+) {
     let Some(mut command) = application.command() else {
         return;
     };
-    let fixture = Fixture::new();
-    let mut options = "--jobs 3 --budget 1h".to_owned();
+    let fixture = Fixture::copier();
+    let mut options = format!("{options} --budget 1h");
     if application == Streams {
         let words: String = (0..40).map(|it| format!("word{}\n", it % 7)).collect();
         fs::write(fixture.0.path().join("words"), words).unwrap();
@@ -318,7 +284,6 @@ fn assert_no_false_alarm(application: Application) {
             JDK_JAVA_OPTIONS=-Djava.io.tmpdir=. exec "$@" {bootstrap} zstd"#;
         command = script(text, &command);
     }
-    let rounds = std::env::var("FENCEPOST_CHAOS_ROUNDS").map_or(20, |it| it.parse().unwrap());
     for round in 1..=rounds {
         let (report, _) = fixture.run(&options, &command, 0);
         let [passed, hung, untested] =
@@ -326,7 +291,7 @@ fn assert_no_false_alarm(application: Application) {
         println!(
             "{application:?}, round {round}: {passed} passed, {hung} hung, {untested} untested"
         );
-        assert!(passed >= 30, "{report:#}");
+        assert!(passed >= min_passed, "{report:#}");
     }
 }
 
@@ -352,4 +317,10 @@ fn no_false_alarm_in_java() {
 #[ignore = "nightly"]
 fn no_false_alarm_in_word_count() {
     assert_no_false_alarm(Streams);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn passes_stateful_kafka_streams() {
+    assert_no_false_alarm_under(Streams, &format!("--fault {STATEFUL_FAULTS}"), 1, 6);
 }

@@ -1,0 +1,95 @@
+"""Copies `input` to `output` in transactions. Each argument adds a habit, a bug unless its comment says otherwise."""
+
+import itertools
+import os
+import signal
+import sys
+import threading
+import time
+from enum import StrEnum, auto
+
+from common import CLIENT, batches, new_consumer, new_producer, next_offsets
+from confluent_kafka import OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, Message, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
+
+
+class Habit(StrEnum):
+    # Correct: the output has the input's offset, timestamp and headers.
+    METADATA = auto()
+    # Correct: it keeps the client's default auto.offset.reset.
+    LATEST = auto()
+    # Correct: it commits nothing for a batch's trailing records that it filters out.
+    FILTER = auto()
+    # Correct, but it cannot be tested.
+    OWN_INPUT = auto()
+    PLAIN_AUDIT = auto()
+    COMMIT_ON_SIGTERM = auto()
+    UNSTABLE_OFFSETS = auto()
+    # It also exits after each batch, as a batch job does.
+    NO_GENERATION = auto()
+    DROP_LAST = auto()
+    # It numbers its output in memory. The numbers also depend on the order across partitions.
+    NUMBERED = auto()
+    UNCOMMITTED_PAYMENTS = auto()
+
+
+HABITS = {Habit(it) for it in sys.argv[1:]}
+NUMBERS = itertools.count()
+
+
+def commit_on_sigterm(consumer: Consumer) -> None:
+    signal.sigwait([signal.SIGTERM])
+    consumer.commit(asynchronous=False)
+    os._exit(0)
+
+
+def resume_from_unstable_offsets(consumer: Consumer, partitions: list[TopicPartition]) -> None:
+    if partitions and Habit.UNSTABLE_OFFSETS in HABITS:
+        admin = AdminClient(dict(CLIENT))
+        futures = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions("shapes", partitions)])
+        found = futures["shapes"].result().topic_partitions
+        consumer.assign([TopicPartition(it.topic, it.partition, max(it.offset, OFFSET_BEGINNING)) for it in found])
+
+
+def value(record: Message) -> bytes | None:
+    if Habit.METADATA in HABITS:
+        return repr((record.offset(), record.timestamp()[1], record.headers(), record.value())).encode()
+    if Habit.NUMBERED in HABITS:
+        return repr((next(NUMBERS), record.value())).encode()
+    return record.value()
+
+
+def main() -> None:
+    if Habit.COMMIT_ON_SIGTERM in HABITS:
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+    producer, plain = new_producer("variants-" + os.environ["FENCEPOST_INSTANCE"]), Producer(dict(CLIENT))
+    consumer = new_consumer(auto_offset_reset="latest" if Habit.LATEST in HABITS else "earliest")
+    if Habit.COMMIT_ON_SIGTERM in HABITS:
+        threading.Thread(target=commit_on_sigterm, args=[consumer], daemon=True).start()
+    if Habit.OWN_INPUT in HABITS:
+        plain.produce("input", "sample")
+        plain.flush()
+    no_generation = consumer.consumer_group_metadata()
+    topics = ["input", "payments"] if Habit.UNCOMMITTED_PAYMENTS in HABITS else ["input"]
+    consumer.subscribe(topics, on_assign=resume_from_unstable_offsets)
+    for batch in batches(consumer):
+        if Habit.FILTER in HABITS and not (batch := [it for it in batch if int(it.value() or 0) % 4]):
+            continue
+        if Habit.NUMBERED in HABITS:
+            batch.sort(key=lambda it: it.timestamp())
+        producer.begin_transaction()
+        for record in batch[:-1] if Habit.DROP_LAST in HABITS else batch:
+            producer.produce("output", value(record), record.key())
+            if Habit.PLAIN_AUDIT in HABITS and record.value() == b"35":
+                plain.produce("audit", record.value())
+                plain.flush()
+        member = no_generation if Habit.NO_GENERATION in HABITS else consumer.consumer_group_metadata()
+        if offsets := [it for it in next_offsets(batch) if it.topic == "input"]:
+            producer.send_offsets_to_transaction(offsets, member)
+        producer.commit_transaction()
+        if Habit.NO_GENERATION in HABITS:
+            time.sleep(0.3)
+            os._exit(0)
+
+
+main()
