@@ -1,0 +1,56 @@
+//! What the theorems assume, and the runs of the model that satisfy it.
+
+use fencepost_spec::mutants::Mutant;
+use fencepost_spec::rules::Rules;
+use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet};
+use fencepost_spec::types::TransactionVersion;
+use fencepost_spec::world::{Action, World};
+
+/// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
+pub const ASSUMPTIONS: [&str; 6] = [
+    "A transaction completes only after each of its partitions has replicated the marker or was deleted. \
+     Kafka 4.4.0 needs fix F1 for this (markers.drop_leaderless=off, KAFKA-20734).",
+    "No replica becomes the leader without a replicated marker that its records need. This excludes unclean elections, \
+     and Kafka 4.4.0 needs fix F5 for it (storage.compact_after_replicas=on).",
+    "A partition keeps a producer's epoch for as long as a verification that it fenced can still arrive \
+     (producer.id.expiration.ms, delete.retention.ms).",
+    "Each record of the transaction log is computed from the previous one, and is never lost once replicated. \
+     A producer ID is allocated only once.",
+    "Every producer uses transaction version 2 and only what the coordinator returned to it. \
+     None sends InitProducerId with a producer ID and epoch, as TV1 clients do.",
+    "No operator writes markers (KIP-664).",
+];
+
+/// The rules to prove: Kafka's under transaction version 2, with the assumed fixes and then the mutant's edit.
+pub fn rules(mutant: Option<&Mutant>) -> Rules {
+    assumed(Rules::kafka(TransactionVersion::Tv2), mutant)
+}
+
+/// A scenario under those rules.
+pub fn world(entry: &Entry, mutant: Option<&Mutant>) -> World {
+    let rules = assumed(entry.rules(RuleSet::Tv2), mutant);
+    World::new(entry.scenario(RuleSet::Tv2), rules)
+}
+
+/// The scenarios of the protocol model that `fencepost check` searches under transaction version 2, except those without a
+/// transactional ID.
+pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
+    let has_tv2 = |entry: &Entry| entry.runs.iter().any(|(set, _)| *set == RuleSet::Tv2);
+    let entries = CATALOGUE.iter();
+    let defaults = entries.filter(move |it| it.profile == Profile::Default && has_tv2(it));
+    defaults.filter(|it| it.scenario(RuleSet::Tv2).ids > 0)
+}
+
+/// Whether the theorems assume that `action` never happens.
+pub(crate) fn excludes(action: &Action) -> bool {
+    matches!(action, Action::OperatorMarker(_) | Action::Stranger { .. })
+}
+
+fn assumed(mut rules: Rules, mutant: Option<&Mutant>) -> Rules {
+    rules.markers.drop_leaderless = false;
+    rules.storage.compact_after_replicas = true;
+    if let Some(mutant) = mutant {
+        (mutant.edit)(&mut rules);
+    }
+    rules
+}

@@ -1,0 +1,19 @@
+//! An unbounded proof of S4, S5, S8 and S14 under transaction version 2. Not a stable API.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `protocol` | The abstract protocol, its theorems and its inductive invariant. Start here |
+//! | `logic` | The language in which they are written, and its two back ends: SMT-LIB and an evaluator |
+//! | [`induction`] | z3 proves that every action preserves the invariant |
+//! | [`refinement`] | Every transition of a scenario is a sequence of abstract actions, run by the evaluator |
+//! | [`assumptions`] | What neither of them establishes |
+
+#![doc(hidden)]
+
+pub mod assumptions;
+pub mod induction;
+mod logic;
+mod protocol;
+pub mod refinement;
+
+pub use protocol::{Protocol, Statement};

@@ -1,0 +1,71 @@
+//! The syntactic conditions on which decidability and the refinement check rest.
+
+use super::*;
+use crate::assumptions;
+use std::collections::BTreeSet;
+
+fn protocol() -> Protocol {
+    Protocol::new(&assumptions::rules(None))
+}
+
+fn reads_history(term: &Term) -> bool {
+    let mut found = false;
+    term.walk(&mut |it| found |= matches!(it, Term::Read(it, _) if it.kind == Kind::History));
+    found
+}
+
+#[test]
+fn history_influences_only_history() {
+    for action in protocol().actions {
+        assert!(!action.guards.iter().any(reads_history), "{}", action.name);
+        for it in &action.assignments {
+            let depends = it.arguments.iter().chain([&it.value]).any(reads_history);
+            assert!(!depends || it.symbol.kind == Kind::History, "{it:?}");
+            assert_ne!(it.symbol.kind, Kind::Constant, "{it:?}");
+        }
+    }
+}
+
+#[test]
+fn only_uninterpreted_sorts_are_quantified() {
+    let protocol = protocol();
+    let invariant = protocol.invariant().map(|it| it.body.free_variables(&[]));
+    let guards = protocol.actions.iter().flat_map(|action| {
+        let guards = action.guards.iter();
+        guards.map(|it| it.free_variables(&action.parameters))
+    });
+    for variable in invariant.chain(guards).flatten() {
+        assert!(Sort::UNINTERPRETED.contains(&variable.sort), "{variable:?}");
+        // A parameter of another action would be quantified by accident.
+        assert_eq!(variable.name, variable.name.to_uppercase());
+    }
+}
+
+#[test]
+fn functions_are_stratified() {
+    let mut edges = BTreeSet::from([(Sort::IdAndEpoch, Sort::ProducerId)]);
+    for symbol in SYMBOLS {
+        edges.extend(symbol.arguments.iter().map(|it| (*it, symbol.sort)));
+    }
+    while !edges.is_empty() {
+        let sources = BTreeSet::from_iter(edges.iter().map(|(from, _)| *from));
+        let before = edges.len();
+        edges.retain(|(_, to)| sources.contains(to));
+        assert!(edges.len() < before, "a cycle among {edges:?}");
+    }
+}
+
+#[test]
+fn no_symbol_has_two_arguments_of_one_sort() {
+    for symbol in SYMBOLS {
+        let sorts = BTreeSet::from_iter(symbol.arguments);
+        assert_eq!(sorts.len(), symbol.arguments.len(), "{}", symbol.name);
+    }
+}
+
+#[test]
+fn the_theorems_are_the_four_properties() {
+    let mut names = Vec::from_iter(protocol().theorems().iter().map(|it| it.name));
+    names.dedup();
+    assert_eq!(names, crate::refinement::PROPERTIES.map(|it| it.name()));
+}

@@ -1,0 +1,337 @@
+//! The refinement mapping: the abstract state, without history, that a state of the model stands for.
+
+use super::values::{current_txn, held_by, nth_txn, of_ghost, of_identity, of_instance};
+use crate::logic::{Fact, Symbol, Value};
+use crate::protocol::state::*;
+use fencepost_spec::client::Producer;
+use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::{AppendTxnRecordAnswer, Message, RequestKind};
+use fencepost_spec::partition::{Partition, Record, RecordKind};
+use fencepost_spec::step::{Context, Out};
+use fencepost_spec::types::*;
+use fencepost_spec::world::{Seed, State, World};
+
+/// A scenario as seen from one of its transactional IDs.
+pub(super) struct Mapping<'a> {
+    pub(super) world: &'a World,
+    pub(super) id: TransactionalId,
+    /// The first producer ID of each broker's block.
+    blocks: Vec<ProducerId>,
+}
+
+impl<'a> Mapping<'a> {
+    pub(super) fn new(world: &'a World, id: TransactionalId) -> Self {
+        let initial = world.initial();
+        let blocks = initial.coordinators.iter().map(|it| it.next_producer_id);
+        Self {
+            world,
+            id,
+            blocks: blocks.collect(),
+        }
+    }
+
+    /// Replaces `facts` with those of `state`, sorted.
+    pub(super) fn map(&self, state: &State, facts: &mut Vec<Fact>) {
+        facts.clear();
+        let mut image = Image {
+            of: self,
+            state,
+            facts,
+        };
+        image.log();
+        image.producer_ids();
+        image.instances();
+        let slots = state.coordinators.iter().map(|it| &it.slots[self.index()]);
+        slots
+            .flat_map(|it| &it.metadata)
+            .for_each(|it| image.cached(it));
+        state.network.iter().for_each(|it| image.message(it));
+        state.partitions.iter().for_each(|it| image.partition(it));
+        facts.sort_unstable();
+        facts.dedup();
+    }
+
+    pub(super) fn index(&self) -> usize {
+        usize::from(self.id.0)
+    }
+
+    pub(super) fn has_instance(&self, index: ProducerIndex) -> bool {
+        self.world.scenario.workloads[usize::from(index.0)].transactional_id == Some(self.id)
+    }
+
+    pub(super) fn has_txn(&self, ghost: Ghost) -> bool {
+        let txn = ghost.ghost_reveal(self.world.scenario.ghost_key);
+        txn.is_some_and(|(index, _)| self.has_instance(index))
+    }
+
+    /// Markers below this offset are replicated or, on the offsets partition, applied to the group.
+    pub(super) fn replicated_end(&self, state: &State, partition: &Partition) -> Offset {
+        let is_offsets = partition.index.0 == self.world.scenario.partitions;
+        let Some(group) = state.group.as_ref().filter(|_| is_offsets) else {
+            return partition.high_watermark;
+        };
+        let markers = partition.log.iter().rev().filter(|it| is_marker(it));
+        let oldest_unapplied = markers.take(group.unapplied.len()).last();
+        oldest_unapplied.map_or(partition.log_end, |it| it.offset)
+    }
+}
+
+pub(super) fn is_marker(record: &Record) -> bool {
+    matches!(record.kind, RecordKind::Marker(_))
+}
+
+/// The abstract state under construction.
+struct Image<'a> {
+    of: &'a Mapping<'a>,
+    state: &'a State,
+    facts: &'a mut Vec<Fact>,
+}
+
+impl<'a> Image<'a> {
+    fn set(&mut self, symbol: &Symbol, arguments: &[Value], value: Value) {
+        if value != 0 {
+            self.facts.push(Fact::new(symbol, arguments, value));
+        }
+    }
+
+    fn insert(&mut self, relation: &Symbol, arguments: &[Value]) {
+        self.set(relation, arguments, 1);
+    }
+
+    fn txn(&self, ghost: Ghost) -> Value {
+        of_ghost(self.of.world, self.state, ghost)
+    }
+
+    fn logged(&self) -> Option<&'a TransactionMetadata> {
+        self.state.log.committed[self.of.index()].as_ref()
+    }
+
+    fn producers(&self) -> impl Iterator<Item = &'a Producer> + use<'a> {
+        let (of, all) = (self.of, self.state.producers.iter());
+        all.map(|it| &**it).filter(|it| of.has_instance(it.index))
+    }
+
+    fn log(&mut self) {
+        let Some(record) = self.logged() else {
+            return;
+        };
+        let phase = match record.state {
+            TransactionState::Empty => 1,
+            TransactionState::Ongoing => 2,
+            TransactionState::PrepareCommit | TransactionState::PrepareAbort => 3,
+            TransactionState::CompleteCommit | TransactionState::CompleteAbort => 4,
+        };
+        self.set(PHASE, &[], phase);
+        self.set(STORED, &[], of_identity(record.identity()));
+        self.set(PREV_PID, &[], record.prev_producer_id.0.into());
+        self.set(HAS_NEXT, &[], record.next.is_some().into());
+        self.set(NEXT, &[], record.next.map_or(0, of_identity));
+        self.set(TXN, &[], self.txn(record.ghost));
+        for partition in record.partitions.iter() {
+            self.insert(MEMBER, &[partition.0.into()]);
+        }
+        self.cached(record);
+    }
+
+    /// What a coordinator that has this record can send.
+    fn cached(&mut self, record: &TransactionMetadata) {
+        let stored = of_identity(record.identity());
+        let partitions = record.partitions.iter().map(|it| Value::from(it.0));
+        match record.state {
+            TransactionState::Empty => {}
+            TransactionState::Ongoing => {
+                partitions.for_each(|p| self.insert(VERIFIED, &[p, stored]))
+            }
+            TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
+                let txn = self.txn(record.ghost);
+                partitions.for_each(|p| self.insert(MARKER, &[p, stored, txn]));
+            }
+            TransactionState::CompleteCommit | TransactionState::CompleteAbort => {
+                self.insert(CACHED_COMPLETE, &[stored, record.prev_producer_id.0.into()]);
+            }
+        }
+    }
+
+    /// A producer ID that the leader has allocated for a pending record is taken only when that record is replicated.
+    fn producer_ids(&mut self) {
+        let names = |record: Option<&TransactionMetadata>, id: ProducerId| {
+            record.is_some_and(|it| {
+                it.producer_id == id || it.next.is_some_and(|next| next.producer_id == id)
+            })
+        };
+        let slot = self.state.leader().map(|it| &it.slots[self.of.index()]);
+        let logged = self.logged();
+        let is_reserved = |id: ProducerId| {
+            slot.is_some_and(|slot| {
+                let pending = slot.pending.as_ref().and_then(|it| it.to.as_ref());
+                (slot.created == Some(id) || names(pending, id))
+                    && !names(logged, id)
+                    && !names(slot.metadata.as_ref(), id)
+            })
+        };
+        for (coordinator, first) in self.state.coordinators.iter().zip(&self.of.blocks) {
+            for id in first.0..coordinator.next_producer_id.0 {
+                self.set(TAKEN, &[id.into()], (!is_reserved(ProducerId(id))).into());
+            }
+        }
+        let seeded = match self.of.world.scenario.seed {
+            Seed::Fresh | Seed::SequenceAt(_) => [None, None],
+            Seed::Logged { identity, .. } => [Some(identity), None],
+            Seed::TakenOver {
+                ongoing, client, ..
+            } => [Some(ongoing), Some(client)],
+        };
+        for identity in seeded.into_iter().flatten() {
+            self.insert(TAKEN, &[identity.producer_id.0.into()]);
+        }
+    }
+
+    fn instances(&mut self) {
+        let world = self.of.world;
+        for producer in self.producers() {
+            let instance = of_instance(producer.index);
+            let workload = &world.scenario.workloads[usize::from(producer.index.0)];
+            self.set(KEEPS, &[instance], workload.takes_over.is_some().into());
+            let mut last = None;
+            for (nth, identity) in held_by(world, producer).enumerate() {
+                let txn = *last.insert(nth_txn(producer.index, nth));
+                self.insert(BEGUN, &[txn]);
+                self.set(INSTANCE, &[txn], instance);
+                self.set(HELD, &[txn], of_identity(identity));
+            }
+            if let Some(txn) = last {
+                self.insert(STARTED, &[instance]);
+                self.insert(CURRENT, &[txn]);
+            }
+        }
+    }
+
+    /// Requests and errors have no image, and neither has a response that no producer awaits.
+    fn message(&mut self, message: &Message) {
+        let world = self.of.world;
+        match message {
+            Message::CoordinatorAnswer(response) => {
+                let index = response.correlation.producer;
+                let recipient = self.producers().find(|it| it.index == index);
+                let recipient = recipient.filter(|it| it.awaits(message));
+                let (Some(recipient), Some(identity)) = (recipient, response.identity) else {
+                    return;
+                };
+                let identity = of_identity(identity);
+                if response.request == RequestKind::InitProducerId {
+                    self.insert(INIT_RESPONSE, &[of_instance(index), identity]);
+                } else {
+                    self.insert(END_RESPONSE, &[current_txn(world, recipient), identity]);
+                }
+            }
+            Message::VerifyAnswer {
+                partition,
+                identity,
+                error: ErrorCode::None,
+                ..
+            } => {
+                let mut held = self.producers().flat_map(|it| held_by(world, it));
+                if held.any(|it| it == *identity) {
+                    self.insert(VERIFIED, &[partition.0.into(), of_identity(*identity)]);
+                }
+            }
+            Message::WriteTxnMarkers(it) if it.transactional_id == self.of.id => {
+                let marker = of_identity(it.identity);
+                self.insert(MARKER, &[it.partition.0.into(), marker, self.txn(it.ghost)]);
+            }
+            Message::AppendTxnRecordAnswer(it)
+                if it.transactional_id == self.of.id && it.error == ErrorCode::None =>
+            {
+                self.replicated_record(it);
+            }
+            _ => {}
+        }
+    }
+
+    /// The abstract action took place at replication, so what the coordinator will do on learning of it counts as done.
+    fn replicated_record(&mut self, response: &AppendTxnRecordAnswer) {
+        let context = Context {
+            rules: &self.of.world.rules,
+            version: self.state.version,
+            blocking: self.of.world.scenario.blocking,
+        };
+        let mut coordinator = (*self.state.coordinators[usize::from(response.broker.0)]).clone();
+        let mut out = Out::default();
+        coordinator.append_finished(&context, response, &mut out);
+        if let Some(record) = &coordinator.slots[self.of.index()].metadata {
+            self.cached(record);
+        }
+        out.messages.iter().for_each(|it| self.message(it));
+    }
+
+    fn partition(&mut self, partition: &Partition) {
+        let (of, p) = (self.of, Value::from(partition.index.0));
+        if partition.deleted {
+            return self.insert(DELETED, &[p]);
+        }
+        let end = of.replicated_end(self.state, partition);
+        let prepared = self.logged().filter(|it| it.state.prepared().is_some());
+        for (at, record) in partition.log.iter().enumerate() {
+            if !of.has_txn(record.ghost) || !record.transactional {
+                continue;
+            }
+            let id = record.identity.producer_id;
+            let later = partition.log[at + 1..].iter();
+            let mut markers = later.filter(|it| is_marker(it) && it.identity.producer_id == id);
+            let is_superseded = markers.clone().any(|it| it.offset < end);
+            match record.kind {
+                RecordKind::Data if !is_superseded => {
+                    self.insert(OPEN, &[p, self.txn(record.ghost)])
+                }
+                RecordKind::Data | RecordKind::Emptied => {}
+                RecordKind::Marker(_) if record.offset >= end => {
+                    let marker = of_identity(record.identity);
+                    self.insert(WRITTEN, &[p, marker, self.txn(record.ghost)]);
+                }
+                RecordKind::Marker(_) => {
+                    if prepared.is_some_and(|it| it.identity() == record.identity) {
+                        self.insert(ACKED, &[p]);
+                    }
+                    if !is_superseded {
+                        // The lowest epoch that the leader has now, or that a successor could recover.
+                        let mut epoch = record.identity.producer_epoch;
+                        epoch = markers
+                            .by_ref()
+                            .fold(epoch, |a, b| a.min(b.identity.producer_epoch));
+                        if !partition.recovering {
+                            let entry = partition.producer(id);
+                            epoch = entry.map_or(ProducerEpoch::FIRST, |it| it.epoch.min(epoch));
+                        }
+                        self.set(MIN_EPOCH, &[p, id.0.into()], epoch.0.into());
+                    }
+                }
+            }
+        }
+        if prepared.is_some_and(|it| self.is_acknowledged(it, partition.index)) {
+            self.insert(ACKED, &[p]);
+        }
+    }
+
+    /// Whether the leader has, or is about to have, the partition's response. The cleaner may have removed the marker since.
+    fn is_acknowledged(&self, prepared: &TransactionMetadata, partition: PartitionIndex) -> bool {
+        let Some(leader) = self.state.leader() else {
+            return false;
+        };
+        let slot = &leader.slots[self.of.index()];
+        let is_response = |message: &Message| {
+            matches!(message, Message::WriteTxnMarkersAnswer(it) if it.error == ErrorCode::None
+                && (it.transactional_id, it.partition) == (self.of.id, partition)
+                && (it.coordinator_epoch, it.round) == (leader.epoch, slot.round))
+        };
+        let is_done = match slot.pending.map(|it| it.stage) {
+            Some(Stage::WritingMarkers { queued, awaiting }) => {
+                !queued.contains(partition) && !awaiting.contains(partition)
+                    || self.state.network.iter().any(is_response)
+            }
+            Some(Stage::Appending(then)) => then == Then::Complete,
+            Some(Stage::Abandoned) | None => false,
+        };
+        is_done && prepared.partitions.contains(partition)
+    }
+}
