@@ -1,8 +1,11 @@
-//! `fencepost rules`: lists every protocol rule with its alternative values.
+//! `fencepost rules`: lists every protocol rule with its alternative values and the evidence for its default.
+
+mod evidence;
 
 use crate::args::RulesArgs;
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_json, print_text};
+use evidence::{Evidence, Status};
 use fencepost_spec::rules::{Rule, Rules};
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
@@ -22,6 +25,7 @@ struct Row {
     choices: Vec<String>,
     source: &'static str,
     says: &'static str,
+    evidence: Evidence,
 }
 
 /// Runs the command.
@@ -33,6 +37,7 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
         choices.retain(|choice| *choice != value);
         Row {
             key: rule.key,
+            evidence: Evidence::of(rule.key, &value),
             value,
             choices,
             source: rule.source,
@@ -77,14 +82,36 @@ fn text(rules: &[Row]) -> String {
             // Writing to a string does not fail.
             let _ = writeln!(
                 text,
-                "{}={}  (or {})\n    {} {}",
+                "{}={}  (or {})\n    {} {}\n    {}",
                 bold(row.key),
                 row.value,
                 row.choices.join(", "),
                 row.says,
-                row.source
+                row.source,
+                evidence_text(&row.evidence)
             );
         }
     }
-    text
+    let with = |status| {
+        rules
+            .iter()
+            .filter(|it| it.evidence.status == status)
+            .count()
+    };
+    text + &format!(
+        "\nDefaults: {} confirmed in Kafka's code, {} assumed, {} different from Kafka.\n",
+        with(Status::Confirmed),
+        with(Status::Assumed),
+        with(Status::Differs)
+    )
+}
+
+fn evidence_text(evidence: &Evidence) -> String {
+    let label = match evidence.status {
+        Status::Confirmed => "Kafka:".to_owned(),
+        Status::Assumed => bold("ASSUMED:"),
+        Status::Differs => bold("DIFFERS from Kafka:"),
+    };
+    let words = [Some(&*label), evidence.kafka, Some(evidence.note)];
+    Vec::from_iter(words.into_iter().flatten()).join(" ")
 }
