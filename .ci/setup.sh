@@ -44,6 +44,11 @@ need_browser() {
     fi
 }
 
+# The tests fetch PyPI's z3 themselves. Debian's is years older, and the proof must hold with both.
+need_z3() {
+    has z3 || apt_install z3
+}
+
 # need_tool NAME VERSION: puts it on PATH, as conda-forge's binary if micromamba can fetch one, else built from source.
 need_tool() {
     local prefix=$tools/$1-$2

@@ -14,6 +14,7 @@ mod kafka_tools;
 mod model_binary;
 mod modes;
 mod pairs;
+mod prove;
 mod recordings;
 mod saved_traces;
 mod serve;

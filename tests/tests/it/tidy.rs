@@ -74,6 +74,7 @@ const ACYCLIC: &[&str] = &[
     "checker/explorer/src",
     "checker/incident/src",
     "checker/model/src",
+    "checker/proof/src",
     "checker/search/src",
     "checker/runs/src",
     "conformance/bench/src",
@@ -169,6 +170,7 @@ fn the_model_binary_depends_on_no_implementation_crate() {
             "-junit",
             "-model",
             "-model-cli",
+            "-proof",
             "-runs",
             "-search",
             "-spec"

@@ -6,7 +6,7 @@ use clap::Subcommand;
 const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Check the protocol",
-        &["check", "find", "mutants", "coverage"],
+        &["check", "prove", "find", "mutants", "coverage"],
     ),
     ("Inspect traces", &["explore", "replay", "export"]),
     ("Test an application", &["chaos"]),

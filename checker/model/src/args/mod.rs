@@ -33,10 +33,13 @@ pub enum Command {
     /// Model-check scenarios against every property, within their bounds.
     #[command(after_help = example("check leaderless --rules tv2"))]
     Check(Check),
+    /// Prove fencing under transaction.version 2 without bounds. Needs z3.
+    #[command(after_help = format!("{PROVE_HELP}\n\n{}", example("prove --mutant M19b")))]
+    Prove(Prove),
     /// List the scenarios and their bounds, or print one as a file.
     #[command(after_help = example("scenarios timer-once"))]
     Scenarios(Scenarios),
-    /// List the protocol's rules, their possible values and their sources.
+    /// List the protocol's rules, their possible values and the evidence for their defaults.
     #[command(after_help = example("rules verification"))]
     Rules(RulesArgs),
     /// Find a short trace with few faults that satisfies a condition.
@@ -95,6 +98,18 @@ impl RulesArg {
             Self::All => RuleSet::ALL.to_vec(),
         }
     }
+}
+
+const PROVE_HELP: &str =
+    "The solver is `z3` on the PATH, or the program that the variable Z3 names.
+Exit codes: 0 proved, 1 a step breaks the induction or the refinement, 2 no solver or no result.";
+
+/// `fencepost prove`.
+#[derive(Debug, Args)]
+pub struct Prove {
+    /// Enable this mutant, and show the step that breaks the proof.
+    #[arg(long, value_name = "ID")]
+    pub mutant: Option<String>,
 }
 
 /// `fencepost scenarios`.

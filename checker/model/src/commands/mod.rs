@@ -6,6 +6,7 @@ mod export;
 pub mod find;
 mod mutants;
 mod properties;
+mod prove;
 pub mod replay;
 mod rules;
 mod scenarios;
@@ -25,6 +26,7 @@ pub fn run(command: &Command, output: OutputOptions) -> Result<Exit, Failure> {
         Command::Find(args) => find::run(args, json, progress),
         Command::Properties(args) => properties::run(args, json),
         Command::Mutants(args) => mutants::run(args, json, progress),
+        Command::Prove(args) => prove::run(args, json, progress),
         Command::Table(args) => table::run(args, json),
         Command::Coverage(args) => coverage::run(args, json, progress),
         Command::Export(args) => export::run(args),

@@ -1,0 +1,258 @@
+//! `fencepost prove`: runs the solver on the abstract protocol, then checks that the model refines it.
+
+use crate::args::Prove;
+use crate::exit::{Exit, Failure};
+use crate::numbers::{count, seconds, several};
+use crate::output::{bold, print_json, print_text};
+use crate::progress::Pace;
+use crate::{parallel, program};
+use fencepost_proof::induction::{self, Counterexample, Induction, Solver};
+use fencepost_proof::refinement::{self, Mismatch, PROPERTIES, Refinement};
+use fencepost_proof::{Protocol, Statement, assumptions};
+use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant, Plan};
+use fencepost_spec::scenario::{self, Entry, RuleSet};
+use serde::Serialize;
+use std::cell::RefCell;
+use std::path::PathBuf;
+use std::time::Instant;
+
+/// How many steps at the end of a trace the text shows. The JSON has all.
+const LAST_STEPS: usize = 8;
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Verdict {
+    Proved,
+    NotInductive,
+    NotRefined,
+    Inconclusive,
+}
+
+#[derive(Serialize)]
+struct Report {
+    verdict: Verdict,
+    mutant: Option<&'static str>,
+    theorems: Vec<Statement>,
+    assumptions: &'static [&'static str],
+    lemmas: Vec<Statement>,
+    actions: Vec<String>,
+    induction: Induction,
+    /// Up to the first scenario that fails.
+    refinement: Vec<Refinement>,
+    seconds: f64,
+}
+
+/// Runs the command.
+pub(super) fn run(args: &Prove, json: bool, progress: bool) -> Result<Exit, Failure> {
+    let started = Instant::now();
+    let mutant = args.mutant.as_deref().map(find_mutant).transpose()?;
+    let protocol = Protocol::new(&assumptions::rules(mutant));
+    let program = std::env::var_os("Z3").filter(|it| !it.is_empty());
+    let induction = Solver::start(&PathBuf::from(program.unwrap_or("z3".into())))
+        .and_then(|solver| induction::check(&protocol, solver))
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+    let entries = scenarios(mutant, induction.holds());
+    let refinement = refine(&protocol, &entries, mutant, Pace::of(progress));
+    let verdict = if !induction.holds() {
+        Verdict::NotInductive
+    } else if refinement.iter().any(|it| it.failure.is_some()) {
+        Verdict::NotRefined
+    } else if refinement.iter().any(|it| it.incomplete) {
+        Verdict::Inconclusive
+    } else {
+        Verdict::Proved
+    };
+    let report = Report {
+        verdict,
+        mutant: mutant.map(|it| it.id),
+        theorems: protocol.theorems(),
+        assumptions: &assumptions::ASSUMPTIONS,
+        lemmas: protocol.lemmas(),
+        actions: protocol.actions().map(str::to_owned).collect(),
+        induction,
+        refinement,
+        seconds: started.elapsed().as_secs_f64(),
+    };
+    if json {
+        print_json(verdict == Verdict::Proved, &report)?;
+    } else {
+        print_text(&(lines(&report, mutant).join("\n") + "\n"))?;
+    }
+    Ok(match verdict {
+        Verdict::Proved => Exit::AsExpected,
+        Verdict::NotInductive | Verdict::NotRefined => Exit::Finding,
+        Verdict::Inconclusive => Exit::Usage,
+    })
+}
+
+fn find_mutant(id: &str) -> Result<&'static Mutant, Failure> {
+    let known = MUTANTS.iter().map(|it| it.id);
+    mutants::find(id).ok_or_else(|| Failure::unknown("mutant of the protocol model", id, known))
+}
+
+/// A mutant's own scenarios come first. If the induction has failed, only those that violate a theorem are searched, for a
+/// reachable counterexample.
+fn scenarios(mutant: Option<&Mutant>, is_inductive: bool) -> Vec<&'static Entry> {
+    let is_relevant = |plan: &&Plan| {
+        let violates = matches!(plan.expect, Expect::Killed(id) if PROPERTIES.contains(&id));
+        plan.rules == RuleSet::Tv2 && (violates || is_inductive)
+    };
+    let plans = mutant.iter().flat_map(|it| it.plans).filter(is_relevant);
+    let own = plans.filter_map(|plan| scenario::find(plan.scenario));
+    let mut entries = Vec::<&Entry>::new();
+    for entry in own.chain(assumptions::scenarios().filter(|_| is_inductive)) {
+        if entries.iter().all(|it| it.name != entry.name) {
+            entries.push(entry);
+        }
+    }
+    entries
+}
+
+fn refine(
+    protocol: &Protocol,
+    entries: &[&Entry],
+    mutant: Option<&Mutant>,
+    pace: Pace,
+) -> Vec<Refinement> {
+    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let results = RefCell::new(Vec::new());
+    let check = |at: usize| {
+        pace.report(|| format!("refinement of {}", entries[at].name));
+        let world = assumptions::world(entries[at], mutant);
+        Ok(refinement::check(protocol, &world))
+    };
+    let collect = |result: &Refinement| {
+        results.borrow_mut().push(result.clone());
+        result.failure.as_ref().map_or(Ok(()), |_| Err(()))
+    };
+    // An error only stops the remaining scenarios: the failure is among the results.
+    let _ = parallel::in_order(threads, entries.len(), check, collect);
+    results.into_inner()
+}
+
+fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
+    let mut lines = vec![bold(
+        "Kafka transactions under transaction.version 2, for any number of instances, transactions, partitions, retries and failovers",
+    )];
+    lines.extend(mutant.map(|it| format!("Mutant {}: {}", it.id, it.says)));
+    if report.verdict == Verdict::Proved {
+        lines.push("\nTheorems:".to_owned());
+        let theorems = report.theorems.iter();
+        lines.extend(theorems.map(|it| format!("  {:<4}{}", it.name, it.description)));
+        lines.push("\nAssumptions:".to_owned());
+        lines.extend(report.assumptions.iter().map(|it| format!("  - {it}")));
+    }
+    lines.push(String::new());
+    lines.extend(induction_lines(report));
+    lines.extend(refinement_lines(report));
+    let verdict = match report.verdict {
+        Verdict::Proved => "PROVED: S4, S5, S8 and S14",
+        Verdict::NotInductive => "NOT PROVED: the invariant is not inductive",
+        Verdict::NotRefined => "NOT PROVED: the model does not refine the abstract protocol",
+        Verdict::Inconclusive => "INCONCLUSIVE: a scenario has too many states",
+    };
+    lines.push(format!("\n{}. {}", bold(verdict), seconds(report.seconds)));
+    lines
+}
+
+fn induction_lines(report: &Report) -> Vec<String> {
+    let induction = &report.induction;
+    if let Some(counterexample) = &induction.counterexample {
+        return counterexample_lines(counterexample);
+    }
+    let disabled = &induction.disabled_actions;
+    vec![if disabled.is_empty() {
+        format!(
+            "Induction: z3 {} proved {} obligations. The theorems and {} lemmas hold initially and after each of {} actions.",
+            induction.solver_version,
+            induction.obligations,
+            report.lemmas.len(),
+            report.actions.len(),
+        )
+    } else {
+        format!(
+            "Induction is vacuous for {}, which the invariant never allows.",
+            disabled.join(", ")
+        )
+    }]
+}
+
+fn counterexample_lines(it: &Counterexample) -> Vec<String> {
+    let mut lines = vec![
+        format!("Induction fails when {}:", it.description),
+        format!("  step        {}({})", it.action, it.arguments.join(", ")),
+        format!("  log before  {}", it.before),
+        format!("  log after   {}", it.after),
+        format!(
+            "  violates    {}: {}",
+            it.violated.name, it.violated.description
+        ),
+        format!("              {}", it.violated.formula),
+    ];
+    if !it.witnesses.is_empty() {
+        lines.push(format!("  for         {}", it.witnesses.join(", ")));
+    }
+    lines
+}
+
+fn refinement_lines(report: &Report) -> Vec<String> {
+    let runs = &report.refinement;
+    let Some(last) = runs.last() else {
+        return Vec::new();
+    };
+    if let Some(failure) = &last.failure {
+        let steps = several(failure.trace.len(), "step");
+        let mut lines = vec![format!(
+            "\nIn scenario {}, after {steps} that end with",
+            last.scenario
+        )];
+        let shown = (1..).zip(&failure.trace);
+        let shown = shown.skip(failure.trace.len().saturating_sub(LAST_STEPS));
+        lines.extend(shown.map(|(number, line)| format!("  {number:>3} {line}")));
+        lines.push(mismatch_text(&failure.mismatch));
+        lines.extend(report.mutant.map(|mutant| {
+            let (program, scenario) = (program::name(), last.scenario);
+            format!("See the model's violations:  {program} check {scenario} --rules tv2 --mutant {mutant}")
+        }));
+        return lines;
+    }
+    if !report.induction.holds() {
+        return Vec::new();
+    }
+    let is_taken = |action: &&String| runs.iter().any(|it| it.actions.contains(*action));
+    let mut lines = vec![format!(
+        "Refinement: {} transitions of {} follow the abstract protocol, and take {} of its {} actions. The assumptions exclude {} more.",
+        count(runs.iter().map(|it| it.transitions).sum()),
+        several(runs.len(), "scenario"),
+        report.actions.iter().filter(is_taken).count(),
+        report.actions.len(),
+        count(runs.iter().map(|it| it.excluded).sum()),
+    )];
+    let incomplete = runs.iter().filter(|it| it.incomplete);
+    lines.extend(
+        incomplete.map(|it| format!("  {} stopped at {} states", it.scenario, count(it.states))),
+    );
+    lines
+}
+
+fn mismatch_text(mismatch: &Mismatch) -> String {
+    match mismatch {
+        Mismatch::Guard { step, guard } => {
+            format!("the abstract protocol cannot take {step}, which requires\n  {guard}")
+        }
+        Mismatch::State {
+            term,
+            model,
+            expected,
+        } => format!("{term} is {model} in the model, but {expected} in the abstract protocol."),
+        Mismatch::Violation { violated } => {
+            format!(
+                "the abstract protocol violates {}: {}",
+                violated.name, violated.description
+            )
+        }
+        Mismatch::Property { property } => {
+            format!("the model violates {property}, although the abstract protocol does not.")
+        }
+    }
+}

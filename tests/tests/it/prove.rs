@@ -1,0 +1,129 @@
+//! `fencepost prove`, with PyPI's z3 and the system's.
+
+use crate::support::{code, command, json, stderr};
+use fencepost_proof::induction::{self, Induction, Solver};
+use fencepost_proof::{Protocol, assumptions};
+use fencepost_spec::mutants;
+use fencepost_tests::setup;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+/// The solver that Z3 names, or else PyPI's.
+fn pinned_z3() -> Option<PathBuf> {
+    if let Some(path) = std::env::var_os("Z3") {
+        return Some(path.into());
+    }
+    let installed = setup::install("python").inspect_err(|it| setup::skip("the proof", &it.0));
+    installed
+        .ok()
+        .map(|()| setup::folder().join("python/bin/z3"))
+}
+
+fn system_z3() -> Option<PathBuf> {
+    let probe = Command::new("z3").arg("-version").output();
+    let found =
+        probe.inspect_err(|_| setup::skip("the proof with a second z3", "install z3 (Debian: z3)"));
+    found.ok().map(|_| "z3".into())
+}
+
+fn prove(z3: &Path, arguments: &[&str]) -> Output {
+    let mut command = command(&[&["prove"], arguments].concat());
+    command.env("Z3", z3).output().expect("the program runs")
+}
+
+fn induct(z3: &Path, mutant: Option<&str>) -> Induction {
+    let mutant = mutant.map(|it| mutants::find(it).expect(it));
+    let protocol = Protocol::new(&assumptions::rules(mutant));
+    let result = Solver::start(z3).and_then(|solver| induction::check(&protocol, solver));
+    result.expect("the solver decides every obligation")
+}
+
+#[test]
+fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
+    let Some(z3) = pinned_z3() else { return };
+    let output = prove(&z3, &["--json"]);
+    let report = json(&output);
+    assert_eq!(code(&output), 0, "{report:#}");
+    assert_eq!(report["verdict"], "proved");
+    let runs = report["refinement"].as_array().expect("a list");
+    let names = Vec::from_iter(runs.iter().map(|it| &it["scenario"]));
+    assert_eq!(
+        names,
+        Vec::from_iter(assumptions::scenarios().map(|it| it.name))
+    );
+    for run in runs {
+        assert!(run["transitions"].as_u64() > Some(0), "{run}");
+        assert_eq!(run["excluded"] != 0, run["scenario"] == "operator", "{run}");
+    }
+}
+
+#[test]
+fn the_systems_solver_agrees() {
+    let Some(z3) = system_z3() else { return };
+    let result = induct(&z3, None);
+    assert!(result.holds(), "{result:#?}");
+}
+
+#[test]
+fn mutants_break_the_induction_at_the_action_that_they_change() {
+    for z3 in [pinned_z3(), system_z3()].into_iter().flatten() {
+        for (mutant, action, violated) in [
+            ("M07", "fence", "prepared"),
+            ("M19b", "fence", "issued_range"),
+            ("M19c", "end_txn", "end_response"),
+            ("M33", "append", "S5"),
+            ("M66b", "init_bump", "issued_range"),
+        ] {
+            let step = induct(&z3, Some(mutant)).counterexample.expect(mutant);
+            assert_eq!(
+                (&*step.action, step.violated.name),
+                (action, violated),
+                "{step:#?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_failed_induction_shows_the_step_and_a_reachable_violation() {
+    let Some(z3) = pinned_z3() else { return };
+    let output = prove(&z3, &["--mutant", "M19b"]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(code(&output), 1, "{text}");
+    for expected in [
+        "Induction fails when InitProducerId aborts the ongoing transaction",
+        "log before  Ongoing A/32766",
+        "log after   Prepare A/32767",
+        "In scenario exhaustion",
+        "violates S14",
+    ] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+}
+
+#[test]
+fn a_rule_that_the_abstract_protocol_does_not_read_breaks_the_refinement() {
+    let Some(z3) = pinned_z3() else { return };
+    let output = prove(&z3, &["--mutant", "M14d", "--json"]);
+    let report = json(&output);
+    assert_eq!(code(&output), 1, "{report:#}");
+    assert_eq!(report["verdict"], "not_refined");
+    let failure = &report["refinement"][0]["failure"];
+    assert_eq!(failure["mismatch"]["kind"], "guard");
+    let trace = failure["trace"].as_array().expect("a list");
+    let last = trace.last().and_then(|it| it.as_str()).expect("a step");
+    assert!(last.contains("init_producer_id"), "{last}");
+}
+
+#[test]
+fn without_a_result_from_the_solver_nothing_is_proved() {
+    for (z3, expected) in [
+        ("/no/such/z3", "pip install z3-solver"),
+        // It exits at once.
+        ("true", "stopped responding"),
+    ] {
+        let output = prove(Path::new(z3), &[]);
+        assert_eq!((code(&output), &*output.stdout), (2, &[][..]));
+        assert!(stderr(&output).contains(expected), "{}", stderr(&output));
+    }
+}
