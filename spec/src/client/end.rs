@@ -31,12 +31,7 @@ impl Producer {
             return Step::NotEnabled;
         }
         if self.ends_unregistered(ctx) {
-            self.told(match result {
-                TransactionResult::Commit => Outcome::CommitTold,
-                TransactionResult::Abort => Outcome::AbortTold,
-            });
-            self.request = None;
-            self.next_txn(ctx, out);
+            self.end_locally(ctx, result, out);
             return Step::Handled;
         }
         let unwritten = !self.unwritten(ctx).is_empty();
@@ -145,21 +140,35 @@ impl Producer {
             && self.takeover != Outcome::CommitAsked
     }
 
-    /// Aborts after a failed send, once no request is in flight.
+    /// Aborts after an abortable error, once nothing is in flight.
     pub(super) fn abort_if_possible(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
-        if self.phase != Phase::AbortableError || self.request.is_some() {
+        let is_idle = self.request.is_none() && self.in_flight.is_empty();
+        if self.phase != Phase::AbortableError || !is_idle {
             return;
         }
         let nothing = self.version == TransactionVersion::Tv1 && self.registered.is_empty();
         if nothing {
-            self.told(Outcome::AbortTold);
-            self.next_txn(ctx, out);
+            self.end_locally(ctx, TransactionResult::Abort, out);
         } else {
             self.send_end(ctx, TransactionResult::Abort, out);
         }
     }
 
+    /// Reports `result` to the application without the coordinator's confirmation.
+    fn end_locally(&mut self, ctx: &ClientContext<'_>, result: TransactionResult, out: &mut Out) {
+        self.told(match result {
+            TransactionResult::Commit => Outcome::CommitTold,
+            TransactionResult::Abort => Outcome::AbortTold,
+        });
+        self.request = None;
+        self.next_txn(ctx, out);
+    }
+
     fn send_end(&mut self, ctx: &ClientContext<'_>, result: TransactionResult, out: &mut Out) {
+        // `TransactionManager.nextRequest` drops the EndTxn of an empty transaction.
+        if !ctx.workload.writes() {
+            return self.end_locally(ctx, result, out);
+        }
         self.told(asked(result));
         self.phase = Phase::Ending(result);
         self.item = 0;
@@ -203,13 +212,7 @@ impl Producer {
             return;
         };
         if !ctx.rules.client.reports_end_error {
-            self.told(match result {
-                TransactionResult::Commit => Outcome::CommitTold,
-                TransactionResult::Abort => Outcome::AbortTold,
-            });
-            self.request = None;
-            self.next_txn(ctx, out);
-            return;
+            return self.end_locally(ctx, result, out);
         }
         let told = match (result, definite) {
             (TransactionResult::Abort, _) => Outcome::AbortAsked,
@@ -225,7 +228,7 @@ impl Producer {
     }
 
     pub(super) fn told(&mut self, outcome: Outcome) {
-        if let Some(slot) = self.outcome_mut() {
+        if let Some(slot) = self.outcome.get_mut(usize::from(self.txn)) {
             *slot = outcome;
         }
     }

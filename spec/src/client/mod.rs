@@ -6,58 +6,22 @@
 mod consumer;
 mod end;
 mod errors;
+mod failure;
 mod reconnect;
 mod responses;
 mod sending;
+mod workload;
 
 pub use consumer::{Reader, ReaderStage};
 pub use errors::{ErrorClass, classify};
+pub(crate) use workload::misuse_of_offsets;
+pub use workload::{Item, Workload};
 
 use crate::clone_in_place::clone_in_place;
 use crate::message::{Correlation, RequestKind};
 use crate::rules::Rules;
 use crate::types::*;
 use serde::{Deserialize, Serialize};
-
-/// One step of a transaction's script.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Item {
-    /// Send one record to a partition.
-    Send(PartitionIndex),
-    /// Fetch the committed offset, which determines whether any input remains.
-    FetchOffset,
-    /// Commit, within the transaction, the offset after the input record just read.
-    CommitOffset,
-}
-
-/// What a producer and its application do.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Workload {
-    /// The id, or `None` for a producer that is only idempotent.
-    pub transactional_id: Option<TransactionalId>,
-    /// KIP-939: prepared, then decided by the external manager.
-    pub two_phase: bool,
-    /// KIP-939: takes over what this earlier instance has prepared.
-    pub takes_over: Option<ProducerIndex>,
-    /// How many batches may be in flight.
-    pub max_in_flight: u8,
-    /// How many transactions.
-    pub transactions: u8,
-    /// The script of each transaction.
-    pub items: Vec<Item>,
-    /// Starts only after another instance has crashed.
-    pub starts_after_crash_of: Option<ProducerIndex>,
-    /// How many input records there are (consume-process-produce only).
-    pub inputs: u8,
-}
-
-impl Workload {
-    /// Whether the application consumes input without refetching the committed offset, so that it continues from its
-    /// own position whatever the outcome of its transactions.
-    pub(crate) fn reads_on(&self) -> bool {
-        self.inputs > 0 && !self.items.contains(&Item::FetchOffset)
-    }
-}
 
 /// The client's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -148,10 +148,7 @@ impl Producer {
             ErrorClass::Retriable if !self.in_flight.is_empty() => self.write_first(ctx, out),
             ErrorClass::Retriable => self.ask_again(ctx, out),
             // KIP-890: the application aborts the transaction that it could not commit, and continues.
-            ErrorClass::Abortable
-                if answer.error == ErrorCode::TransactionAbortable
-                    && self.commits_own_transaction() =>
-            {
+            ErrorClass::Abortable if self.commits_own_transaction() => {
                 self.request = None;
                 self.refused_now();
                 self.fail_transaction(ctx, out);
@@ -179,15 +176,21 @@ impl Producer {
                 self.attempt = 0;
                 self.resent = false;
                 self.registered_now(ctx, kind);
+                if kind == RequestKind::AddOffsetsToTxn && self.phase == Phase::InTransaction {
+                    self.ask(ctx, RequestKind::TxnOffsetCommit);
+                    self.emit_request(ctx, out);
+                }
                 self.proceed(ctx, out);
                 self.abort_if_possible(ctx, out);
             }
             ErrorClass::Abortable => {
                 self.request = None;
-                if error == ErrorCode::TransactionAbortable {
+                // Losing the input to another member is no rejection of the producer.
+                if error == ErrorCode::TransactionAbortable || kind != RequestKind::TxnOffsetCommit
+                {
                     self.refused_now();
                 }
-                self.fail_transaction(ctx, out);
+                self.enter_abortable_error(ctx, out);
             }
             ErrorClass::Fatal => self.fatal(ctx, error, out),
         }
@@ -216,9 +219,10 @@ impl Producer {
         generation: Generation,
         out: &mut Out,
     ) {
-        if error != ErrorCode::None {
-            self.ask_again(ctx, out);
-            return;
+        match classify(Some(RequestKind::OffsetFetch), error) {
+            ErrorClass::Fine => {}
+            ErrorClass::Retriable => return self.ask_again(ctx, out),
+            ErrorClass::Abortable | ErrorClass::Fatal => return self.finish(Phase::Fatal),
         }
         self.request = None;
         self.attempt = 0;
@@ -230,6 +234,7 @@ impl Producer {
         } else {
             self.item += 1;
             self.proceed(ctx, out);
+            self.abort_if_possible(ctx, out);
         }
     }
 
@@ -241,41 +246,65 @@ impl Producer {
         out: &mut Out,
     ) {
         let batch = self.in_flight[at];
+        let is_idempotent = ctx.workload.transactional_id.is_none();
         let earlier = self.in_flight[..at]
             .iter()
             .any(|b| b.partition == batch.partition)
-            || (self.needs_bump && ctx.workload.transactional_id.is_none());
-        let waits_for_earlier = error == ErrorCode::OutOfOrderSequenceNumber && earlier;
+            || (self.needs_bump && is_idempotent);
+        let is_gap = error == ErrorCode::OutOfOrderSequenceNumber;
         match classify(None, error) {
+            // A deleted topic does not return, so the retries would only end with the batch's expiry.
+            ErrorClass::Retriable if error == ErrorCode::UnknownTopicOrPartition => {
+                self.batch_failed(ctx, at, out);
+            }
             ErrorClass::Retriable => self.repeat_batch(ctx, at, out),
             // A sequence gap behind an unacknowledged batch closes once that batch completes.
-            ErrorClass::Abortable if waits_for_earlier => self.repeat_batch(ctx, at, out),
+            ErrorClass::Abortable if is_gap && earlier => self.repeat_batch(ctx, at, out),
+            // KIP-360: an idempotent producer closes a gap by starting again under a new epoch. A batch that has been overtaken
+            // is retried until it expires (KAFKA-14359).
+            ErrorClass::Abortable if is_gap && is_idempotent && !self.is_overtaken(ctx, &batch) => {
+                self.refused_now();
+                self.bump_locally(ctx, Some(batch.partition), out);
+            }
+            ErrorClass::Abortable => self.batch_failed(ctx, at, out),
             ErrorClass::Fine => {
                 self.in_flight.remove(at);
-                if ctx.workload.transactional_id.is_none() {
+                if is_idempotent {
                     self.acked |= 1 << (batch.payload.0 - 1);
                 }
-                if self.needs_bump
-                    && self.phase == Phase::InTransaction
-                    && self.in_flight.is_empty()
-                    && ctx.workload.transactional_id.is_none()
-                {
-                    self.bump_locally(ctx, out);
+                if self.needs_bump && is_idempotent && self.in_flight.is_empty() {
+                    self.bump_locally(ctx, None, out);
                 } else {
                     self.proceed(ctx, out);
-                }
-            }
-            ErrorClass::Abortable => {
-                self.in_flight.remove(at);
-                self.refused_now();
-                if ctx.workload.transactional_id.is_none() {
-                    self.finish(Phase::Fatal);
-                } else {
-                    self.needs_bump |= self.version == TransactionVersion::Tv1;
-                    self.fail_transaction(ctx, out);
+                    self.abort_if_possible(ctx, out);
                 }
             }
             ErrorClass::Fatal => self.fatal(ctx, error, out),
+        }
+    }
+
+    /// Whether an idempotent producer's later batch for the same partition has been acknowledged.
+    fn is_overtaken(&self, ctx: &ClientContext<'_>, batch: &super::InFlight) -> bool {
+        let mut later = ctx
+            .workload
+            .items
+            .iter()
+            .enumerate()
+            .skip(batch.payload.0.into());
+        later.any(|(at, item)| {
+            *item == super::Item::Send(batch.partition) && self.acked >> at & 1 == 1
+        })
+    }
+
+    /// Fails a send. A transaction must then abort, while an idempotent producer continues with its next record.
+    fn batch_failed(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
+        self.in_flight.remove(at);
+        self.refused_now();
+        if ctx.workload.transactional_id.is_none() {
+            self.give_up_idempotent(ctx, out);
+        } else {
+            self.needs_bump |= self.version == TransactionVersion::Tv1;
+            self.fail_transaction(ctx, out);
         }
     }
 

@@ -1,9 +1,9 @@
 //! Sending: a transaction's script, partition registration under TV1, and batches with their sequences.
 //!
-//! SOURCE: KIP-98 (registration before data), KIP-890 part 2 (none under TV2), KIP-360 (the bump
-//! after a given-up batch), KAFKA-18227 (the bump before the first TV2 transaction).
+//! SOURCE: KIP-98 (registration before data), KIP-890 part 2 (none under TV2), KAFKA-18227 (the bump before the first
+//! TV2 transaction).
 
-use super::{ClientContext, InFlight, Item, Outcome, Phase, Producer};
+use super::{ClientContext, InFlight, Item, Phase, Producer};
 use crate::message::*;
 use crate::step::{Out, Step};
 use crate::types::*;
@@ -16,7 +16,11 @@ impl Producer {
         }
         self.phase = Phase::Initializing;
         self.version = ctx.version;
-        self.send_init(ctx, out);
+        // A scenario's initial state may have assigned it a producer ID.
+        match self.first_identity {
+            Some(_) => self.begin(ctx, out),
+            None => self.send_init(ctx, out),
+        }
         Step::Handled
     }
 
@@ -72,12 +76,13 @@ impl Producer {
         };
         if kind == RequestKind::InitProducerId {
             let first = self.phase == Phase::Initializing;
+            let has_id = ctx.workload.transactional_id.is_some();
             out.send(Message::InitProducerId(InitProducerId {
                 correlation,
                 transactional_id: ctx.workload.transactional_id,
                 expected: self.identity.filter(|_| !first),
-                enable_2pc: ctx.workload.two_phase,
-                keep_prepared_txn: first && ctx.workload.takes_over.is_some(),
+                enable_2pc: has_id && ctx.workload.two_phase,
+                keep_prepared_txn: has_id && first && ctx.workload.takes_over.is_some(),
                 timeout_in_range: true,
                 authorized: true,
             }));
@@ -192,6 +197,7 @@ impl Producer {
                 return;
             };
             match item {
+                Item::Send(partition) if self.has_batch_of_older_epoch(partition) => return,
                 Item::Send(partition) => {
                     if self.must_register(ctx, partition) {
                         self.ask(ctx, RequestKind::AddPartitionsToTxn);
@@ -207,10 +213,10 @@ impl Producer {
                     return;
                 }
                 Item::CommitOffset => {
-                    let kind = if self.must_register(ctx, ctx.offsets) {
-                        RequestKind::AddOffsetsToTxn
-                    } else {
-                        RequestKind::TxnOffsetCommit
+                    // Unlike a partition, the group is registered again for every commit.
+                    let kind = match self.version {
+                        TransactionVersion::Tv1 => RequestKind::AddOffsetsToTxn,
+                        TransactionVersion::Tv2 => RequestKind::TxnOffsetCommit,
                     };
                     self.ask(ctx, kind);
                     self.emit_request(ctx, out);
@@ -218,6 +224,11 @@ impl Producer {
                 }
             }
         }
+    }
+
+    fn has_batch_of_older_epoch(&self, partition: PartitionIndex) -> bool {
+        let mut batches = self.in_flight.iter();
+        batches.any(|it| it.partition == partition && Some(it.identity) != self.identity)
     }
 
     fn must_register(&self, ctx: &ClientContext<'_>, partition: PartitionIndex) -> bool {
@@ -237,7 +248,7 @@ impl Producer {
         }
         let later_in_txn = self.item > 0;
         let plain = !ctx.rules.client.batches_are_transactional && later_in_txn;
-        let payload = if ctx.workload.inputs > 0 {
+        let payload = if ctx.workload.processes_input() {
             self.position
         } else {
             Payload(self.item + 1)
@@ -290,88 +301,5 @@ impl Producer {
         }
         self.finish(Phase::Crashed);
         Step::Handled
-    }
-
-    /// Expires a batch at its delivery timeout; whether it was written remains unknown.
-    /// In a transaction only an abort may follow (KIP-360, KAFKA-9279).
-    pub fn give_up(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) -> Step {
-        if self.is_finished() || self.is_ending() {
-            return Step::NotEnabled;
-        }
-        if at == self.in_flight.len() && self.request == Some(RequestKind::TxnOffsetCommit) {
-            return self.give_up_staging(ctx, out);
-        }
-        if at >= self.in_flight.len() {
-            return Step::NotEnabled;
-        }
-        self.in_flight.remove(at);
-        self.ghost_gave_up = true;
-        if ctx.workload.transactional_id.is_none() {
-            self.give_up_idempotent(ctx, out);
-            return Step::Handled;
-        }
-        self.needs_bump |=
-            self.version == TransactionVersion::Tv1 && ctx.rules.client.bump_after_give_up;
-        self.fail_transaction(ctx, out);
-        Step::Handled
-    }
-
-    /// The same for TxnOffsetCommit: only an abort may follow.
-    fn give_up_staging(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
-        self.ghost_gave_up = true;
-        self.request = None;
-        self.needs_bump |=
-            self.version == TransactionVersion::Tv1 && ctx.rules.client.bump_after_give_up;
-        self.fail_transaction(ctx, out);
-        Step::Handled
-    }
-
-    /// An idempotent producer bumps its epoch locally once every other batch has completed, because a sequence with an
-    /// unknown outcome must not be reused (KAFKA-14034).
-    fn give_up_idempotent(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
-        if ctx.rules.client.drain_before_bump && !self.in_flight.is_empty() {
-            self.needs_bump = true;
-            return;
-        }
-        self.bump_locally(ctx, out);
-    }
-
-    pub(super) fn bump_locally(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
-        let Some(old) = self.identity else {
-            return;
-        };
-        self.needs_bump = false;
-        let identity = Identity::new(old.producer_id, old.producer_epoch.next());
-        self.identity = Some(identity);
-        if ctx.rules.client.bump_resets_all_partitions {
-            self.next_sequence = [Sequence::FIRST; 3];
-        } else {
-            self.next_sequence[0] = Sequence::FIRST;
-        }
-        for i in 0..self.in_flight.len() {
-            let p = usize::from(self.in_flight[i].partition.0);
-            self.in_flight[i].identity = identity;
-            self.in_flight[i].copies = 1;
-            self.in_flight[i].answered = false;
-            self.in_flight[i].sequence = self.next_sequence[p];
-            self.next_sequence[p] = self.next_sequence[p].next();
-            self.emit_batch(ctx, i, out);
-        }
-        self.proceed(ctx, out);
-    }
-
-    /// Enters the abortable error state after a failed send, which forbids a commit.
-    pub(super) fn fail_transaction(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
-        if !ctx.rules.client.error_latch {
-            self.proceed(ctx, out);
-            return;
-        }
-        self.in_flight.clear();
-        self.phase = Phase::AbortableError;
-        self.abort_if_possible(ctx, out);
-    }
-
-    pub(super) fn outcome_mut(&mut self) -> Option<&mut Outcome> {
-        self.outcome.get_mut(usize::from(self.txn))
     }
 }

@@ -21,6 +21,7 @@ pub use crate::guard::{AddGuard, EndTxnGuard, InitGuard};
 pub use crate::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
 pub use transaction_log::TransactionLog;
 
+use crate::client::{ErrorClass, classify};
 use crate::clone_in_place::clone_in_place;
 use crate::coverage::{Cell, CellRequest, CellState};
 use crate::error_code::ErrorCode;
@@ -360,7 +361,7 @@ impl Coordinator {
         identity: Option<Identity>,
         out: &mut Out,
     ) -> Step {
-        if ctx.blocking && error.is_retriable() {
+        if ctx.blocking && classify(Some(request), error) == ErrorClass::Retriable {
             return Step::NotEnabled;
         }
         out.send(Message::CoordinatorAnswer(CoordinatorAnswer {

@@ -35,6 +35,14 @@ impl Partition {
         if !has_marker || (rules.compact_after_replicas && !replicated) {
             return Step::NotEnabled;
         }
+        // The cleaner touches only closed segments, and each of them ends with a snapshot.
+        if self
+            .snapshot
+            .as_ref()
+            .is_some_and(|it| it.offset <= aborted.last)
+        {
+            return Step::NotEnabled;
+        }
         self.log.retain(|r| r.offset != aborted.last);
         if !has_data {
             self.aborted.remove(0);

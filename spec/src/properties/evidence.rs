@@ -2,7 +2,8 @@
 //! [`violated`](super::violated). Properties that no single record demonstrates yield no records.
 
 use super::Id;
-use super::safety::{commit_asked, deciding_marker, outcome};
+use super::outcome::{commit_asked, outcome};
+use super::safety::deciding_marker;
 use crate::client::Outcome;
 use crate::partition::{Record, RecordKind};
 use crate::types::*;

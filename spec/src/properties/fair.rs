@@ -36,7 +36,7 @@ pub const FAIR_CLASSES: &[FairClass] = &[
     strong("a request of P reaches broker 1"),
     strong("a request of Q reaches broker 0"),
     strong("a request of Q reaches broker 1"),
-    strong("a request reaches the group"),
+    strong("a TxnOffsetCommit reaches the group"),
     weak("a record reaches the transaction log"),
     weak("a transaction log record is replicated"),
     weak("an append result is delivered"),
@@ -68,6 +68,14 @@ pub const FAIR_CLASSES: &[FairClass] = &[
     weak("a verification response for sequence 2 modulo 4 reaches a partition leader"),
     weak("a verification response for sequence 3 modulo 4 reaches a partition leader"),
     weak("a transaction times out"),
+    weak("a Produce response for sequence 0 modulo 4 is delivered"),
+    weak("a Produce response for sequence 1 modulo 4 is delivered"),
+    weak("a Produce response for sequence 2 modulo 4 is delivered"),
+    weak("a Produce response for sequence 3 modulo 4 is delivered"),
+    strong("an OffsetFetch reaches the group"),
+    weak("an OffsetFetch response is delivered"),
+    strong("a request reaches broker 2"),
+    strong("a request reaches broker 3"),
 ];
 
 /// The class of an action, as an index into [`FAIR_CLASSES`]; `None` for faults and consumers.
@@ -131,8 +139,12 @@ fn modulo_4(sequence: Sequence) -> usize {
     (sequence.0 & 3) as usize
 }
 
+/// A message that can be retried for ever must not share a class with one that it waits for.
 fn delivery_class(message: &Message, broker: Option<BrokerId>) -> usize {
-    let at = broker.map_or(0, |b| usize::from(b.0 > 0));
+    let at = broker.map_or(0, |b| usize::from(b.0));
+    if at > 1 {
+        return 40 + at.min(3);
+    }
     match message {
         Message::InitProducerId(m) => 2 * second(m.correlation.producer) + at,
         Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => {
@@ -141,15 +153,16 @@ fn delivery_class(message: &Message, broker: Option<BrokerId>) -> usize {
         Message::EndTxn(m) => 2 * second(m.correlation.producer) + at,
         Message::VerifyPartition(m) => 23 + 4 * at + modulo_4(m.sequence),
         Message::Produce(m) => 19 + modulo_4(m.sequence),
-        Message::TxnOffsetCommit(_) | Message::OffsetFetch(_) => 4,
+        Message::TxnOffsetCommit(_) => 4,
+        Message::OffsetFetch(_) => 40,
         Message::AppendTxnRecord(_) => 5,
         Message::AppendTxnRecordAnswer(_) => 7,
         Message::WriteTxnMarkers(_) => 8,
         Message::WriteTxnMarkersAnswer(_) => 9,
         Message::CoordinatorAnswer(m) => 10 + second(m.correlation.producer),
-        Message::ProduceAnswer { correlation, .. }
-        | Message::TxnOffsetCommitAnswer { correlation, .. }
-        | Message::OffsetFetchAnswer { correlation, .. } => 10 + second(correlation.producer),
+        Message::ProduceAnswer { sequence, .. } => 36 + modulo_4(*sequence),
+        Message::TxnOffsetCommitAnswer { correlation, .. } => 10 + second(correlation.producer),
+        Message::OffsetFetchAnswer { .. } => 41,
         Message::VerifyAnswer { sequence, .. } => 31 + modulo_4(*sequence),
     }
 }

@@ -1,7 +1,9 @@
 //! Evaluates the properties: safety in every state, liveness in terminal states and on [fair cycles](fair).
 
 mod evidence;
+mod exactly_once;
 pub mod fair;
+pub(crate) mod outcome;
 mod safety;
 mod terminal;
 pub mod witness;

@@ -1,13 +1,15 @@
 //! Safety invariants of a single state: compares the logs with the applications' requests and acknowledgements.
 
 use super::Id;
+use super::exactly_once::{input_is_lost, out_of_order};
+use super::outcome::{commit_asked, outcome};
 use crate::client::{Held, Item, Outcome, Producer};
 use crate::coordinator::Role;
 use crate::message::Message;
-use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::partition::{Partition, Record, RecordKind, read_committed_view};
 use crate::types::*;
 use crate::world::exemptions::is_rejected_without_cause;
-use crate::world::{State, World};
+use crate::world::{Seed, State, World};
 
 /// The outcomes of one transaction across all logs.
 #[derive(Clone, Copy, Default)]
@@ -48,25 +50,6 @@ fn published_broken(world: &World, state: &State) -> u32 {
                 .is_some_and(|(producer, txn)| !commit_asked(world, state, producer, txn))
         });
     if unasked { Id::S2.bit() } else { 0 }
-}
-
-/// S6: the committed offset is past an input whose output record is missing or aborted, so it will never be processed.
-fn input_is_lost(world: &World, state: &State) -> bool {
-    let consumes = world.scenario.workloads.iter().any(|w| w.inputs > 0);
-    let Some(group) = state.group.as_ref().filter(|_| consumes) else {
-        return false;
-    };
-    let outputs = &state.partitions[..usize::from(world.scenario.partitions)];
-    let stands = |log: &[Record], input: Payload| {
-        let of_it = log
-            .iter()
-            .filter(|r| r.kind == RecordKind::Data && r.payload == input);
-        let mut verdicts = of_it.map(|record| decided(log, record));
-        verdicts.any(|verdict| verdict != Some(TransactionResult::Abort))
-    };
-    let deleted = outputs.iter().any(|p| p.deleted);
-    let processed = |input| outputs.iter().any(|p| stands(&p.log, input));
-    !deleted && (0..group.committed.0).any(|input| !processed(Payload(input)))
 }
 
 /// One log: S1 and S2 by record, S4 by marker, S6 by partition, S11.
@@ -132,7 +115,7 @@ fn log_broken(
             broken |= Id::S2.bit();
         }
     }
-    if !world.is_offsets(partition.index) && out_of_order(world, &committed) {
+    if !world.is_offsets(partition.index) && out_of_order(world, partition.index, &committed) {
         broken |= Id::S6.bit();
     }
     broken
@@ -147,48 +130,6 @@ pub(super) fn deciding_marker<'a>(partition: &'a Partition, record: &Record) -> 
             && r.identity.producer_id == record.identity.producer_id
             && matches!(r.kind, RecordKind::Marker(_))
     })
-}
-
-/// S6: committed records appear once and in payload order within a transaction. If payloads are input records, they
-/// appear once across all transactions.
-fn out_of_order(world: &World, committed: &[&Record]) -> bool {
-    let inputs = world.scenario.workloads.iter().any(|w| w.inputs > 0);
-    committed.iter().enumerate().any(|(i, record)| {
-        committed[..i]
-            .iter()
-            .filter(|earlier| inputs || is_same_sender(earlier, record))
-            .any(|earlier| earlier.payload >= record.payload)
-    })
-}
-
-/// Whether two records belong to one transaction, or to one producer without transactions.
-fn is_same_sender(one: &Record, other: &Record) -> bool {
-    one.ghost == other.ghost
-        && (one.ghost != Ghost::NONE || one.identity.producer_id == other.identity.producer_id)
-}
-
-/// The outcome of transaction `txn` of `producer`, as known to its application or to the instance that took it over
-/// (KIP-939).
-pub(super) fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
-    let mut takers = state.producers.iter().filter(|q| {
-        world.workload(q.index).takes_over == Some(producer) && q.takeover != Outcome::Open
-    });
-    match takers.next_back() {
-        Some(taker) if txn == 0 => taker.takeover,
-        Some(_) | None => state.producers[usize::from(producer.0)].outcome[usize::from(txn)],
-    }
-}
-
-/// Whether an instance entitled to commit the transaction has requested it.
-pub(super) fn commit_asked(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
-    match outcome(world, state, producer, txn) {
-        Outcome::CommitAsked | Outcome::CommitTold | Outcome::ErrorTold | Outcome::Unknown => true,
-        Outcome::Open | Outcome::AbortAsked | Outcome::AbortTold => {
-            // The requesting instance has crashed, and its successor has not taken over yet.
-            let own = state.producers[usize::from(producer.0)].outcome[usize::from(txn)];
-            own == Outcome::CommitAsked || own == Outcome::CommitTold
-        }
-    }
 }
 
 /// S1, S3 and S7 for the transactions of one producer.
@@ -231,25 +172,28 @@ fn outcomes_broken(
 fn something_is_missing(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
     let workload = world.workload(producer);
     let ghost = Ghost::of(producer, txn, world.scenario.ghost_key);
-    workload
-        .items
-        .iter()
-        .enumerate()
-        .any(|(i, item)| match item {
-            Item::Send(p) => {
-                let partition = &state.partitions[usize::from(p.0)];
-                let written = partition.log.iter().any(|r| {
-                    r.kind == RecordKind::Data
-                        && r.ghost == ghost
-                        && (workload.inputs > 0 || r.payload == Payload(i as u8 + 1))
-                });
-                !partition.deleted && !written
-            }
-            Item::CommitOffset => state
-                .offsets_partition()
-                .is_some_and(|p| !is_published(state, p, ghost)),
-            Item::FetchOffset => false,
-        })
+    // The transaction of the initial state has one record, whatever the script.
+    let items = match world.scenario.seed {
+        Seed::TakenOver { .. } if producer.0 == 0 => &[Item::Send(PartitionIndex(0))],
+        _ => &workload.items[..],
+    };
+    items.iter().enumerate().any(|(i, item)| match item {
+        Item::Send(p) => {
+            let partition = &state.partitions[usize::from(p.0)];
+            let log = partition.log.iter();
+            let mut own = log.filter(|r| r.kind == RecordKind::Data && r.ghost == ghost);
+            let written = match workload.processes_input() {
+                // The records of one input are equal.
+                true => own.count() >= items.iter().filter(|it| *it == item).count(),
+                false => own.any(|r| r.payload == Payload(i as u8 + 1)),
+            };
+            !partition.deleted && !written
+        }
+        Item::CommitOffset => state
+            .offsets_partition()
+            .is_some_and(|p| !is_published(state, p, ghost)),
+        Item::FetchOffset => false,
+    })
 }
 
 /// Whether a committed transaction's offset is in the log, and visible once its marker is applied.
@@ -280,11 +224,13 @@ fn acked_is_missing(world: &World, state: &State, producer: &Producer) -> bool {
     items.iter().enumerate().any(|(i, item)| match item {
         Item::Send(p) => {
             let acked = producer.acked & (1 << i) != 0;
-            let written = state.partitions[usize::from(p.0)]
-                .log
-                .iter()
-                .any(|r| r.kind == RecordKind::Data && r.payload == Payload(i as u8 + 1));
-            acked && !written
+            let partition = &state.partitions[usize::from(p.0)];
+            let written = partition.log.iter().any(|r| {
+                r.kind == RecordKind::Data
+                    && r.payload == Payload(i as u8 + 1)
+                    && Some(r.identity.producer_id) == producer.identity.map(|it| it.producer_id)
+            });
+            acked && !written && !partition.deleted
         }
         Item::FetchOffset | Item::CommitOffset => false,
     })

@@ -1,7 +1,7 @@
 //! Liveness checks for terminal states.
 
 use super::Id;
-use super::safety::outcome;
+use super::outcome::outcome;
 use crate::client::{Item, Outcome, Phase, Producer};
 use crate::coordinator::TransactionState;
 use crate::message::RequestKind;

@@ -2,6 +2,7 @@
 
 use super::condition::{Fact, Txn};
 use super::observable::Observable;
+use super::term::Term;
 use crate::cluster::{Action, Cluster, State};
 use crate::coverage::Cell;
 use crate::journal::Node;
@@ -29,6 +30,14 @@ impl Observable for Cluster {
             }
             _ => self.leader.holds_in(fact, &state.leader),
         }
+    }
+
+    fn observes_term(&self, term: Term) -> bool {
+        self.leader.observes_term(term)
+    }
+
+    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
+        self.leader.value_in(term, &state.leader)
     }
 
     fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {

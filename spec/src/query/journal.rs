@@ -1,6 +1,7 @@
 //! Conditions on the journal model.
 
 use super::condition::{Fact, Txn};
+use super::consumers;
 use super::observable::Observable;
 use super::term::Term;
 use crate::coverage::Cell;
@@ -29,6 +30,9 @@ impl Observable for Node {
                 self.violated(state) & id.bit() != 0
                     || self.violated_terminally(state) & id.bit() != 0
                         && self.enabled(state).is_empty()
+            }
+            Fact::PassedBy(Some(n), _) | Fact::Returned(Some(n), _) => {
+                consumers::below_position(&self.world, &state.world, n, fact)
             }
             _ => self.world.holds_in(fact, &state.world),
         }

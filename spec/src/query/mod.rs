@@ -4,7 +4,10 @@
 //! `p0 last stable offset < high watermark forever and id 0 CompleteCommit`
 
 mod cluster;
+mod compat;
+mod compile;
 mod condition;
+mod consumers;
 mod examples;
 mod journal;
 mod key_steps;
@@ -13,6 +16,9 @@ mod observable;
 mod offsets;
 mod parse;
 mod protocol;
+mod responses;
+#[cfg(test)]
+mod round_trip_tests;
 mod term;
 #[cfg(test)]
 mod tests;

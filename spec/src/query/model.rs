@@ -1,7 +1,8 @@
 //! The model searched for a query: the underlying model, plus the history that the query needs in each state.
 
+use super::compile::{Compiled, Watch};
 use super::condition::{Condition, Fact, Txn};
-use super::observable::{Node, Observable, Watch};
+use super::observable::Observable;
 use super::term::{Atom, Query};
 use crate::types::ProducerIndex;
 use crate::world::{State, World};
@@ -34,8 +35,7 @@ impl<S: Clone> Clone for QueryState<S> {
 #[derive(Clone, Debug)]
 pub struct QueryModel<M = World> {
     world: M,
-    condition: Node,
-    watches: Vec<Watch>,
+    condition: Compiled,
 }
 
 impl<M: Observable> QueryModel<M> {
@@ -57,13 +57,12 @@ impl<M: Observable> QueryModel<M> {
             return None;
         }
         let condition = query.0.about_one(&world);
-        let mut watches = Vec::new();
-        let condition = Node::compile(&condition, &mut watches);
-        (watches.len() <= 64).then_some(Self {
-            world,
-            condition,
-            watches,
-        })
+        // `it` has no transaction to stand for.
+        if condition == Condition::Any(Vec::new()) && query.0 != condition {
+            return None;
+        }
+        let condition = Compiled::new(&world, &condition)?;
+        Some(Self { world, condition })
     }
 
     /// The world.
@@ -74,12 +73,14 @@ impl<M: Observable> QueryModel<M> {
     /// Whether the condition holds in a non-terminal state.
     pub fn holds(&self, moment: &QueryState<M::State>) -> bool {
         self.condition
-            .holds_before_end(&self.world, &moment.state, moment.seen)
+            .before_end
+            .holds(&self.world, &moment.state, moment.seen)
     }
 
     /// Whether the condition holds in a terminal state.
     pub fn holds_at_end(&self, moment: &QueryState<M::State>) -> bool {
         self.condition
+            .at_end
             .holds(&self.world, &moment.state, moment.seen)
     }
 
@@ -95,19 +96,22 @@ impl<M: Observable> QueryModel<M> {
             .world
             .step_into(&from.state, action, &mut to.state, &mut cell);
         if taken {
-            let notes = |watch: &Watch| watch.notes(&self.world, &from.state, action, cell);
-            to.seen = self.seen(from.seen, notes, &to.state);
+            let happens = |fact| self.world.happens(fact, &from.state, action, cell);
+            to.seen = self.seen(from.seen, happens, &to.state);
         }
         taken
     }
 
     /// The history bits after a step to `state`. Each watch can read the bits of earlier watches.
-    fn seen(&self, before: u64, notes: impl Fn(&Watch) -> bool, state: &M::State) -> u64 {
+    fn seen(&self, before: u64, happens: impl Fn(Fact) -> bool, state: &M::State) -> u64 {
         let mut seen = before;
-        for (bit, watch) in self.watches.iter().enumerate() {
-            if notes(watch) || watch.sees(&self.world, state, seen) {
-                seen |= 1 << bit;
-            }
+        for (bit, watch) in self.condition.watches.iter().enumerate() {
+            let fires = seen >> bit & 1 == 0
+                && match watch {
+                    Watch::State(node) => node.holds(&self.world, state, seen),
+                    Watch::Step(fact) => happens(*fact),
+                };
+            seen |= u64::from(fires) << bit;
         }
         seen
     }

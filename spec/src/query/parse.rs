@@ -119,7 +119,7 @@ impl Parser<'_> {
     }
 
     fn all(&mut self) -> Result<Condition<Atom>, ParseError> {
-        let mut parts = vec![self.part()?];
+        let mut parts = vec![self.part(true)?];
         loop {
             let comma = self.takes(",");
             // `, or` is the end of this list, as in a sentence.
@@ -132,12 +132,13 @@ impl Parser<'_> {
             if !self.takes("and") && !comma {
                 break;
             }
-            parts.push(self.part()?);
+            parts.push(self.part(true)?);
         }
         Ok(one_or(parts, Condition::All))
     }
 
-    fn part(&mut self) -> Result<Condition<Atom>, ParseError> {
+    /// `forever` belongs to the innermost part, except that `always X forever` and `never X forever` are about the whole run.
+    fn part(&mut self, takes_suffix: bool) -> Result<Condition<Atom>, ParseError> {
         self.depth += 1;
         if self.depth > DEEPEST {
             return Err(ParseError {
@@ -146,13 +147,15 @@ impl Parser<'_> {
             });
         }
         let mut part = if self.takes("not") {
-            Condition::Not(Box::new(self.part()?))
+            Condition::Not(Box::new(self.part(takes_suffix)?))
         } else if self.takes("ever") {
-            Condition::Ever(Box::new(self.part()?))
+            Condition::Ever(Box::new(self.part(takes_suffix)?))
         } else if self.takes("always") {
-            Condition::Always(Box::new(self.part()?))
+            Condition::Always(Box::new(self.part(false)?))
+        } else if self.takes("never") {
+            never(self.part(false)?)
         } else if self.takes("in_the_end") {
-            Condition::End(Box::new(self.part()?))
+            Condition::End(Box::new(self.part(takes_suffix)?))
         } else if self.takes("(") {
             let inner = self.any()?;
             if !self.takes(")") {
@@ -165,7 +168,7 @@ impl Parser<'_> {
         } else {
             self.fact()?
         };
-        if self.takes("forever") {
+        if takes_suffix && self.takes("forever") {
             part = Condition::End(Box::new(part));
         }
         self.depth -= 1;
@@ -179,10 +182,10 @@ impl Parser<'_> {
         let length = rest.iter().position(ends).unwrap_or(rest.len());
         let mut words: Vec<_> = rest[..length].iter().map(String::as_str).collect();
         self.at += length;
-        let never = words
+        let at = words
             .iter()
             .position(|word| word.eq_ignore_ascii_case("never"));
-        let never = never.map(|at| words.remove(at)).is_some();
+        let is_never = at.map(|at| words.remove(at)).is_some();
         let condition = match atom(&words) {
             Some(atom) => Condition::Is(atom),
             None => {
@@ -191,13 +194,18 @@ impl Parser<'_> {
                 guess(&words).ok_or(error)?
             }
         };
-        if !never {
-            return Ok(condition);
-        }
-        // Nothing has happened yet in the initial state, so `never` is about complete runs.
-        let ever = Condition::Ever(Box::new(condition));
-        Ok(Condition::End(Box::new(Condition::Not(Box::new(ever)))))
+        Ok(if is_never {
+            never(condition)
+        } else {
+            condition
+        })
     }
+}
+
+/// Nothing has happened yet in the initial state, so `never` is about complete runs.
+fn never(condition: Condition<Atom>) -> Condition<Atom> {
+    let ever = Condition::Ever(Box::new(condition));
+    Condition::End(Box::new(Condition::Not(Box::new(ever))))
 }
 
 fn one_or<T>(mut parts: Vec<T>, list: fn(Vec<T>) -> T) -> T {
@@ -280,7 +288,7 @@ fn fact(words: &[&str]) -> Option<Fact> {
         ),
         ["application", told] => Fact::Told(Txn::It, fate(told)?),
         // `P transaction P0: commit acknowledged`, as in printed traces.
-        [who, which, told] if producer(who).is_some() => {
+        [who, which, told] if producer(who).is_some() && which.starts_with(who) => {
             Fact::Told(txn(which.trim_end_matches(':'))?, fate(told)?)
         }
         [who, "open_transaction"] => Fact::Open(partition(who)?),

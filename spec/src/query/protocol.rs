@@ -3,24 +3,15 @@
 use super::condition::*;
 use super::observable::Observable;
 use super::term::{MetadataField, Term};
+use super::{compat, consumers, responses};
 use crate::client::Outcome;
-use crate::coverage::{Cell, CellRequest};
-use crate::error_code::ErrorCode;
+use crate::coverage::Cell;
 use crate::fault::Fault;
-use crate::message::{Message, RequestKind};
-use crate::partition::{ParkedRequest, Partition, Record, RecordKind, read_committed_view};
-use crate::properties;
-use crate::trace::{fault_verb, request_word};
+use crate::partition::{Partition, RecordKind};
+use crate::properties::{self, outcome::outcome};
+use crate::trace::fault_verb;
 use crate::types::*;
 use crate::world::{Action, State, World};
-
-/// The requests whose successful response may wait for the transaction log.
-const DEFERRED: [RequestKind; 4] = [
-    RequestKind::InitProducerId,
-    RequestKind::AddPartitionsToTxn,
-    RequestKind::AddOffsetsToTxn,
-    RequestKind::EndTxn,
-];
 
 impl Observable for World {
     fn observes(&self, fact: Fact) -> bool {
@@ -31,9 +22,7 @@ impl Observable for World {
         let reader = |n: u8| usize::from(n) < scenario.readers.len();
         let id = |id: u8| usize::from(id) < scenario.ids;
         let txn = |txn: Txn| match txn {
-            Txn::Of(who, n) => {
-                producer(who) && n < scenario.workloads[usize::from(who.0)].transactions
-            }
+            Txn::Of(..) => self.transactions().contains(&txn),
             Txn::It => true,
         };
         let number = |number: Number| match number {
@@ -101,32 +90,32 @@ impl Observable for World {
     fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match fact {
             Fact::Happened(word) => action.verb().word == word || is_fault(action, word),
-            Fact::Answered(who, request, error) => cell.is_some_and(|cell| {
-                cell.answer == error
-                    && who.is_none_or(|who| asker(from, action) == Some(who))
-                    && request.is_none_or(|word| word == request_of(cell.request))
-            }),
+            Fact::Answered(who, request, error) => {
+                cell.is_some_and(|cell| compat::decides((who, request, error), from, action, cell))
+            }
             _ => false,
         }
     }
 
+    fn is_event(&self, fact: Fact) -> bool {
+        match fact {
+            Fact::PassedBy(who, _) | Fact::Returned(who, _) => {
+                consumers::named(self, who).next().is_some()
+            }
+            _ => matches!(fact, Fact::Answered(..) | Fact::Happened(_)),
+        }
+    }
+
     fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
-        let Fact::Answered(who, request, ErrorCode::None) = fact else {
-            return Self::happens_in(fact, from, action, cell);
-        };
-        // The coordinator accepts a request in one step, but reports success only once its record is replicated.
-        let is_deferred = |cell: &Cell| {
-            DEFERRED
-                .iter()
-                .any(|it| request_word(*it) == request_of(cell.request))
-        };
-        let reports_success = |message: &Message| {
-            matches!(message, Message::CoordinatorAnswer(it) if it.error == ErrorCode::None
-                && who.is_none_or(|who| who == it.correlation.producer)
-                && request.is_none_or(|word| word == request_word(it.request)))
-        };
-        Self::happens_in(fact, from, action, cell.filter(|it| !is_deferred(it)))
-            || self.sent(from, action).iter().any(reports_success)
+        match fact {
+            Fact::Answered(who, request, error) => {
+                responses::sends(self, from, action, (who, request, error))
+            }
+            Fact::PassedBy(..) | Fact::Returned(..) => {
+                consumers::in_fetch(self, from, action, fact)
+            }
+            _ => Self::happens_in(fact, from, action, cell),
+        }
     }
 
     fn step_into(
@@ -150,79 +139,7 @@ fn is_fault(action: &Action, name: &str) -> bool {
     })
 }
 
-/// The sender of the request that a step delivers, or resumes after verification.
-fn asker(from: &State, action: &Action) -> Option<ProducerIndex> {
-    let (Action::Deliver { message, .. } | Action::FailVerification(message)) = action else {
-        return None;
-    };
-    match message {
-        Message::InitProducerId(m) => Some(m.correlation.producer),
-        Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => {
-            Some(m.correlation.producer)
-        }
-        Message::EndTxn(m) => Some(m.correlation.producer),
-        Message::Produce(m) => Some(m.correlation.producer),
-        Message::TxnOffsetCommit(m) => Some(m.correlation.producer),
-        Message::OffsetFetch(m) => Some(m.producer),
-        Message::VerifyAnswer {
-            partition,
-            identity,
-            sequence,
-            ..
-        } => {
-            let parked = &from.partitions[usize::from(partition.0)].parked;
-            let mut requests = parked.iter().map(|it| it.request);
-            match requests.find(|it| (it.identity(), it.sequence()) == (*identity, *sequence))? {
-                ParkedRequest::Produce(m) => Some(m.correlation.producer),
-                ParkedRequest::TxnOffsetCommit(m) => Some(m.correlation.producer),
-            }
-        }
-        Message::VerifyPartition(_)
-        | Message::WriteTxnMarkers(_)
-        | Message::AppendTxnRecord(_)
-        | Message::CoordinatorAnswer(_)
-        | Message::ProduceAnswer { .. }
-        | Message::TxnOffsetCommitAnswer { .. }
-        | Message::OffsetFetchAnswer { .. }
-        | Message::WriteTxnMarkersAnswer(_)
-        | Message::AppendTxnRecordAnswer(_) => None,
-    }
-}
-
-/// The request's keyword in a trace.
-fn request_of(request: CellRequest) -> &'static str {
-    match request {
-        CellRequest::InitProducerId
-        | CellRequest::InitProducerIdExpected
-        | CellRequest::InitProducerIdKeepPrepared => "init_producer_id",
-        CellRequest::AddPartitionsToTxn => "add_partitions_to_txn",
-        CellRequest::AddOffsetsToTxn => "add_offsets_to_txn",
-        CellRequest::VerifyPartition | CellRequest::AddPartitionByBroker => "verify_partition",
-        CellRequest::EndTxnTv1Commit
-        | CellRequest::EndTxnTv1Abort
-        | CellRequest::EndTxnTv2Commit
-        | CellRequest::EndTxnTv2Abort => "end_txn",
-        CellRequest::Produce => "produce",
-        CellRequest::WriteTxnMarkersTv1 | CellRequest::WriteTxnMarkersTv2 => "write_txn_markers",
-        CellRequest::TxnOffsetCommit => "txn_offset_commit",
-        CellRequest::OffsetFetch => "offset_fetch",
-    }
-}
-
 fn is(fact: Fact, world: &World, state: &State) -> bool {
-    let of = |txn: Txn, record: &Record| match (
-        txn,
-        record.ghost.ghost_reveal(world.scenario.ghost_key),
-    ) {
-        (Txn::Of(producer, number), Some(own)) => own == (producer, number),
-        (Txn::Of(..), None) | (Txn::It, _) => false,
-    };
-    let data = || {
-        state
-            .partitions
-            .iter()
-            .take(usize::from(world.scenario.partitions))
-    };
     let at = |wanted: Option<PartitionIndex>| {
         let all = state.partitions.iter();
         all.filter(move |p| wanted.is_none_or(|wanted| p.index == wanted))
@@ -251,8 +168,8 @@ fn is(fact: Fact, world: &World, state: &State) -> bool {
             .iter()
             .any(|p| who.is_none_or(|who| p.index == who) && Stage::of(p.phase) == stage),
         Fact::Told(Txn::Of(who, txn), wanted) => {
-            let producer = state.producers.get(usize::from(who.0));
-            producer.is_some_and(|p| fate(p.outcome[usize::from(txn)]) == Some(wanted))
+            usize::from(who.0) < state.producers.len()
+                && fate(outcome(world, state, who, txn)) == Some(wanted)
         }
         Fact::Holds(p, kind, txn) => at(p).any(|p| {
             p.log.iter().any(|record| {
@@ -265,66 +182,28 @@ fn is(fact: Fact, world: &World, state: &State) -> bool {
                         record.kind == RecordKind::Marker(TransactionResult::Abort)
                     }
                 };
-                kinds && txn.is_none_or(|txn| of(txn, record))
+                kinds && txn.is_none_or(|txn| consumers::is_of(world, txn, record))
             })
         }),
-        Fact::Open(p) => at(p).any(|p| p.producers.iter().any(|e| e.open.is_some())),
-        Fact::PassedBy(None, txn) => {
-            data().any(|p| read(p, stable(p), |r| of(txn, r)) == Read::PassedBy)
-        }
-        Fact::Returned(None, txn) => {
-            data().any(|p| read(p, stable(p), |r| of(txn, r)) == Read::Returned)
-        }
-        Fact::PassedBy(Some(n), txn) => at_reader(state, n, |p, position| {
-            read(p, position, |r| of(txn, r)) == Read::PassedBy
+        Fact::Open(p) => at(p).any(|p| {
+            // A new leader has no producer state yet, but the transaction is in its log.
+            let replayed = p.recovering.then(|| Partition::replayed(&world.rules, p));
+            let producers = &replayed.as_ref().unwrap_or(p).producers;
+            producers.iter().any(|e| e.open.is_some())
         }),
-        Fact::Returned(Some(n), txn) => at_reader(state, n, |p, position| {
-            read(p, position, |r| of(txn, r)) == Read::Returned
-        }),
+        Fact::PassedBy(None, _) | Fact::Returned(None, _) => consumers::in_log(world, state, fact),
         Fact::Broken(id) => {
             let ends = || world.enabled(state).is_empty();
             let broken = properties::violated(world, state) & id.bit() != 0;
             broken || (properties::violated_terminally(world, state) & id.bit() != 0 && ends())
         }
         // `it` has already been substituted, and facts about steps are tracked by watches.
-        Fact::Told(Txn::It, _) | Fact::Answered(..) | Fact::Happened(_) => false,
+        Fact::Told(Txn::It, _)
+        | Fact::Answered(..)
+        | Fact::Happened(_)
+        | Fact::PassedBy(Some(_), _)
+        | Fact::Returned(Some(_), _) => false,
     }
-}
-
-/// How a read_committed consumer handled a transaction's records.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Read {
-    Nothing,
-    Returned,
-    PassedBy,
-}
-
-/// The furthest offset that a consumer can reach.
-fn stable(partition: &Partition) -> Offset {
-    match partition.recovering {
-        true => Offset(0),
-        false => partition.last_stable_offset().min(partition.high_watermark),
-    }
-}
-
-fn read(partition: &Partition, below: Offset, of: impl Fn(&Record) -> bool) -> Read {
-    let passed = || partition.log.iter().filter(|r| r.offset < below);
-    let returned = read_committed_view(passed(), &partition.aborted);
-    let mut own = passed()
-        .filter(|r| r.kind == RecordKind::Data && of(r))
-        .peekable();
-    if own.peek().is_none() {
-        return Read::Nothing;
-    }
-    match own.all(|r| returned.iter().any(|it| it.offset == r.offset)) {
-        true => Read::Returned,
-        false => Read::PassedBy,
-    }
-}
-
-fn at_reader(state: &State, n: u8, judge: impl Fn(&Partition, Offset) -> bool) -> bool {
-    let reader = state.readers.get(usize::from(n));
-    reader.is_some_and(|r| judge(&state.partitions[usize::from(r.partition.0)], r.position))
 }
 
 fn fate(outcome: Outcome) -> Option<Fate> {
@@ -365,7 +244,10 @@ fn number(number: Number, state: &State) -> Option<i32> {
             .readers
             .get(usize::from(n))
             .map(|r| offset(r.position)),
-        Number::CommittedOffset => state.group.as_ref().map(|g| i32::from(g.committed.0)),
+        Number::CommittedOffset => {
+            let is_loaded = !state.offsets_partition()?.recovering;
+            is_loaded.then_some(state.group.as_ref()?.committed.0.into())
+        }
         Number::Generation => state.group.as_ref().map(|g| i32::from(g.generation.0)),
     }
 }

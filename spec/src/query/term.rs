@@ -2,6 +2,7 @@
 
 use super::condition::{Condition, Fact, Number, Order, word};
 use crate::coordinator::TransactionMetadata;
+use crate::properties::Kind;
 use crate::types::ProducerIndex;
 use std::fmt;
 
@@ -71,6 +72,36 @@ impl Query {
     pub fn names_retriable_error(&self) -> bool {
         let mut atoms = self.0.atoms().into_iter();
         atoms.any(|it| matches!(it, Atom::Fact(Fact::Answered(.., error)) if error.is_retriable()))
+    }
+
+    /// Whether it names a step that `answers: at once` merges with the one before.
+    pub fn names_immediate_step(&self) -> bool {
+        const MERGED: [&str; 6] = [
+            "coordinator_answer",
+            "produce_answer",
+            "txn_offset_commit_answer",
+            "offset_fetch_answer",
+            "send_marker",
+            "write_txn_markers_answer",
+        ];
+        let mut atoms = self.0.atoms().into_iter();
+        atoms.any(|it| matches!(it, Atom::Fact(Fact::Happened(verb)) if MERGED.contains(&verb)))
+    }
+
+    /// Whether part of it is about the end of a run.
+    pub fn names_end_of_run(&self) -> bool {
+        fn is_of_end(condition: &Condition<Atom>) -> bool {
+            match condition {
+                Condition::All(parts) | Condition::Any(parts) => parts.iter().any(is_of_end),
+                Condition::Not(part) | Condition::Ever(part) | Condition::Always(part) => {
+                    is_of_end(part)
+                }
+                Condition::End(_) => true,
+                Condition::Is(Atom::Fact(Fact::Broken(id))) => id.row().kind == Kind::Liveness,
+                Condition::Is(_) => false,
+            }
+        }
+        is_of_end(&self.0)
     }
 }
 

@@ -1,18 +1,11 @@
-//! Tests of conditions: the examples, round trips through text, and suggestions for parse errors.
+//! Tests of conditions: the examples, the vocabulary, and suggestions for parse errors.
 
 use super::*;
 use crate::coordinator::TransactionState;
-use crate::error_code::ErrorCode;
 use crate::fault::Fault;
-use crate::properties::PROPERTIES;
-use crate::scenario::{RuleSet, find};
-use crate::trace::vocabulary::VERBS;
-use crate::types::{PartitionIndex, ProducerIndex};
+use crate::scenario::{RuleSet, find, named};
 use crate::world::{Action, World};
 use fencepost_search::{Checks, Options, run_bfs};
-use proptest::prelude::*;
-use proptest::sample::select;
-use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 fn read(text: &str) -> Result<Condition, String> {
     text.parse().map_err(|error: ParseError| error.to_string())
@@ -28,7 +21,7 @@ fn way(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
     let query: Query = text
         .parse()
         .unwrap_or_else(|error| panic!("{text}: {error}"));
-    let entry = find(scenario).unwrap_or_else(|| panic!("no scenario {scenario}"));
+    let entry = named(scenario).unwrap_or_else(|error| panic!("{scenario}: {error}"));
     let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
     let asked =
         QueryModel::new(world, &query).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
@@ -183,94 +176,6 @@ fn conditions_accept_the_spelling_of_printed_traces() {
     }
 }
 
-fn numbers() -> impl Strategy<Value = Number> {
-    let p = || (0..4u8).prop_map(PartitionIndex);
-    prop_oneof![
-        any::<i32>().prop_map(Number::Literal),
-        p().prop_map(Number::LastStableOffset),
-        p().prop_map(Number::HighWatermark),
-        p().prop_map(Number::LogEnd),
-        (0..3u8).prop_map(Number::IdEpoch),
-        (0..4u8).prop_map(|p| Number::ProducerEpoch(ProducerIndex(p))),
-        (0..3u8).prop_map(Number::Position),
-        Just(Number::CommittedOffset),
-        Just(Number::Generation),
-    ]
-}
-
-fn facts() -> impl Strategy<Value = Fact> {
-    let p = || proptest::option::of((0..4u8).prop_map(PartitionIndex));
-    let who = || (0..4u8).prop_map(ProducerIndex);
-    let txn = || {
-        prop_oneof![
-            Just(Txn::It),
-            (who(), 0..3u8).prop_map(|(who, n)| Txn::Of(who, n))
-        ]
-    };
-    let state = || select(TransactionState::ALL.to_vec());
-    let reader = || proptest::option::of(0..3u8);
-    let kind = select(vec![Kind::Data, Kind::CommitMarker, Kind::AbortMarker]);
-    let asked = (
-        proptest::option::of(who()),
-        proptest::option::of(select(parse::REQUESTS.to_vec())),
-    );
-    prop_oneof![
-        (numbers(), select(Order::ALL.to_vec()), numbers())
-            .prop_map(|(left, (_, order), right)| Fact::Compare(left, order, right)),
-        (0..3u8, state()).prop_map(|(id, state)| Fact::Id(id, state)),
-        (0..3u8, 0..3u8, state()).prop_map(|(b, id, state)| Fact::Believes(b, id, state)),
-        (proptest::option::of(who()), select(Stage::ALL.to_vec()))
-            .prop_map(|(who, it)| Fact::Stands(who, it)),
-        (txn(), select(Fate::ALL.to_vec())).prop_map(|(txn, (_, fate))| Fact::Told(txn, fate)),
-        (p(), kind, proptest::option::of(txn()))
-            .prop_map(|(p, kind, txn)| Fact::Holds(p, kind, txn)),
-        p().prop_map(Fact::Open),
-        (reader(), txn()).prop_map(|(reader, txn)| Fact::PassedBy(reader, txn)),
-        (reader(), txn()).prop_map(|(reader, txn)| Fact::Returned(reader, txn)),
-        select(PROPERTIES.to_vec()).prop_map(|row| Fact::Broken(row.id)),
-        (asked, select(ErrorCode::ALL.to_vec()))
-            .prop_map(|((who, what), error)| Fact::Answered(who, what, error)),
-        select(VERBS.to_vec()).prop_map(|verb| Fact::Happened(verb.word)),
-    ]
-}
-
-fn conditions() -> impl Strategy<Value = Condition> {
-    facts()
-        .prop_map(Condition::Is)
-        .prop_recursive(4, 24, 3, |inner| {
-            let one = || inner.clone().prop_map(Box::new);
-            let some = || proptest::collection::vec(inner.clone(), 2..4);
-            prop_oneof![
-                some().prop_map(Condition::All),
-                some().prop_map(Condition::Any),
-                one().prop_map(Condition::Not),
-                one().prop_map(Condition::Ever),
-                one().prop_map(Condition::Always),
-                one().prop_map(Condition::End),
-            ]
-        })
-}
-
-#[test]
-fn conditions_round_trip_through_text() {
-    let config = Config {
-        cases: 2_000,
-        failure_persistence: None,
-        ..Config::default()
-    };
-    let mut runner =
-        TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
-    let reads_back = |condition: Condition| {
-        for text in [format!("{condition}"), format!("{condition:#}")] {
-            prop_assert_eq!(read(&text), Ok(condition.clone()), "{}", text);
-        }
-        Ok(())
-    };
-    if let Err(error) = runner.run(&conditions(), reads_back) {
-        panic!("{error}");
-    }
-}
-
 #[test]
 fn standard_terms_parse_as_synonyms() {
     for (text, meaning) in [
@@ -321,6 +226,8 @@ fn a_suggestion_is_a_whole_condition_that_parses() {
 #[test]
 fn a_response_after_verification_belongs_to_its_producer() {
     for response in [
+        "verify_partition answered NONE",
+        "write_txn_markers answered NONE",
         "produce answered INVALID_TXN_STATE",
         "txn_offset_commit answered NONE",
     ] {
@@ -396,4 +303,60 @@ fn end_txn_succeeds_only_after_its_decision_is_logged() {
             None
         );
     }
+}
+
+#[test]
+fn a_suffix_belongs_to_the_innermost_part_except_under_always_and_never() {
+    for (text, meaning) in [
+        ("ever P Done forever", "ever (in the end P Done)"),
+        ("not P Done forever", "not (in the end P Done)"),
+        (
+            "always not P Done forever",
+            "in the end (always not P Done)",
+        ),
+        ("never P Done forever", "in the end (never P Done)"),
+    ] {
+        assert_eq!(read(text), Ok(read(meaning).expect(meaning)));
+    }
+}
+
+#[test]
+fn facts_follow_changed_rules_and_takeovers() {
+    let aborted_read = "P0's abort is acknowledged and a consumer received P0";
+    let scenario = "P: send p0;reader: p0";
+    assert_eq!(shortest(aborted_read, scenario), None);
+    let changed = format!("{scenario};rule: fetch.aborted_list_when_delayed=off");
+    assert!(shortest(aborted_read, &changed).is_some());
+    assert!(shortest("P0's commit is acknowledged", "two-phase-double-overflow").is_some());
+}
+
+#[test]
+fn the_manual_documents_every_word() {
+    let page = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/reference/conditions.md"
+    );
+    let page = std::fs::read_to_string(page).expect("the page exists");
+    // Every other piece is in backticks.
+    let code = Vec::from_iter(page.split('`').skip(1).step_by(2)).join(" ");
+    let words = |text: &str| {
+        let text = text.to_lowercase().replace('_', "").replace(" is ", " ");
+        format!(
+            " {} ",
+            Vec::from_iter(
+                text.split(|c: char| !c.is_alphanumeric())
+                    .filter(|it| !it.is_empty())
+            )
+            .join(" ")
+        )
+    };
+    let mut expected = tokens::documented();
+    expected.extend(parse::REQUESTS.map(str::to_owned));
+    expected.extend(condition::OTHER_FAULTS.map(str::to_owned));
+    expected.extend(Stage::ALL.map(|it| format!("{it:?}")));
+    expected.extend(TransactionState::ALL.map(|it| format!("{it:?}")));
+    expected.extend(MetadataField::ALL.map(|it| format!("{it:?}")));
+    let code = words(&code);
+    expected.retain(|it| !code.contains(&words(it)));
+    assert_eq!(expected, [""; 0]);
 }

@@ -236,3 +236,12 @@ pub(super) fn fate(word: &str) -> Option<Fate> {
         _ => return None,
     })
 }
+
+/// The keywords, phrases and filler words that the manual must list.
+#[cfg(test)]
+pub(super) fn documented() -> Vec<String> {
+    let phrases = PHRASES.iter().map(|(words, _)| words.join(" "));
+    let is_name = |word: &str| word == "Q" || word.ends_with(char::is_numeric);
+    let words = SILENT.iter().chain(OTHERS).filter(|it| !is_name(it));
+    phrases.chain(words.map(|it| it.to_string())).collect()
+}

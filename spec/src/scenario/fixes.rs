@@ -1,6 +1,7 @@
 //! `tv2-fixed`: Kafka's TV2 with the changes that remove its known violations. No request or response changes its format.
 
 use super::Scenario;
+use crate::client::{Workload, misuse_of_offsets};
 use crate::fault::Fault;
 use crate::property_id::Id::{self, *};
 use crate::rules::Rules;
@@ -49,8 +50,15 @@ const WAIVERS: [(Fault, &[Id], &str); 3] = [
 impl Scenario {
     /// Why `tv2-fixed` may still violate a property here; `None` if it must hold.
     pub fn waiver(&self, property: Id) -> Option<&'static str> {
-        if property == S6 && self.workloads.iter().any(|it| it.reads_on()) {
-            return Some("the application does not rewind to the committed offset after an abort");
+        if let Some(why) = misuse_of_offsets(&self.workloads).filter(|_| property == S6) {
+            return Some(why);
+        }
+        let pipelines = |it: &Workload| it.transactional_id.is_none() && it.max_in_flight > 1;
+        let may_lose_batch = self.pace.replica_behind && self.budgets.left(Fault::FailOver) > 0;
+        if matches!(property, S6 | S7) && may_lose_batch && self.workloads.iter().any(pipelines) {
+            return Some(
+                "a new leader without state for an idempotent producer accepts its second batch before its first (KAFKA-14359)",
+            );
         }
         let mut waivers = WAIVERS.into_iter();
         let waiver = waivers

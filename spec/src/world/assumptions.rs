@@ -4,10 +4,67 @@ use super::{Action, State, World};
 use crate::client::Phase;
 use crate::coordinator::Role;
 use crate::error_code::ErrorCode;
+use crate::fault::Fault;
 use crate::message::{Correlation, Message, Produce};
+use crate::scenario::Granularity;
 use crate::types::*;
 
 impl World {
+    /// The assumptions and reductions that exclude some of Kafka's behaviour from this world, each as a sentence.
+    #[doc(hidden)]
+    pub fn stated_assumptions(&self) -> Vec<&'static str> {
+        let scenario = &self.scenario;
+        let has = |fault| scenario.budgets.left(fault) > 0;
+        let assumptions = [
+            (
+                scenario.blocking,
+                "A request waits instead of getting a retriable error; `retriable: sent` lifts this.",
+            ),
+            (
+                scenario.granularity == Granularity::E2,
+                "Producers and coordinators receive responses the moment they are sent; `answers: in steps` lifts this.",
+            ),
+            (
+                !scenario.pace.replica_behind,
+                "A write is replicated as it is appended; `replication: in steps` lifts this.",
+            ),
+            (
+                scenario.resend_only.is_some(),
+                "Only one kind of request is resent; `resend: all` lifts this.",
+            ),
+            (
+                has(Fault::Election),
+                "No client or leader returns to a coordinator older than one that has responded to it.",
+            ),
+            (
+                has(Fault::Election) && !scenario.stale_routing,
+                "A producer and a leader share what they know of the coordinator; `routing: stale` lifts this.",
+            ),
+            (
+                scenario.workloads.iter().any(|it| it.max_in_flight > 1),
+                "A producer's batches for one partition arrive in order, except for retries.",
+            ),
+            (
+                has(Fault::Eviction) && self.rules.storage.evict_only_when_quiet,
+                "Producer state expires only when none of its requests is in flight.",
+            ),
+            (
+                has(Fault::TopicDeletion),
+                "A topic is deleted only while a decided transaction awaits its markers.",
+            ),
+            (
+                has(Fault::FailOver) || has(Fault::Promotion),
+                "A new partition leader has every replicated record.",
+            ),
+            (
+                scenario.workloads.iter().any(|it| it.two_phase),
+                "The external transaction manager records one prepared transaction, and makes one decision.",
+            ),
+        ];
+        let applicable = assumptions.into_iter().filter(|(applies, _)| *applies);
+        applicable.map(|(_, sentence)| sentence).collect()
+    }
+
     /// Whether the assumptions allow `action`, for a model that applies it by other means than [`World::take`]. The fault
     /// budgets and the actor's own conditions are not checked.
     pub(crate) fn assumptions_allow(&self, state: &State, action: &Action) -> bool {

@@ -1,6 +1,7 @@
 //! The checked model: every actor and the network in one compact state.
 
 mod action;
+mod activity;
 mod apply;
 mod arbitrary_client;
 mod assumptions;
@@ -18,6 +19,8 @@ pub mod symmetry;
 
 pub use crate::scenario::seed::Seed;
 pub use action::Action;
+#[doc(hidden)]
+pub use activity::{Activity, Idle};
 pub(crate) use enabled::is_to_coordinator_role;
 pub use part::Part;
 pub use state::{Manager, State};

@@ -1,9 +1,11 @@
 //! Action properties, which apply to steps rather than states. A violation sets the property's bit in the next state. A
 //! run without violations sets no bit, so these monitors do not change its state count.
 
+use super::exemptions::spent;
 use super::rejection::Rejection;
 use super::{Action, State, World};
 use crate::coordinator::{TransactionMetadata, TransactionState};
+use crate::fault::Fault;
 use crate::message::Message;
 use crate::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
 use crate::property_id::Id;
@@ -49,7 +51,7 @@ impl World {
         }
         for reader in &after.readers {
             let partition = &after.partitions[usize::from(reader.partition.0)];
-            if reader.position > partition.log_end {
+            if reader.position > partition.log_end && !partition.deleted {
                 broken |= Id::S10.bit();
             }
         }
@@ -162,6 +164,16 @@ impl World {
         let partition = &state.partitions[usize::from(partition.0)];
         let replayed = Partition::replayed(&self.rules, partition);
         let (rebuilt, whole) = (&partition.producers, &replayed.producers);
+        // A snapshot omits producers that have expired, and outlasts records that are compacted. Neither affects open transactions.
+        let has_forgotten =
+            spent(self, state, Fault::Eviction) || spent(self, state, Fault::Compaction);
+        if has_forgotten && partition.snapshot.is_some() {
+            let open = |it: &ProducerEntry| Some((it.producer_id, it.epoch, it.open?));
+            return rebuilt
+                .iter()
+                .filter_map(open)
+                .ne(whole.iter().filter_map(open));
+        }
         rebuilt.len() != whole.len()
             || rebuilt.iter().zip(whole).any(|(one, other)| {
                 let last = one.batches.last() == other.batches.last();
@@ -212,7 +224,7 @@ impl World {
     ) {
         let partition = &state.partitions[usize::from(state.readers[reader].partition.0)];
         let mut broken = 0;
-        if upper > partition.high_watermark {
+        if upper > partition.high_watermark && !partition.deleted {
             broken |= Id::S11.bit();
         }
         let in_range =

@@ -63,8 +63,11 @@ impl Rejection {
         let is_explained = match self.error {
             InvalidProducerIdMapping => after(Fault::IdExpiry),
             UnknownTopicOrPartition => after(Fault::TopicDeletion),
-            // The partition has lost the producer's sequence, or the producer has skipped one.
-            OutOfOrderSequenceNumber => after(Fault::Eviction) || producer.ghost_gave_up,
+            // The partition has lost the producer's sequence, or a transaction has skipped one.
+            OutOfOrderSequenceNumber => {
+                let is_transactional = world.workload(self.producer).transactional_id.is_some();
+                after(Fault::Eviction) || producer.ghost_gave_up && is_transactional
+            }
             // An operator's marker, or the late append of an expired batch, has cleared the verification guard.
             InvalidTxnState => {
                 self.is_write()

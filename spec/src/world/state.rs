@@ -128,6 +128,11 @@ impl State {
                 );
                 self.producers[0].next_sequence[0] = sequence.next();
                 self.producers[0].identity = Some(identity);
+                // A sole producer gets this ID from InitProducerId. Among several, another one might get it first.
+                if self.producers.len() > 1 {
+                    self.producers[0].first_identity = Some(identity);
+                    self.coordinators[0].next_producer_id = ProducerId(2);
+                }
             }
             Seed::TakenOver {
                 ongoing, client, ..

@@ -1,7 +1,9 @@
 //! Scenarios in which Kafka violates nothing, and which are easy to model as if it did.
 
 use super::search::{broken, search, world};
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
+use fencepost_spec::scenario::named;
 
 fn violated(scenario: &str, rules: RuleSet) -> Vec<String> {
     broken(&search(&world(scenario, rules)))
@@ -35,4 +37,101 @@ fn transaction_abortable_lets_a_late_commit_abort_and_continue() {
     );
     // Without a timeout, nothing justifies it.
     assert_eq!(violated(&abortable("ongoing:commit:current"), Tv2), ["S7"]);
+}
+
+/// One scenario for each class of false alarm that generated scenarios have shown.
+#[test]
+fn unusual_scripts_and_fault_triples_violate_nothing() {
+    for scenario in [
+        "P: id 0, 2 transactions",
+        "P: id 0, fetch offset, send p0, 1 input",
+        "P: id 0, fetch offset, commit offset, 1 input",
+        "P: id 0, fetch offset, send p0, send p0, commit offset, 2 inputs, 2 transactions",
+        "P: id 0, fetch offset, send p0, commit offset, 1 input;Q: id 1, send p0",
+        "P: id 1, send p0, fetch offset, 2 in flight, 1 input;Q: id 1",
+        "P: no id, send p0, 2 inputs",
+        "P: no id, send p0;Q: no id, send p0;start: sequence 7",
+        "P: id 0, send p0;Q: no id, send p0;faults: topic-deletion 1",
+        "P: id 0, send p0;reader: p0 read_uncommitted;faults: topic-deletion 1",
+        "P: id 0, send p0;faults: producer-eviction 1, snapshot 1, broker-restart 1",
+        "P: id 0, send p0;faults: compaction 2, snapshot 1, broker-restart 1",
+        "P: id 0, fetch offset, send p0, commit offset, 1 input, 2 in flight, 2 transactions;faults: rebalance 1",
+    ] {
+        for rules in [Tv1, Tv2] {
+            assert_eq!(violated(scenario, rules), [""; 0], "{scenario} {rules:?}");
+        }
+    }
+}
+
+#[test]
+fn a_takeover_is_attributed_to_the_transaction_that_was_prepared() {
+    for scenario in [
+        "P: send p0, two-phase, 2 transactions;Q: takes over P, 0 transactions;faults: producer-crash 1",
+        "P: send p0, two-phase;Q: takes over P, 0 transactions;R: takes over P, 0 transactions;answers: at once",
+        "P: send p1, commit offset;Q: takes over P;start: id 0 ongoing at 42/5, client 42/6, next producer id 73",
+    ] {
+        assert_eq!(violated(scenario, Tv2), [""; 0], "{scenario}");
+    }
+}
+
+/// The same scripts must still show a broker's bugs.
+#[test]
+fn unusual_scripts_detect_duplicates_and_losses() {
+    let two_outputs = "P: fetch offset, send p0, send p0, commit offset, 1 input";
+    for (scenario, expected) in [
+        (format!("{two_outputs};rule: client.keeps_sequence=off"), "S1"),
+        (
+            format!("{two_outputs}, 2 transactions, 2 inputs;faults: offset-expiry 1"),
+            "S6",
+        ),
+        (
+            "P: no id, send p0;Q: no id, send p0;replication: in steps;faults: partition-fail-over 1;\
+             rule: produce.ack_after_replication=off"
+                .to_owned(),
+            "S1",
+        ),
+    ] {
+        assert!(violated(&scenario, Tv2).contains(&expected.to_owned()), "{scenario}");
+    }
+}
+
+#[test]
+fn a_commit_that_gets_a_retriable_error_for_ever_is_a_livelock_and_not_a_fatal_error() {
+    let rule = "end_txn.cell=tv2:ongoing:commit:current:UNKNOWN_TOPIC_OR_PARTITION";
+    assert_eq!(violated(&format!("P: send p0;rule: {rule}"), Tv2), ["L4"]);
+}
+
+/// KAFKA-14359.
+#[test]
+fn an_overtaken_first_batch_is_a_waived_violation() {
+    let scenario = "P: no id, send p0, send p0, 2 in flight;replication: in steps;faults: partition-fail-over 1";
+    assert_eq!(violated(scenario, Tv2), ["S6", "S7"]);
+    let scenario = world(scenario, Tv2).scenario;
+    assert!(
+        scenario
+            .waiver(Id::S6)
+            .and(scenario.waiver(Id::S7))
+            .is_some()
+    );
+}
+
+#[test]
+fn a_script_that_no_client_could_run_is_rejected() {
+    for (scenario, cause) in [
+        ("P: no id, commit offset", "without a transactional ID"),
+        ("P: commit offset, fetch offset", "its own pending offset"),
+        ("P: fetch offset;group: no", "a group for offsets"),
+        ("P: send p255", "out of range"),
+        (
+            "P: id 1;start: id 0 ongoing at 42/5, client 42/6, next producer id 73",
+            "a transaction of id 0",
+        ),
+        (
+            "P: id 0;start: id 0 ongoing at 42/5, client 42/4, next producer id 73",
+            "no takeover",
+        ),
+    ] {
+        let error = named(scenario).expect_err(scenario).to_string();
+        assert!(error.contains(cause), "{scenario}: {error}");
+    }
 }

@@ -10,6 +10,7 @@ mod digests;
 mod false_alarms;
 mod file_format;
 mod fixed;
+mod generated;
 mod granularity;
 mod guards;
 mod journal;

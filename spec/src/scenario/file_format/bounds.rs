@@ -1,10 +1,11 @@
-//! The limits of the model's narrow counters. A scenario that exceeds them is rejected before it runs.
+//! Rejects a scenario that exceeds the model's narrow counters, or that no Kafka client could run.
 
 use crate::client::Item;
 use crate::fault::Fault;
 use crate::scenario::Scenario;
 use crate::scenario::seed::RESERVED;
 use crate::scenario::seed::Seed;
+use crate::types::{ProducerEpoch, TransactionalId};
 
 /// The keys responsible, the limit exceeded, and what is expected.
 type Beyond = (&'static [&'static str], String, String);
@@ -50,14 +51,29 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     for workload in workloads {
         let sends = workload.items.iter().all(|item| match item {
             Item::Send(p) => p.0 < 3 && p.0 < *partitions,
-            Item::FetchOffset => true,
-            Item::CommitOffset => *offsets,
+            Item::FetchOffset | Item::CommitOffset => *offsets,
         });
         check(
             sends,
             PRODUCERS,
             "a producer uses a partition that does not exist",
             "p0 to p2, and a group for offsets",
+        )?;
+        let mut from_commit = workload
+            .items
+            .iter()
+            .skip_while(|it| **it != Item::CommitOffset);
+        check(
+            workload.transactional_id.is_some() || from_commit.clone().next().is_none(),
+            PRODUCERS,
+            "a producer without a transactional ID cannot send TxnOffsetCommit",
+            "`id 0` or `id 1` with `commit offset`",
+        )?;
+        check(
+            !from_commit.any(|it| *it == Item::FetchOffset),
+            PRODUCERS,
+            "a producer would wait for its own pending offset for ever",
+            "`fetch offset` before `commit offset`",
         )?;
         let own = workload
             .transactional_id
@@ -125,7 +141,10 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     )?;
     let seeded = match seed {
         Seed::Fresh => true,
-        Seed::Logged { .. } | Seed::TakenOver { .. } => *ids > 0,
+        Seed::Logged { .. } => *ids > 0,
+        Seed::TakenOver { .. } => workloads
+            .first()
+            .is_some_and(|w| w.transactional_id == Some(TransactionalId(0)) && w.transactions > 0),
         Seed::SequenceAt(_) => workloads
             .first()
             .is_some_and(|w| w.transactional_id.is_none()),
@@ -134,8 +153,20 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
         seeded,
         &["start"],
         "no producer matches the initial state",
-        "a transactional producer for `id 0`, or P with `no id` for `sequence`",
+        "a transactional producer for `id 0 at`, P with a transaction of id 0 for `id 0 ongoing`, or P with `no id` for `sequence`",
     )?;
+    if let Seed::TakenOver {
+        ongoing, client, ..
+    } = seed
+    {
+        let is_later = client.producer_id != ongoing.producer_id || client >= ongoing;
+        check(
+            is_later && client.producer_epoch.max(ongoing.producer_epoch) < ProducerEpoch::MAX,
+            &["start"],
+            "no takeover leads to these epochs",
+            "epochs of at most 32766, and a client whose epoch is not older than the transaction's",
+        )?;
+    }
     check(
         !seed.reissues_an_id(),
         &["start"],

@@ -16,10 +16,11 @@
 
 mod bounds;
 mod clauses;
+mod fields;
 mod parse;
 mod print;
 
-pub use parse::KEYS;
+pub use fields::KEYS;
 
 use super::entry::{Definition, Entry, RuleSet};
 use super::fixes::TV2_FIXED;
@@ -121,6 +122,19 @@ impl Entry {
             key += &format!("{SEPARATOR}breaks: tv2 {}", waived.join(" "));
         }
         Definition { key, ..draft }.intern()
+    }
+
+    /// Whether a user's text defines it and has a line with this key.
+    #[doc(hidden)]
+    pub fn has_line(&self, key: &str) -> bool {
+        let mut lines = self.word().split(SEPARATOR).filter_map(header_line);
+        lines.any(|(own, _)| own.eq_ignore_ascii_case(key))
+    }
+
+    /// This scenario with one more line, which overrides its own.
+    #[doc(hidden)]
+    pub fn with_line(&'static self, line: &str) -> &'static Self {
+        named(&format!("{}{SEPARATOR}{line}", self.text_without(&[]))).unwrap_or(self)
     }
 
     /// The scenario in one line, without the lines that have these keys.

@@ -1,7 +1,8 @@
-//! Parses the `key: value` lines of a scenario.
+//! Builds a scenario from its lines.
 
 use super::bounds::within;
 use super::clauses::{self, Wrong, number, partition, producer};
+use super::fields::{Field, fields};
 use crate::client::{Item, Workload};
 use crate::fault::{Budgets, Fault};
 use crate::property_id::{Id, PROPERTIES};
@@ -9,51 +10,11 @@ use crate::rules::{NoSetting, Setting};
 use crate::scenario::entry::Definition;
 use crate::scenario::fixes::{TV2_FIXED, fix_routing};
 use crate::scenario::lookup::find;
+use crate::scenario::seed::Seed;
 use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
 use crate::spelling::nearest;
-use crate::syntax::{Unreadable, header_line, lines};
+use crate::syntax::Unreadable;
 use crate::types::IsolationLevel;
-
-/// The keys of a scenario, each with an example value.
-pub const KEYS: &[(&str, &str)] = &[
-    ("scenario", "two-instances"),
-    ("says", "A one-sentence description."),
-    ("like", "late"),
-    ("rules", "tv1, tv2"),
-    ("breaks", "tv1 S2 S4"),
-    ("P", "id 0, 2 transactions, send p0, commit offset"),
-    ("Q", "id 0, send p0, after crash of P"),
-    ("R", "no id, send p0, 2 in flight"),
-    ("S", "id 1, 1 input, fetch offset, send p0, commit offset"),
-    ("ids", "1"),
-    ("brokers", "2"),
-    ("partitions", "2"),
-    ("group", "yes"),
-    ("reader", "p0 read_committed"),
-    ("start", "id 0 at 42/32764, next producer id 73"),
-    ("faults", "timer 1, election 1"),
-    ("resend", "txn_offset_commit"),
-    ("answers", "at once"),
-    ("retriable", "sent"),
-    ("replication", "in steps"),
-    ("application", "in steps"),
-    ("follower", "yes"),
-    ("routing", "stale"),
-    ("rule", "log.timer_bumps_epoch=off"),
-];
-
-/// Enough to set every rule and every cell of EndTxn's table, one per line.
-const MAX_LINES: usize = 300;
-/// Enough for every cell on one line.
-const MAX_LINE_BYTES: usize = 8_192;
-
-/// One line.
-#[derive(Clone, Copy, Debug)]
-struct Field<'a> {
-    line: usize,
-    key: &'static str,
-    value: &'a str,
-}
 
 impl Definition {
     /// An editable copy of an entry.
@@ -92,6 +53,10 @@ impl Definition {
                 expected,
             }
         })?;
+        if fields.iter().all(|it| it.key != "rules") && has_takeover(&draft.scenario) {
+            let tv2 = draft.runs.iter().find(|(set, _)| *set == RuleSet::Tv2);
+            draft.runs = vec![tv2.cloned().unwrap_or((RuleSet::Tv2, Vec::new()))];
+        }
         Ok(draft)
     }
 
@@ -181,15 +146,18 @@ impl Definition {
             .iter()
             .flat_map(|w| &w.items)
             .map(|item| match item {
-                Item::Send(p) => p.0 + 1,
+                Item::Send(p) => p.0.saturating_add(1),
                 Item::FetchOffset | Item::CommitOffset => 1,
             });
         let needed = sends.max().unwrap_or(1);
+        let fetches = workloads
+            .iter()
+            .any(|it| it.items.contains(&Item::FetchOffset));
         let plain = Scenario::plain(workloads, needed);
         self.scenario = Scenario {
             partitions: needed.max(self.scenario.partitions),
             ids: plain.ids.max(self.scenario.ids),
-            offsets: plain.offsets,
+            offsets: plain.offsets || fetches,
             workloads: plain.workloads,
             ..self.scenario.clone()
         };
@@ -310,50 +278,13 @@ impl Definition {
     }
 }
 
-const IN_STEPS: [(&str, bool); 2] = [("in steps", true), ("at once", false)];
-
-/// Parses the lines, with their keys in canonical spelling.
-fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
-    let keys = || KEYS.iter().map(|(key, _)| *key);
-    let read = |(line, text): (usize, &'_ str)| -> Result<_, Unreadable> {
-        let wrong = |what: String, expected: String| Unreadable {
-            line,
-            what,
-            expected,
-        };
-        let (key, value) = header_line(text).ok_or_else(|| {
-            wrong(
-                format!("`{text}` is not KEY: VALUE"),
-                "as in `faults: timer 1`".to_owned(),
-            )
-        })?;
-        let known = keys().find(|known| known.eq_ignore_ascii_case(key));
-        let known = known
-            .ok_or_else(|| wrong(format!("no key `{key}`"), nearest(key, keys()).join(" or ")))?;
-        Ok((line, known, value.len()))
-    };
-    let mut fields = Vec::new();
-    for (line, text) in lines(text) {
-        if fields.len() == MAX_LINES || text.len() > MAX_LINE_BYTES {
-            return Err(Unreadable {
-                line,
-                what: "the scenario is too large".to_owned(),
-                expected: format!(
-                    "at most {MAX_LINES} lines of {MAX_LINE_BYTES} bytes, not counting comments"
-                ),
-            });
-        }
-        let (line, key, length) = read((line, text))?;
-        fields.push(Field {
-            line,
-            key,
-            value: &text[text.len() - length..],
-        });
-    }
-    // Sort by key, so that each line comes after those that it depends on.
-    fields.sort_by_key(|it| keys().position(|key| key == it.key));
-    Ok(fields)
+/// KIP-939 identifies a prepared transaction by its epoch, so a takeover needs TV2.
+fn has_takeover(scenario: &Scenario) -> bool {
+    matches!(scenario.seed, Seed::TakenOver { .. })
+        || scenario.workloads.iter().any(|it| it.takes_over.is_some())
 }
+
+const IN_STEPS: [(&str, bool); 2] = [("in steps", true), ("at once", false)];
 
 /// The value for this keyword, ignoring spacing and case.
 fn one_of<T: Copy>(value: &str, known: &[(&'static str, T)]) -> Result<T, Wrong> {

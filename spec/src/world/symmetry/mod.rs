@@ -9,6 +9,7 @@ mod messages;
 use super::{State, World};
 use crate::client::{Item, Producer, Workload};
 use crate::coordinator::{Pending, Slot, Stage, Then, TransactionMetadata};
+use crate::fault::Fault;
 use crate::group::{Group, MemberSet};
 use crate::message::*;
 use crate::partition::{ParkedRequest, Partition, Record};
@@ -52,12 +53,33 @@ pub fn canonical(symmetries: &[Renaming], state: &State) -> (State, usize) {
 }
 
 impl Scenario {
-    /// Every renaming of its producers, ids and data partitions.
+    /// Every renaming of its producers, and of the ids and data partitions that they use.
     fn renamings(&self) -> impl Iterator<Item = Renaming> {
-        let orders = |count: u8| (0..count).permutations(usize::from(count)).collect_vec();
-        let producers = orders(self.workloads.len() as u8);
-        let ids = orders(self.ids as u8);
-        let data = orders(self.partitions);
+        let orders = |count: u8, is_used: &dyn Fn(u8) -> bool| {
+            let used = (0..count).filter(|it| is_used(*it)).collect_vec();
+            let order = |images: Vec<u8>| {
+                let mut order = (0..count).collect_vec();
+                for (old, new) in used.iter().zip(images) {
+                    order[usize::from(*old)] = new;
+                }
+                order
+            };
+            used.iter()
+                .copied()
+                .permutations(used.len())
+                .map(order)
+                .collect_vec()
+        };
+        let workloads = || self.workloads.iter();
+        let producers = orders(self.workloads.len() as u8, &|_| true);
+        // The arbitrary client treats id 0 differently.
+        let ids = orders(self.ids as u8, &|id| {
+            self.budgets.left(Fault::Stranger) == 0
+                && workloads().any(|it| it.transactional_id == Some(TransactionalId(id)))
+        });
+        let data = orders(self.partitions, &|p| {
+            workloads().any(|it| it.sends_to(PartitionIndex(p)) > 0)
+        });
         let (offsets, ghost_key) = (self.offsets.then_some(self.partitions), self.ghost_key);
         producers
             .into_iter()
@@ -110,7 +132,7 @@ impl Renaming {
         }
     }
 
-    fn producer(&self, ProducerIndex(old): ProducerIndex) -> ProducerIndex {
+    pub(super) fn producer(&self, ProducerIndex(old): ProducerIndex) -> ProducerIndex {
         ProducerIndex(self.producers.get(usize::from(old)).copied().unwrap_or(old))
     }
 

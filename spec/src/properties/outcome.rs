@@ -1,0 +1,60 @@
+//! What the applications know of a transaction, which several instances may have tried to end (KIP-939).
+
+use crate::client::{Outcome, Producer};
+use crate::partition::RecordKind;
+use crate::types::ProducerIndex;
+use crate::world::{State, World};
+
+/// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
+pub(crate) fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
+    let own = own_outcome(state, producer, txn);
+    let takers = state.producers.iter();
+    let takers = takers.filter(|it| taken_over(world, state, it) == Some((producer, txn)));
+    // A later instance may commit what an earlier one was fenced from.
+    let closest_to_commit = takers.map(|it| it.takeover).max_by_key(|it| match it {
+        Outcome::Open => 0,
+        Outcome::AbortAsked => 1,
+        Outcome::AbortTold => 2,
+        Outcome::ErrorTold => 3,
+        Outcome::Unknown => 4,
+        Outcome::CommitAsked => 5,
+        Outcome::CommitTold => 6,
+    });
+    closest_to_commit
+        .filter(|_| own != Outcome::CommitTold)
+        .unwrap_or(own)
+}
+
+/// Whether an instance entitled to commit the transaction has requested it.
+pub(super) fn commit_asked(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
+    is_of_commit(own_outcome(state, producer, txn))
+        || is_of_commit(outcome(world, state, producer, txn))
+}
+
+fn own_outcome(state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
+    state.producers[usize::from(producer.0)].outcome[usize::from(txn)]
+}
+
+fn is_of_commit(outcome: Outcome) -> bool {
+    match outcome {
+        Outcome::CommitAsked | Outcome::CommitTold | Outcome::ErrorTold | Outcome::Unknown => true,
+        Outcome::Open | Outcome::AbortAsked | Outcome::AbortTold => false,
+    }
+}
+
+/// The transaction that `taker` has taken over, if any. It commits only the one that the manager recorded.
+fn taken_over(world: &World, state: &State, taker: &Producer) -> Option<(ProducerIndex, u8)> {
+    if taker.takeover == Outcome::Open {
+        return None;
+    }
+    let predecessor = world.workload(taker.index).takes_over?;
+    if !is_of_commit(taker.takeover) {
+        return Some((predecessor, state.producers[usize::from(predecessor.0)].txn));
+    }
+    let mut records = state.partitions.iter().flat_map(|it| &it.log);
+    let prepared = records
+        .find(|it| it.kind == RecordKind::Data && Some(it.identity) == state.manager.prepared);
+    prepared.map_or(Some((predecessor, 0)), |it| {
+        it.ghost.ghost_reveal(world.scenario.ghost_key)
+    })
+}

@@ -1,0 +1,98 @@
+//! Facts about what consumers receive and skip.
+
+use super::condition::{Fact, Txn};
+use crate::partition::{Partition, Record, RecordKind, read_committed_view};
+use crate::types::{IsolationLevel, Offset};
+use crate::world::{Action, State, World};
+use std::ops::Range;
+
+/// The scenario's consumers that a name stands for: `a consumer` is any that is read_committed.
+pub(super) fn named(world: &World, who: Option<u8>) -> impl Iterator<Item = u8> {
+    let readers = (0..).zip(&world.scenario.readers);
+    readers.filter_map(move |(n, (_, level))| {
+        who.map_or(*level == IsolationLevel::ReadCommitted, |who| who == n)
+            .then_some(n)
+    })
+}
+
+/// Whether the step completes a fetch that makes the fact true.
+pub(super) fn in_fetch(world: &World, from: &State, action: &Action, fact: Fact) -> bool {
+    let (Fact::PassedBy(who, _) | Fact::Returned(who, _), Action::TakeAborted(n)) = (fact, *action)
+    else {
+        return false;
+    };
+    let mut reader = from.readers[usize::from(n)].clone();
+    let (partition, start) = (
+        &from.partitions[usize::from(reader.partition.0)],
+        reader.position,
+    );
+    let delivered = reader
+        .take_aborted(partition, &world.rules.fetch)
+        .unwrap_or_default();
+    named(world, who).any(|it| it == n)
+        && holds(world, fact, partition, start..reader.position, &delivered)
+}
+
+/// Whether the fact is true of a new read_committed consumer that reads every data partition now.
+pub(super) fn in_log(world: &World, state: &State, fact: Fact) -> bool {
+    let data = &state.partitions[..usize::from(world.scenario.partitions)];
+    data.iter().any(|partition| {
+        let bound = partition.fetch_bound(&world.rules.fetch, IsolationLevel::ReadCommitted);
+        bound.is_some_and(|it| {
+            read(
+                world,
+                fact,
+                partition,
+                it.upper,
+                IsolationLevel::ReadCommitted,
+            )
+        })
+    })
+}
+
+/// Whether the fact is true of the log below consumer `n`'s position, for a model that does not expose its fetches.
+pub(super) fn below_position(world: &World, state: &State, n: u8, fact: Fact) -> bool {
+    let reader = &state.readers[usize::from(n)];
+    let partition = &state.partitions[usize::from(reader.partition.0)];
+    read(world, fact, partition, reader.position, reader.isolation)
+}
+
+fn read(
+    world: &World,
+    fact: Fact,
+    partition: &Partition,
+    end: Offset,
+    level: IsolationLevel,
+) -> bool {
+    let aborted = match level {
+        IsolationLevel::ReadCommitted => &partition.aborted[..],
+        IsolationLevel::ReadUncommitted => &[],
+    };
+    let delivered = read_committed_view(partition.log.iter().filter(|it| it.offset < end), aborted);
+    holds(world, fact, partition, Offset(0)..end, &delivered)
+}
+
+/// Whether a fetch of `range` that delivered these records received, or skipped, a record of the fact's transaction.
+fn holds(
+    world: &World,
+    fact: Fact,
+    partition: &Partition,
+    range: Range<Offset>,
+    delivered: &[Record],
+) -> bool {
+    let (Fact::PassedBy(_, txn) | Fact::Returned(_, txn)) = fact else {
+        return false;
+    };
+    partition.log.iter().any(|record| {
+        record.kind == RecordKind::Data
+            && range.contains(&record.offset)
+            && is_of(world, txn, record)
+            && delivered.contains(record) == matches!(fact, Fact::Returned(..))
+    })
+}
+
+/// Whether the record belongs to the transaction.
+pub(super) fn is_of(world: &World, txn: Txn, record: &Record) -> bool {
+    let owner = record.ghost.ghost_reveal(world.scenario.ghost_key);
+    owner.is_some_and(|(producer, number)| txn == Txn::Of(producer, number))
+}

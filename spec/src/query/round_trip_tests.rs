@@ -1,0 +1,99 @@
+//! Every condition prints as text that parses back to it.
+
+use super::*;
+use crate::coordinator::TransactionState;
+use crate::error_code::ErrorCode;
+use crate::properties::PROPERTIES;
+use crate::trace::vocabulary::VERBS;
+use crate::types::{PartitionIndex, ProducerIndex};
+use proptest::prelude::*;
+use proptest::sample::select;
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+
+fn numbers() -> impl Strategy<Value = Number> {
+    let p = || (0..4u8).prop_map(PartitionIndex);
+    prop_oneof![
+        any::<i32>().prop_map(Number::Literal),
+        p().prop_map(Number::LastStableOffset),
+        p().prop_map(Number::HighWatermark),
+        p().prop_map(Number::LogEnd),
+        (0..3u8).prop_map(Number::IdEpoch),
+        (0..4u8).prop_map(|p| Number::ProducerEpoch(ProducerIndex(p))),
+        (0..3u8).prop_map(Number::Position),
+        Just(Number::CommittedOffset),
+        Just(Number::Generation),
+    ]
+}
+
+fn facts() -> impl Strategy<Value = Fact> {
+    let p = || proptest::option::of((0..4u8).prop_map(PartitionIndex));
+    let who = || (0..4u8).prop_map(ProducerIndex);
+    let txn = || {
+        prop_oneof![
+            Just(Txn::It),
+            (who(), 0..3u8).prop_map(|(who, n)| Txn::Of(who, n))
+        ]
+    };
+    let state = || select(TransactionState::ALL.to_vec());
+    let reader = || proptest::option::of(0..3u8);
+    let kind = select(vec![Kind::Data, Kind::CommitMarker, Kind::AbortMarker]);
+    let asked = (
+        proptest::option::of(who()),
+        proptest::option::of(select(parse::REQUESTS.to_vec())),
+    );
+    prop_oneof![
+        (numbers(), select(Order::ALL.to_vec()), numbers())
+            .prop_map(|(left, (_, order), right)| Fact::Compare(left, order, right)),
+        (0..3u8, state()).prop_map(|(id, state)| Fact::Id(id, state)),
+        (0..3u8, 0..3u8, state()).prop_map(|(b, id, state)| Fact::Believes(b, id, state)),
+        (proptest::option::of(who()), select(Stage::ALL.to_vec()))
+            .prop_map(|(who, it)| Fact::Stands(who, it)),
+        (txn(), select(Fate::ALL.to_vec())).prop_map(|(txn, (_, fate))| Fact::Told(txn, fate)),
+        (p(), kind, proptest::option::of(txn()))
+            .prop_map(|(p, kind, txn)| Fact::Holds(p, kind, txn)),
+        p().prop_map(Fact::Open),
+        (reader(), txn()).prop_map(|(reader, txn)| Fact::PassedBy(reader, txn)),
+        (reader(), txn()).prop_map(|(reader, txn)| Fact::Returned(reader, txn)),
+        select(PROPERTIES.to_vec()).prop_map(|row| Fact::Broken(row.id)),
+        (asked, select(ErrorCode::ALL.to_vec()))
+            .prop_map(|((who, what), error)| Fact::Answered(who, what, error)),
+        select(VERBS.to_vec()).prop_map(|verb| Fact::Happened(verb.word)),
+    ]
+}
+
+fn conditions() -> impl Strategy<Value = Condition> {
+    facts()
+        .prop_map(Condition::Is)
+        .prop_recursive(4, 24, 3, |inner| {
+            let one = || inner.clone().prop_map(Box::new);
+            let some = || proptest::collection::vec(inner.clone(), 2..4);
+            prop_oneof![
+                some().prop_map(Condition::All),
+                some().prop_map(Condition::Any),
+                one().prop_map(Condition::Not),
+                one().prop_map(Condition::Ever),
+                one().prop_map(Condition::Always),
+                one().prop_map(Condition::End),
+            ]
+        })
+}
+
+#[test]
+fn conditions_round_trip_through_text() {
+    let config = Config {
+        cases: 2_000,
+        failure_persistence: None,
+        ..Config::default()
+    };
+    let mut runner =
+        TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
+    let reads_back = |condition: Condition| {
+        for text in [format!("{condition}"), format!("{condition:#}")] {
+            prop_assert_eq!(text.parse(), Ok(condition.clone()), "{}", text);
+        }
+        Ok(())
+    };
+    if let Err(error) = runner.run(&conditions(), reads_back) {
+        panic!("{error}");
+    }
+}

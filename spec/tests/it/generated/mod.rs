@@ -1,0 +1,10 @@
+//! Scenarios and conditions drawn from their whole grammars, and checked against oracles that need no expected result.
+//!
+//! The quick tests use a fixed seed. The ignored ones draw `FENCEPOST_CASES` scenarios from `FENCEPOST_SEED`.
+
+mod condition_text;
+mod conditions;
+mod facts;
+mod naive;
+mod scenario_text;
+mod verdicts;
