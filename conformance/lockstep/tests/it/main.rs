@@ -2,6 +2,7 @@
 
 mod agreement;
 mod epochs;
+mod generated;
 mod offsets_model;
 mod random;
 mod reach;
