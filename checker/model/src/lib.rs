@@ -18,6 +18,7 @@ pub mod exit;
 pub mod export;
 pub mod file_kind;
 mod grid;
+mod idle;
 pub mod input;
 pub mod model;
 mod modes;

@@ -13,6 +13,7 @@ use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
 use fencepost_spec::trace::{Expect, Replayed};
 use fencepost_spec::world::Seed;
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 /// The result of the search.
 #[derive(Serialize)]
@@ -36,6 +37,8 @@ pub struct Report {
     pub distinct: u64,
     /// Runs whose search was incomplete, each with the reason.
     pub incomplete: Vec<String>,
+    /// What a result of "never" rests on, in at least one of the runs.
+    pub assumptions: Vec<&'static str>,
 }
 
 impl Report {
@@ -53,6 +56,7 @@ impl Report {
             searched: 0,
             distinct: 0,
             incomplete: Vec::new(),
+            assumptions: Vec::new(),
         }
     }
 }
@@ -82,6 +86,17 @@ pub fn applies(condition: &Query, target: Target) -> bool {
     with_model!(target, |model| QueryModel::new(model, condition).is_some())
 }
 
+fn assumptions(condition: &Query, targets: &[Target]) -> Vec<&'static str> {
+    let runs = targets.iter().filter_map(|it| it.protocol());
+    let mut all = Vec::from_iter(runs.flat_map(|run| run::world(run, None).stated_assumptions()));
+    if condition.names_end_of_run() {
+        all.push("A run ends only when no step is enabled, not even a fault; one that retries for ever has no end.");
+    }
+    let mut seen = BTreeSet::new();
+    all.retain(|it| seen.insert(*it));
+    all
+}
+
 /// The states per target in the first pass. Most matches are short, and a short one bounds the long searches.
 const FIRST_PASS: u64 = 5_000;
 
@@ -96,6 +111,7 @@ pub fn find(
     open.retain(|target| applies(condition, *target));
     let mut report = Report {
         searched: open.len(),
+        assumptions: assumptions(condition, &open),
         ..Report::empty(condition)
     };
     let most = limits.max_states.unwrap_or(u64::MAX);

@@ -7,7 +7,7 @@ use fencepost_search::{
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::precedence::Precedence;
 use fencepost_spec::trace::vocabulary::VERBS;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world::{Action, Activity, State, World};
 use stateright::Model;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -30,6 +30,7 @@ pub struct Instrumented {
     taken: [AtomicU64; words(VERBS.len())],
     known: Vec<AtomicU64>,
     cells: Mutex<BTreeSet<Cell>>,
+    activity: AtomicU64,
 }
 
 /// The coverage recorded in a world.
@@ -64,6 +65,7 @@ impl Instrumented {
                 .map(|_| AtomicU64::new(0))
                 .collect(),
             cells: Mutex::default(),
+            activity: AtomicU64::new(0),
         }
     }
 
@@ -88,6 +90,12 @@ impl Instrumented {
         }
     }
 
+    /// The faults and actors that have taken part so far.
+    #[doc(hidden)]
+    pub fn activity(&self) -> Activity {
+        Activity(self.activity.load(Ordering::Relaxed))
+    }
+
     /// Takes a step like [`World::take_into`], and records it.
     pub fn step(&self, state: &State, action: &Action, next: &mut State) -> bool {
         let verb = action.verb_number();
@@ -99,6 +107,7 @@ impl Instrumented {
         };
         if taken {
             set(&self.taken, verb);
+            self.add_activity(Activity::of(action, next));
         }
         taken
     }
@@ -112,11 +121,18 @@ impl Instrumented {
         };
         add(&self.tried, &other.tried);
         add(&self.taken, &other.taken);
+        self.add_activity(other.activity());
         other
             .seen()
             .cells
             .into_iter()
             .for_each(|cell| self.note(cell));
+    }
+
+    fn add_activity(&self, Activity(bits): Activity) {
+        if bits & !self.activity().0 != 0 {
+            self.activity.fetch_or(bits, Ordering::Relaxed);
+        }
     }
 
     fn note(&self, cell: Cell) {

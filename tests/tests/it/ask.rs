@@ -1,6 +1,7 @@
 //! User-defined queries: rule overrides, conditions, scenario files and incident files.
 
 mod explained;
+mod scope;
 
 use crate::support::{code, fencepost, json, stderr};
 use std::fs;
@@ -248,20 +249,4 @@ fn find_names_the_producer_ids_of_a_rotation() {
         ]))
     };
     assert_eq!((found("rotation"), found("smoke")), (0, 1));
-}
-
-#[test]
-fn find_explains_that_a_scenario_delays_retriable_errors() {
-    let find = |scenario| {
-        fencepost(&[
-            "find",
-            "P gets CONCURRENT_TRANSACTIONS",
-            scenario,
-            "--rules",
-            "tv1",
-        ])
-    };
-    let suggestion = "like: smoke;retriable: sent";
-    assert!(stdout(&find("smoke")).contains(suggestion));
-    assert_eq!(code(&find(suggestion)), 0);
 }

@@ -3,15 +3,16 @@
 use crate::args::UserInputs;
 use crate::args::{Find, RulesArg};
 use crate::exit::{Exit, Failure};
-use crate::model::{self, SCENARIOS, Target};
+use crate::model::{self, Model, SCENARIOS, Target, with_model};
 use crate::numbers::{count, several};
 use crate::output::{bold, print_json, print_text};
-use crate::program;
 use crate::reachability::{Found, Match, Report, applies, find};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
+use crate::{idle, program, run};
 use fencepost_spec::query::{EXAMPLES, ParseError, Query};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
+use fencepost_spec::world::Idle;
 use serde::Serialize;
 use std::fmt::Write;
 
@@ -23,22 +24,50 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let condition: Query = text
         .parse()
         .map_err(|error: ParseError| Failure::Usage(error.to_string()))?;
-    let targets = targets(args, &condition)?;
+    let (targets, not_searched) = targets(args, &condition)?;
     let (report, found) = find(&condition, &targets, &args.limits, progress)?;
     let saved = found
         .as_ref()
         .map(|it| it.trace.save(args.traces.as_deref()));
     let saved = saved.transpose()?.flatten();
+    let mut idle = Vec::new();
+    let is_never = found.is_none() && report.incomplete.is_empty();
+    for target in targets
+        .iter()
+        .filter(|it| is_never && is_named(args) && is_user_defined(**it))
+    {
+        let options = run::options(
+            &target.title(),
+            &args.limits,
+            args.limits.thread_count(),
+            progress,
+        );
+        idle.extend(
+            idle::search(*target, &options)?
+                .into_iter()
+                .flatten()
+                .map(|it| (*target, it)),
+        );
+    }
     if json {
-        print_json(found.is_some(), &Output { report, saved })?;
+        let output = Output {
+            report,
+            saved,
+            not_searched: not_searched.iter().map(|it| it.title()).collect(),
+            idle: idle
+                .into_iter()
+                .map(|(target, idle)| IdleInRun {
+                    run: target.title(),
+                    idle,
+                })
+                .collect(),
+        };
+        print_json(found.is_some(), &output)?;
     } else {
         let mut out = describe(&report, found.as_ref(), args.verbose);
-        let mut runs = targets.iter().filter_map(|it| it.protocol());
-        if found.is_none()
-            && condition.names_retriable_error()
-            && runs.any(|(entry, rules)| entry.scenario(rules).blocking)
-        {
-            out += RETRIABLE_ERRORS;
+        if found.is_none() {
+            out += &scope(&targets, &not_searched);
+            out += &idle::warnings(idle.iter().map(|(target, it)| (*target, it)));
         }
         out.extend(saved.map(|path| format!("Saved:      {path}\n")));
         print_text(&(out + found.as_ref().map_or("", |_| NAMES)))?;
@@ -46,39 +75,112 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     Ok(Exit::of_report(found.is_some()))
 }
 
-const RETRIABLE_ERRORS: &str = "  A scenario without `retriable: sent` delays a request instead of returning a retriable error.
-  To search with these errors, give a scenario such as 'like: smoke;retriable: sent'.
-";
-
 #[derive(Serialize)]
 struct Output {
     #[serde(flatten)]
     report: Report,
     #[serde(skip_serializing_if = "Option::is_none")]
     saved: Option<String>,
+    /// Selected runs that lack something that the condition names.
+    not_searched: Vec<String>,
+    /// After "never" in a user's scenario: the faults and actors that never acted.
+    idle: Vec<IdleInRun>,
 }
 
-/// The named targets, or the default profile of the first model that can evaluate the condition.
-fn targets(args: &Find, condition: &Query) -> Result<Vec<Target>, Failure> {
+#[derive(Serialize)]
+struct IdleInRun {
+    run: String,
+    #[serde(flatten)]
+    idle: Idle,
+}
+
+fn is_named(args: &Find) -> bool {
+    !args.scenarios.is_empty() || !args.inputs.files.is_empty()
+}
+
+fn is_user_defined(target: Target) -> bool {
+    target
+        .protocol()
+        .is_some_and(|(entry, _)| !entry.is_built_in())
+}
+
+/// The named targets, or the default profile of the first model that can evaluate the condition; and those to which the condition
+/// does not apply.
+fn targets(args: &Find, condition: &Query) -> Result<(Vec<Target>, Vec<Target>), Failure> {
     let mut targets = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let is_default = targets.is_empty();
     if is_default {
         let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
         targets.extend(scenarios.flat_map(|it| Target::all(*it, args.rules)));
     }
-    targets.retain(|target| applies(condition, *target));
-    let Some(kind) = targets.first().map(|it| it.scenario.kind) else {
+    let Some(kind) = targets
+        .iter()
+        .find(|it| applies(condition, **it))
+        .map(|it| it.scenario.kind)
+    else {
         return Err(Failure::Usage(format!(
-            "no selected scenario has everything that `{condition:#}` refers to; see `{0} scenarios` and `{0} find --list`",
+            "no selected scenario has everything that `{condition:#}` refers to, or it needs more than 64 facts about the past; \
+             see `{0} scenarios` and `{0} find --list`",
             program::name()
         )));
     };
     targets.retain(|it| !is_default || it.scenario.kind == kind);
+    let (targets, not_searched): (Vec<_>, _) =
+        targets.into_iter().partition(|it| applies(condition, *it));
     let settings = args.inputs.settings()?;
-    targets
-        .iter()
-        .map(|it| it.with_settings(&settings))
-        .collect()
+    let adapt = |it: Target| {
+        // Without their reductions, the other default scenarios may be very large.
+        let is_affordable = !is_default || it.on_fair_cycles().is_some();
+        if is_affordable {
+            unreduced(it, condition)
+        } else {
+            it
+        }
+        .with_settings(&settings)
+    };
+    Ok((
+        targets.into_iter().map(adapt).collect::<Result<_, _>>()?,
+        not_searched,
+    ))
+}
+
+/// Turns off a reduction that removes exactly what the condition asks for.
+fn unreduced(mut target: Target, condition: &Query) -> Target {
+    if let Some((entry, rules)) = target.protocol()
+        && condition.names_retriable_error()
+        && entry.scenario(rules).blocking
+        && !entry.has_line("retriable")
+    {
+        target = (entry.with_line("retriable: sent"), rules).into();
+    }
+    match condition.names_immediate_step() {
+        true => target.with_every_delivery_a_step(),
+        false => target,
+    }
+}
+
+/// The bounds of what was searched, and what was not.
+fn scope(targets: &[Target], not_searched: &[Target]) -> String {
+    let bounds = |target: &Target| {
+        let bounds = with_model!(*target, |model| model.bounds());
+        format!("  Bounds of {}: {}.\n", target.scenario.name, bounds.text)
+    };
+    let mut lines = Vec::from_iter(targets.iter().map(bounds));
+    lines.dedup();
+    let mut text = match lines.len() <= SHOWN {
+        true => lines.concat(),
+        false => format!("  `{} scenarios` lists the bounds.\n", program::name()),
+    };
+    let skipped = match not_searched.len() {
+        0 => return text,
+        1..=SHOWN => Vec::from_iter(not_searched.iter().map(|it| it.title())).join(", "),
+        more => several(more, "run"),
+    };
+    let _ = writeln!(
+        text,
+        "  Not searched, for lack of something that the condition names: {skipped}."
+    );
+    text
 }
 
 /// The named runs of the protocol model, or its default profile.
@@ -106,7 +208,11 @@ const SHOWN: usize = 5;
 
 /// The result of a search of the protocol model, as text.
 pub fn result_text(report: &Report, found: Option<&Found>, verbose: bool) -> String {
-    describe(report, found.map(|it| &it.matched), verbose)
+    let mut text = describe(report, found.map(|it| &it.matched), verbose);
+    if found.is_none() {
+        let _ = writeln!(text, "  `{} scenarios` lists the bounds.", program::name());
+    }
+    text
 }
 
 fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
@@ -136,7 +242,10 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         {
             let _ = writeln!(text, "  and {more} more; --json lists all");
         }
-        let _ = writeln!(text, "  `{} scenarios` lists the bounds.", program::name());
+        if !report.assumptions.is_empty() {
+            text += "  Assumed in at least one run:\n";
+        }
+        text.extend(report.assumptions.iter().map(|it| format!("    {it}\n")));
         return text;
     };
     let (target, run) = (trace.target, &replay.execution);
@@ -208,7 +317,7 @@ const FORMS: &str = "
 Conditions are joined by and, or, not and ( ).
   always X      X holds, and held in every state before
   ever X        X holds, or held before
-  in the end X  X holds in a terminal state; also written X forever
+  in the end X  the run ends, and X holds in its last state; also written X forever
   never X       the run ends, and X did not hold at any point
 
 Numbers    p0 last stable offset, p0 high watermark, p0 log end, id 0 epoch, P epoch, reader/0 position,
@@ -218,7 +327,7 @@ Faults     election happened, timer happened: any that `fencepost scenarios` and
 Names      P to S are producers, P0 to P2 the transactions of P, p0, p1, ... the partitions, id 0, id 1, ... the
            transactional IDs; `it` stands for any one transaction, the same throughout the condition
 Outcomes   P0's commit is requested, P0's abort is acknowledged, P0 has a definite error, its outcome is unknown
-Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED
+Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED: true once the broker has sent it
 Models     journal scenarios add power-cut happened and kill happened, and have no response conditions;
            cluster scenarios likewise add stale-request, rejected-proposal and absent-replica;
            offsets scenarios have only properties (S6 violated), their faults, and group committed offset

@@ -21,7 +21,7 @@ use fencepost_search::Options;
 use fencepost_spec::fault::Budgets;
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::reasons;
-use fencepost_spec::world::{State, World};
+use fencepost_spec::world::{Idle, State, World};
 use symmetry::Orbits;
 
 /// The data that an instrumented search of the protocol model records besides its verdict.
@@ -33,6 +33,8 @@ pub struct Observed {
     pub seen: Option<Observations>,
     /// Actions that the scenario allows but that were never taken.
     pub never: Option<Vec<String>>,
+    /// The faults and actors that never acted.
+    pub idle: Option<Vec<Idle>>,
     /// With fault sampling, the fault budgets of each counterexample.
     pub sampled_faults: Vec<Budgets>,
     /// The effect of symmetry reduction, if enabled.
@@ -104,6 +106,7 @@ pub(crate) fn search(
             .as_ref()
             .map(|seen| uncovered::never(&watched.world.scenario, seen)),
         seen,
+        idle: (!resumed).then(|| watched.activity().idle(&watched.world)),
         sampled_faults: sampled_hits
             .map(|hit| hit.trace.states[0].budgets)
             .collect(),

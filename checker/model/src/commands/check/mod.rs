@@ -12,11 +12,11 @@ mod thread_allocation;
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::exit::{Exit, Failure};
 use crate::model::{self, SCENARIOS, Scenario, Source, Target};
-use crate::modes::Plan;
+use crate::modes::{How, Plan};
 use crate::output::{print_json, print_text};
 use crate::parallel::in_order;
 use crate::search::search;
-use crate::{actor_model, run, traces};
+use crate::{actor_model, idle, run, traces};
 use fencepost_junit as junit;
 use fencepost_spec::scenario::{Profile, pairs};
 use report::{Report, RunReport};
@@ -33,10 +33,8 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     let plan = Plan::of(args, &titles)?;
     let allocation = ThreadAllocation::of(args, &selected);
     let with_liveness = |it: Target| {
-        [
-            Some(it),
-            it.on_fair_cycles().filter(|_| plan.checks_liveness()),
-        ]
+        let on_cycles = it.on_fair_cycles().or_else(|| retrying(it, &plan));
+        [Some(it), on_cycles.filter(|_| plan.checks_liveness())]
     };
     let targets: Vec<_> = selected
         .into_iter()
@@ -50,7 +48,7 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         }) {
             run::warn_if_large(run, &args.limits);
         }
-        let options = run::options(
+        let mut options = run::options(
             &target.title(),
             &args.limits,
             allocation.threads_each,
@@ -58,7 +56,15 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         );
         let searched = match args.engine {
             Engine::Fencepost => search(target, Some(&plan), &options)?,
-            Engine::Stateright => actor_model::search(target, &options)?,
+            Engine::Stateright => {
+                let mut searched = actor_model::search(target, &options)?;
+                if !args.is_of_all() {
+                    // With its reductions, our engine covers at least as much in as many states.
+                    options.max_states = Some(searched.stats.generated + 1);
+                    searched.observed.idle = idle::search(target, &options)?;
+                }
+                searched
+            }
         };
         let report = RunReport::of(args, &plan, target, searched)?;
         Ok(repair::apply(args, report))
@@ -86,6 +92,17 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         print_text(&summary::of(args, &report)?)?;
     }
     Ok(Exit::of_report(report.is_ok()))
+}
+
+/// With `retriable: sent`, a livelock in a user's scenario reaches no terminal state, and only a search for cycles finds it. That
+/// search is in memory, so it is left out if the user expects to need checkpoints.
+fn retrying(target: Target, plan: &Plan) -> Option<Target> {
+    let (entry, rules) = target.protocol()?;
+    let retries = entry.has_line("retriable") && !entry.scenario(rules).blocking;
+    (retries && plan.how == How::Bfs(None)).then_some(Target {
+        fair: true,
+        ..target
+    })
 }
 
 /// The named targets, or those of the profile to which the mutant and the rule changes apply.

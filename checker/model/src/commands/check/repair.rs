@@ -1,8 +1,9 @@
-//! Detects rule changes that fix known violations of Kafka's rules.
+//! Handles known violations of Kafka's rules that a rule change fixes, or that an edited scenario no longer reaches.
 
 use super::report::RunReport;
 use crate::args::Check;
 use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::KEYS;
 use std::fmt::Write;
 
 /// Adjusts the report of a run with changed rules: a known violation need not occur, and counts as repaired if the property
@@ -11,8 +12,16 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     let Some(entry) = report.target.scenario.protocol() else {
         return report;
     };
-    let mut lines = entry.word().split(';').map(str::trim_start);
-    let says = !entry.is_built_in() && lines.any(|line| line.starts_with("breaks"));
+    let says = entry.has_line("breaks");
+    // The known violations that `like` inherits need not occur with other actors or faults.
+    let keeps_model = |key: &str| ["scenario", "says", "like", "rules", "rule"].contains(&key);
+    let is_edited = KEYS
+        .iter()
+        .any(|(key, _)| !keeps_model(key) && entry.has_line(key));
+    if is_edited && !says && !report.missing.is_empty() {
+        report.missing.clear();
+        report.ok = report.unexpected.is_empty() && report.stats.incomplete.is_none();
+    }
     let changed = !args.inputs.changes.is_empty() || !entry.settings().is_empty() && !says;
     if !changed || report.mutant.is_some() || report.stats.incomplete.is_some() {
         return report;

@@ -14,6 +14,7 @@ use crate::{actor_model, address};
 use fencepost_junit as junit;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::Id;
+use fencepost_spec::world::Idle;
 use serde::Serialize;
 use std::time::Duration;
 
@@ -59,6 +60,8 @@ pub(super) struct RunReport {
     pub violations: Vec<Violation>,
     /// Actions that the scenario allows but that were never taken.
     pub never: Option<Vec<String>>,
+    /// The scenario's faults and actors that never acted; `None` if the search does not tell.
+    pub idle: Option<Vec<Idle>>,
     /// How many decision-table cells were covered.
     cells: Option<usize>,
     /// For a fault combination: whether the faults interacted.
@@ -198,6 +201,7 @@ impl RunReport {
             unexpected,
             violations,
             never: observed.never.take(),
+            idle: observed.idle.take(),
             cells: observed.seen.as_ref().map(|seen| seen.cells.len()),
             met,
             together: observed

@@ -4,6 +4,7 @@ use super::report::{Report, RunReport, Violation};
 use super::{fault_coverage, fault_sampling, repair, text};
 use crate::args::{Check, CheckProfile, Mode, RulesArg};
 use crate::exit::Failure;
+use crate::idle;
 use crate::model::Mutant;
 use crate::numbers::{count, seconds, several};
 use crate::output::bold;
@@ -53,6 +54,9 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
         for problem in run.problems() {
             out += &format!("\n{} {}: {problem}\n", run.scenario, run.rules);
         }
+    }
+    if !args.is_of_all() {
+        out += &idle_warnings(report);
     }
     let modification = mutant
         .map(|it| it.id.to_owned())
@@ -106,6 +110,25 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         ""
     };
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
+}
+
+fn idle_warnings(report: &Report) -> String {
+    let runs = || {
+        report
+            .runs
+            .iter()
+            .filter_map(|run| Some((run, run.idle.as_ref()?)))
+    };
+    let warnings =
+        idle::warnings(runs().flat_map(|(run, idle)| idle.iter().map(|it| (run.target, it))));
+    let is_partial = runs().any(|(run, idle)| !idle.is_empty() && run.stats.incomplete.is_some());
+    match (warnings.is_empty(), is_partial) {
+        (true, _) => warnings,
+        (false, false) => format!("\n{warnings}"),
+        (false, true) => {
+            format!("\n{warnings}These warnings cover only the states that were searched.\n")
+        }
+    }
 }
 
 /// What a search by stateright covers.

@@ -105,7 +105,12 @@ pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String
     let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
     let title = bold(&format!("{} is violated: {}", id.name(), row.name));
     let mut out = format!("{title}\n  Property: {}\n", row.says);
-    out.extend(Cause::of(trace.target, id, &run).map(|it| format!("  Cause: {it}.\n")));
+    let waiver = trace
+        .target
+        .protocol()
+        .and_then(|(entry, rules)| entry.scenario(rules).waiver(id));
+    let cause = Cause::of(trace.target, id, &run).map(|it| format!("  Cause: {it}.\n"));
+    out.extend(cause.or(waiver.map(|it| format!("  Expected in this scenario: {it}.\n"))));
     out += &match full {
         true => format!(
             "  Source: {}\n{}",
