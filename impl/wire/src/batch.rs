@@ -260,8 +260,11 @@ fn read_record(base_offset: i64, reader: &mut Reader) -> Result<RecordView, Wire
 
 /// The marker of a control batch; nothing for control types that are not transaction markers.
 fn control_record(records: &[RecordView]) -> Result<Option<ControlRecord>, WireError> {
-    let [record] = records else {
-        return Err(malformed("control batch without exactly one record"));
+    let record = match records {
+        // Compaction empties an active producer's last marker, and retains its header (KAFKA-8335).
+        [] => return Ok(None),
+        [record] => record,
+        _ => return Err(malformed("control batch with several records")),
     };
     let mut key = Reader::new(record.key.clone().unwrap_or_default());
     key.i16()?;
@@ -328,6 +331,11 @@ mod tests {
         assert_eq!(view.producer, Producer { id: 7, epoch: 3 });
         assert_eq!((view.base_sequence, view.last_offset), (5, 1));
         assert!(view.transactional && view.records.is_empty());
+    }
+
+    #[test]
+    fn a_marker_that_compaction_has_emptied_is_readable() {
+        assert!(matches!(control_record(&[]), Ok(None)));
     }
 
     #[test]

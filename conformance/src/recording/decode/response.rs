@@ -233,12 +233,21 @@ fn fetched(answer: &FetchResponse) -> Option<RecordedResponse> {
                 batches: read_batch_headers(&records)
                     .ok()?
                     .iter()
+                    .filter(|it| !is_emptied_marker(it))
                     .map(stored)
                     .collect(),
             });
         }
     }
     Some(RecordedResponse::Fetch { partitions })
+}
+
+/// It decides nothing any more, so it is recorded as a gap, like the rest of what compaction removes.
+fn is_emptied_marker(batch: &BatchView) -> bool {
+    batch.transactional
+        && batch.control.is_none()
+        && batch.base_sequence < 0
+        && batch.records.is_empty()
 }
 
 /// A batch as a log holds it.
