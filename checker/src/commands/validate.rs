@@ -14,6 +14,9 @@ use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
 use std::time::Instant;
 
+/// How many partitions are printed for each kind of limitation.
+const PARTITIONS_SHOWN: usize = 5;
+
 #[derive(Serialize)]
 struct Report {
     recording: String,
@@ -31,6 +34,8 @@ struct Report {
     limitations: Vec<Limitation>,
     /// Requests whose response the recording lacks.
     without_response: usize,
+    /// Responses of the IDs in `given_up_ids` that were not checked.
+    skipped_after_giving_up: u64,
     /// The last line, if it was truncated and skipped.
     cut_off: Option<u64>,
     seconds: f64,
@@ -72,6 +77,7 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         warnings: validator.warnings().to_vec(),
         limitations: validator.limitations(),
         without_response: validator.without_response(),
+        skipped_after_giving_up: validator.skipped_after_giving_up(),
         cut_off: recording.cut_off(),
         seconds,
         events_per_minute: summary.events as f64 / seconds.max(1e-9) * 60.0,
@@ -148,8 +154,21 @@ fn text(report: &Report, allow_expiry: bool) -> String {
             it.id, it.event, it.why
         ));
     }
-    for it in &report.limitations {
-        lines.push(format!("{}: {}.", it.partition, it.why));
+    if report.skipped_after_giving_up > 0 {
+        let responses = several(report.skipped_after_giving_up as usize, "later response");
+        lines.push(format!("That skipped {responses}."));
+    }
+    let mut limitations: Vec<_> = report.limitations.iter().collect();
+    limitations.sort_by_key(|it| (!it.inconclusive, it.kind));
+    for same in limitations.chunk_by(|a, b| a.kind == b.kind) {
+        let shown = same.iter().take(PARTITIONS_SHOWN);
+        lines.extend(shown.map(|it| format!("{}: {}.", it.partition, it.why)));
+        if let more @ 1.. = same.len().saturating_sub(PARTITIONS_SHOWN) {
+            lines.push(format!(
+                "Likewise {}; --json lists all.",
+                several(more, "more partition")
+            ));
+        }
     }
     if report.refused.is_none() && report.without_response > 0 {
         let requests = several(report.without_response, "request");

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use super::event::{Fetched, Pair, Stored};
+use super::attempts::Attempts;
+use super::event::{Fetched, Pair, Sent, Stored};
 use super::outcomes::Outcomes;
 
 /// The number of batches retained on each side of `known_to`.
@@ -28,6 +29,11 @@ pub(super) struct Log {
     blocked_at: Option<i64>,
     /// The first offset that a Fetch skipped, if compaction may have removed it.
     skipped: Option<i64>,
+    /// The highest offset that a consumer has reached.
+    fetched_to: i64,
+    /// The offset of the last acknowledged transactional batch.
+    last_transactional: Option<i64>,
+    pub(super) attempts: Attempts,
     pub(super) outcomes: Outcomes,
 }
 
@@ -60,9 +66,16 @@ impl Log {
         self.floor
     }
 
+    pub(super) fn sent(&mut self, batch: &Sent) {
+        self.attempts.sent(batch, self.floor.acknowledged);
+    }
+
     /// A Produce response has acknowledged this batch.
     pub(super) fn acknowledged(&mut self, batch: &Stored) {
         self.first_acknowledged.get_or_insert(batch.offset);
+        if batch.transactional {
+            self.last_transactional = self.last_transactional.max(Some(batch.offset));
+        }
         if batch.producer.0 >= 0 {
             self.floor.acknowledged = self.floor.acknowledged.max(batch.last + 1);
         }
@@ -104,6 +117,16 @@ impl Log {
                 "a transaction that the recording does not show blocks consumers at offset {offset}; it is another client's, or it hangs"
             )
         })
+    }
+
+    /// Describes transactional batches that no consumer has reached.
+    pub(super) fn unfetched(&self) -> Option<String> {
+        let last = self
+            .last_transactional
+            .filter(|it| *it >= self.fetched_to)?;
+        Some(format!(
+            "no Fetch reaches the transactional batch at offset {last}, so its records and its marker were not checked"
+        ))
     }
 
     /// Describes the gaps that were attributed to compaction.
@@ -211,7 +234,10 @@ impl Log {
         let mut markers = Vec::new();
         for batch in &answer.batches {
             markers.extend(self.insert(batch)?);
+            self.attempts.fetched(batch)?;
         }
+        let reached = answer.batches.last().map(|it| it.last.saturating_add(1));
+        self.fetched_to = self.fetched_to.max(reached.unwrap_or(0));
         self.check_offsets(request.from, may_be_compacted, answer)?;
         let bound = if committed {
             stable

@@ -5,6 +5,8 @@
 //! must use the proxy. Recordings made inside our broker also contain [`Event::Logged`] and [`Event::Appended`], so those steps
 //! cannot occur unobserved.
 
+mod attempts;
+mod decisions;
 mod decode;
 mod event;
 mod journal;

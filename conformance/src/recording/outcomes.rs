@@ -16,6 +16,8 @@ pub(super) struct Outcomes {
     entries: BTreeMap<(i64, i64), Entry>,
     /// Maximal ranges of known offsets, as start and exclusive end.
     known: BTreeMap<i64, i64>,
+    /// The transactions that markers have decided since `take_decided`.
+    decided: BTreeSet<(TransactionNumber, bool)>,
 }
 
 /// In each outcome, true means committed.
@@ -81,6 +83,10 @@ impl Outcomes {
         entry.is_some_and(|it| (is_superseded || it.by_end_txn.is_some()) && it.by_marker.is_none())
     }
 
+    pub(super) fn take_decided(&mut self) -> BTreeSet<(TransactionNumber, bool)> {
+        std::mem::take(&mut self.decided)
+    }
+
     /// Checks a Fetch response whose batches have been inserted.
     pub(super) fn fetched(&mut self, committed: bool, response: &Fetched) -> Result<(), String> {
         if committed {
@@ -141,6 +147,7 @@ impl Outcomes {
         let before = self.entries.range_mut(range).rev();
         for ((_, offset), entry) in before.take_while(|(_, it)| it.marker.is_none()) {
             entry.by_marker = result;
+            self.decided.extend(entry.transaction.zip(result));
             entry.check(producer, *offset)?;
         }
         Ok(())

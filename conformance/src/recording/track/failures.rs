@@ -6,8 +6,9 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::world::{State, World};
 
+use super::moves::{uncorrelated, without};
 use super::search::Reached;
-use super::{Cause, MOST_OPEN, Mismatch, Track, unique};
+use super::{Cause, MOST_OPEN, Mismatch, OTHERS, Track, unique};
 use crate::oracle::take_answer;
 
 /// A request without a response may take effect this many messages late. Model correlation numbers repeat after 256.
@@ -33,7 +34,56 @@ impl Track {
         if let Some(earlier) = self.last_failed.replace(*request) {
             self.settle(world, &earlier, true)?;
         }
-        self.forget(request)
+        self.forget(world, request)
+    }
+
+    /// No response will arrive. The request may take effect at any time, or never.
+    ///
+    /// # Errors
+    /// If too many requests are unresolved.
+    pub(super) fn forget(&mut self, world: &World, request: &Message) -> Result<(), Mismatch> {
+        if self.states.len() > MOST_OPEN {
+            return Err(Mismatch::Abandoned(Cause::Unanswered));
+        }
+        let mut states = std::mem::take(&mut self.states);
+        if self.is_external() {
+            self.drop_copies(&mut states, request);
+            self.in_flight.push((self.number, *request));
+            let moves = self.moves(world);
+            states.iter_mut().for_each(|it| moves.discard_responses(it));
+        } else {
+            let undelivered = states.iter().filter_map(|it| without(it, request));
+            states.extend(undelivered.collect::<Vec<_>>());
+        }
+        self.states = unique(states);
+        Ok(())
+    }
+
+    /// Removes the abandoned copies of an idempotent request, which can do nothing that it has not done or cannot do.
+    pub(super) fn drop_copies(&self, states: &mut [State], request: &Message) {
+        for (_, copy) in self.in_flight.iter().filter(|it| is_copy(&it.1, request)) {
+            for state in states.iter_mut() {
+                state.network.retain(|it| it != copy);
+            }
+        }
+    }
+
+    /// An operation on another partition has succeeded. Returns whether this addition of it can have.
+    pub(super) fn others_added(
+        &mut self,
+        world: &World,
+        request: &Message,
+    ) -> Result<bool, Mismatch> {
+        let mut goal = Reached(|state: &mut State| {
+            Some(take_answer(state, request)?.error == ErrorCode::None)
+        });
+        let mut found = self.advance(world, &mut goal)?;
+        if found.is_empty() {
+            return self.settle(world, request, true).map(|()| false);
+        }
+        self.drop_copies(&mut found, request);
+        self.states = found;
+        self.trim(world).map(|()| true)
     }
 
     /// Settles the requests that have been in flight for too long.
@@ -47,7 +97,7 @@ impl Track {
     }
 
     /// The request is no longer in flight: it never arrived, was rejected, or, if `may_succeed`, took effect.
-    fn settle(
+    pub(super) fn settle(
         &mut self,
         world: &World,
         request: &Message,
@@ -75,7 +125,7 @@ impl Track {
                 states.push(never_arrived);
             }
         }
-        let states = unique(states);
+        let states = self.moves(world).earliest(unique(states));
         if states.is_empty() {
             return Err(Mismatch::Refused("the request has taken effect".to_owned()));
         }
@@ -85,6 +135,15 @@ impl Track {
         self.states = states;
         Ok(())
     }
+}
+
+fn is_copy(a: &Message, b: &Message) -> bool {
+    let is_idempotent = match a {
+        Message::Produce(_) => true,
+        Message::VerifyPartition(it) => it.partition == OTHERS,
+        _ => false,
+    };
+    is_idempotent && uncorrelated(*a) == uncorrelated(*b)
 }
 
 /// The coordinator may have added the partition (KIP-890) although its response never reached the leader.

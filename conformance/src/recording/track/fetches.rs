@@ -16,7 +16,7 @@ const UNSTABLE: i16 = 88;
 
 /// An OffsetFetch that awaits its response.
 #[derive(Clone, Debug)]
-pub(crate) struct OffsetQuery {
+pub(super) struct OffsetQuery {
     message: Message,
     /// The ID's last TxnOffsetCommit to the group before the request.
     latest: Payload,
@@ -24,23 +24,24 @@ pub(crate) struct OffsetQuery {
 
 impl Track {
     /// Starts a stable OffsetFetch. `None` if the ID has submitted nothing there, or uses several groups, which the model merges.
-    pub(crate) fn ask_offsets(&mut self, group: &str) -> Option<OffsetQuery> {
+    pub(super) fn ask_offsets(&mut self, group: &str) -> Option<OffsetQuery> {
         let latest = self.stagings.latest(group)?;
         let message = Message::OffsetFetch(self.correlation());
         for state in &mut self.states {
             state.network.push(message);
+            state.network.sort_unstable();
         }
         Some(OffsetQuery { message, latest })
     }
 
     /// Whether the ID's last transaction before the request submitted an offset for this partition.
-    pub(crate) fn has_staged(&self, asked: &OffsetQuery, place: &PartitionId) -> bool {
+    pub(super) fn has_staged(&self, asked: &OffsetQuery, place: &PartitionId) -> bool {
         self.stagings.offset(asked.latest, place).is_some()
     }
 
     /// Checks the response for [this ID's partitions](Self::has_staged). If no other client committed there, `alone` has the
     /// offsets from before the recording.
-    pub(crate) fn offsets_answered(
+    pub(super) fn offsets_answered(
         &mut self,
         world: &World,
         asked: &OffsetQuery,
@@ -110,11 +111,11 @@ impl Track {
             )));
         }
         self.states = found;
-        self.trim()
+        self.trim(world)
     }
 
     /// Drops a request whose response cannot be checked. It changes no state.
-    pub(crate) fn offsets_unanswered(&mut self, asked: &OffsetQuery) {
+    pub(super) fn offsets_unanswered(&mut self, asked: &OffsetQuery) {
         let mut states = std::mem::take(&mut self.states);
         for state in &mut states {
             if take_answer(state, &asked.message).is_none() {

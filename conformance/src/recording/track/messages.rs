@@ -1,9 +1,12 @@
 //! Converts a recorded request to model messages, one per operation.
 
+use std::collections::BTreeSet;
+use std::slice;
+
 use fencepost_spec::message::{self, Correlation, Message};
 use fencepost_spec::types::*;
 
-use super::{ID, OFFSETS, Track, UNKNOWN, result};
+use super::{ID, OFFSETS, OTHERS, Track, UNKNOWN, result};
 use crate::oracle::OUR_ROUND;
 use crate::recording::event::{Addition, Pair, PartitionId, RecordedMarker, RecordedRequest, Sent};
 
@@ -11,6 +14,41 @@ use crate::recording::event::{Addition, Pair, PartitionId, RecordedMarker, Recor
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// Sequences wrap to 0 after `i32::MAX`.
 const SEQUENCES: i64 = 1 << 31;
+
+/// A part of a request that gets an error code of its own.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Operation<'a> {
+    /// A client's request to a coordinator.
+    Request(&'a RecordedRequest),
+    Batch {
+        version: i16,
+        id: Option<&'a str>,
+        batch: &'a Sent,
+    },
+    /// One partition of a broker's AddPartitionsToTxn.
+    Addition(&'a Addition, &'a PartitionId),
+    /// One partition of a marker that is not the coordinator's.
+    Marker(&'a RecordedMarker, &'a PartitionId),
+}
+
+impl<'a> Operation<'a> {
+    pub(crate) fn partitions(self) -> &'a [PartitionId] {
+        match self {
+            Self::Request(RecordedRequest::AddPartitions { partitions, .. }) => partitions,
+            Self::Request(_) => &[],
+            Self::Batch { batch, .. } => slice::from_ref(&batch.at),
+            Self::Addition(_, place) | Self::Marker(_, place) => slice::from_ref(place),
+        }
+    }
+}
+
+const fn version(on_wire: i16, tv2: i16) -> TransactionVersion {
+    if on_wire >= tv2 {
+        TransactionVersion::Tv2
+    } else {
+        TransactionVersion::Tv1
+    }
+}
 
 /// The sequence `count` after `sequence`.
 pub(super) fn sequence_after(sequence: i32, count: i64) -> i32 {
@@ -23,7 +61,7 @@ const REMEMBERED: usize = 20;
 
 /// Maps real sequences to the model's, whose batches have one record. A batch after a gap may be rejected or accepted as a first
 /// batch, so it starts a separate run, with a gap in the model too.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Sequences {
     /// The next sequence of each run, and the model's.
     runs: Vec<(i32, i32)>,
@@ -74,14 +112,19 @@ impl Sequences {
 }
 
 impl Track {
-    pub(super) fn messages(&mut self, asked: &RecordedRequest) -> Vec<Message> {
-        let version = |on_wire: i16, tv2: i16| {
-            if on_wire >= tv2 {
-                TransactionVersion::Tv2
-            } else {
-                TransactionVersion::Tv1
+    pub(super) fn messages(&mut self, operation: Operation<'_>) -> Vec<Message> {
+        match operation {
+            Operation::Request(request) => self.request(request),
+            Operation::Batch { version, id, batch } => vec![self.produce(version, id, batch)],
+            Operation::Addition(asked, place) => {
+                let partition = PartitionIndex(self.place(place) as u8);
+                vec![self.verification(asked.producer, partition, asked.verify_only)]
             }
-        };
+            Operation::Marker(asked, place) => vec![self.marker_request(asked, place)],
+        }
+    }
+
+    fn request(&mut self, asked: &RecordedRequest) -> Vec<Message> {
         let ghost = Ghost::NONE;
         match asked {
             RecordedRequest::InitProducerId {
@@ -104,13 +147,18 @@ impl Track {
                 producer,
                 partitions,
                 ..
-            } => partitions
-                .iter()
-                .map(|place| {
-                    let partition = PartitionIndex(self.place(place) as u8);
-                    Message::AddPartitionsToTxn(self.addition(*producer, partition))
-                })
-                .collect(),
+            } => {
+                let indexes = partitions
+                    .iter()
+                    .map(|it| PartitionIndex(self.place(it) as u8));
+                let mut indexes: BTreeSet<_> = indexes.collect();
+                if self.is_external() && indexes.len() > 1 {
+                    // Other partitions matter only if they alone begin the transaction.
+                    indexes.remove(&OTHERS);
+                }
+                let additions = indexes.into_iter().map(|it| self.addition(*producer, it));
+                additions.map(Message::AddPartitionsToTxn).collect()
+            }
             RecordedRequest::AddOffsets { producer, .. } => {
                 vec![Message::AddOffsetsToTxn(self.addition(*producer, OFFSETS))]
             }
@@ -127,29 +175,6 @@ impl Track {
                 version: version(*on_wire, 5),
                 ghost,
             })],
-            RecordedRequest::Produce {
-                version: on_wire,
-                id,
-                batches,
-            } => batches
-                .iter()
-                .map(|batch| {
-                    let place = self.place(&batch.at);
-                    let key = (place, batch.producer);
-                    let sequence = self.sequences.entry(key).or_default().model(batch);
-                    Message::Produce(message::Produce {
-                        correlation: self.correlation(),
-                        transactional_id: id.as_ref().map(|_| ID),
-                        identity: self.identity(batch.producer),
-                        partition: PartitionIndex(place as u8),
-                        sequence: Sequence(sequence),
-                        transactional: batch.transactional,
-                        version: version(*on_wire, 12),
-                        payload: Payload(1),
-                        ghost,
-                    })
-                })
-                .collect(),
             RecordedRequest::TxnOffsetCommit {
                 version: on_wire,
                 producer,
@@ -165,7 +190,8 @@ impl Track {
                 version: version(*on_wire, 5),
                 ghost,
             })],
-            RecordedRequest::Fetch { .. }
+            RecordedRequest::Produce { .. }
+            | RecordedRequest::Fetch { .. }
             | RecordedRequest::BrokerAdditions { .. }
             | RecordedRequest::OffsetCommit { .. }
             | RecordedRequest::OffsetFetch { .. }
@@ -176,48 +202,54 @@ impl Track {
         }
     }
 
-    /// A transaction of a broker's AddPartitionsToTxn.
-    pub(super) fn verifications(&mut self, asked: &Addition) -> Vec<Message> {
-        let mut messages = Vec::new();
-        for place in &asked.partitions {
-            let partition = PartitionIndex(self.place(place) as u8);
-            let number = i32::from(self.correlation().number);
-            messages.push(Message::VerifyPartition(message::VerifyPartition {
-                partition,
-                transactional_id: ID,
-                identity: self.identity(asked.producer),
-                // No batch awaits it. This sequence distinguishes it from a leader's own verification.
-                sequence: Sequence(i32::MIN + number),
-                verify_only: asked.verify_only,
-                ghost: Ghost::NONE,
-            }));
-        }
-        messages
+    fn produce(&mut self, on_wire: i16, id: Option<&str>, batch: &Sent) -> Message {
+        let place = self.place(&batch.at);
+        let key = (place, batch.producer);
+        let sequence = self.sequences.entry(key).or_default().model(batch);
+        Message::Produce(message::Produce {
+            correlation: self.correlation(),
+            transactional_id: id.map(|_| ID),
+            identity: self.identity(batch.producer),
+            partition: PartitionIndex(place as u8),
+            sequence: Sequence(sequence),
+            transactional: batch.transactional,
+            version: version(on_wire, 12),
+            payload: Payload(1),
+            ghost: Ghost::NONE,
+        })
     }
 
-    /// A marker that came in a request.
-    pub(super) fn markers_asked(&mut self, asked: &RecordedMarker) -> Vec<Message> {
-        let mut messages = Vec::new();
-        for place in &asked.partitions {
-            let partition = PartitionIndex(self.place(place) as u8);
-            let epoch = u8::try_from(asked.coordinator_epoch).unwrap_or(u8::MAX);
-            messages.push(Message::WriteTxnMarkers(message::WriteTxnMarkers {
-                broker: BrokerId(0),
-                coordinator_epoch: CoordinatorEpoch(epoch),
-                transactional_id: ID,
-                round: OUR_ROUND,
-                partition,
-                identity: self.identity(asked.producer),
-                result: result(asked.commit),
-                version: if asked.version >= 2 {
-                    TransactionVersion::Tv2
-                } else {
-                    TransactionVersion::Tv1
-                },
-                ghost: Ghost::NONE,
-            }));
-        }
-        messages
+    pub(super) fn verification(
+        &mut self,
+        producer: Pair,
+        partition: PartitionIndex,
+        verify_only: bool,
+    ) -> Message {
+        let number = i32::from(self.correlation().number);
+        Message::VerifyPartition(message::VerifyPartition {
+            partition,
+            transactional_id: ID,
+            identity: self.identity(producer),
+            // No batch awaits it. This sequence distinguishes it from a leader's own verification.
+            sequence: Sequence(i32::MIN + number),
+            verify_only,
+            ghost: Ghost::NONE,
+        })
+    }
+
+    fn marker_request(&mut self, asked: &RecordedMarker, place: &PartitionId) -> Message {
+        let epoch = u8::try_from(asked.coordinator_epoch).unwrap_or(u8::MAX);
+        Message::WriteTxnMarkers(message::WriteTxnMarkers {
+            broker: BrokerId(0),
+            coordinator_epoch: CoordinatorEpoch(epoch),
+            transactional_id: ID,
+            round: OUR_ROUND,
+            partition: PartitionIndex(self.place(place) as u8),
+            identity: self.identity(asked.producer),
+            result: result(asked.commit),
+            version: version(asked.version.into(), 2),
+            ghost: Ghost::NONE,
+        })
     }
 
     fn addition(
@@ -258,8 +290,16 @@ impl Track {
             self.offsets_places.push(place.clone());
             return usize::from(OFFSETS.0);
         }
+        if self.is_external() {
+            return usize::from(OTHERS.0);
+        }
         self.places.push(place.clone());
         (self.places.len() - 1).min(usize::from(OFFSETS.0) - 1)
+    }
+
+    /// Whether another track checks this partition.
+    pub(super) fn omits(&self, place: &PartitionId) -> bool {
+        self.is_external() && place.0 != OFFSETS_TOPIC && !self.places.contains(place)
     }
 
     pub(super) fn known_place(&self, place: &PartitionId) -> Option<usize> {

@@ -8,7 +8,10 @@ mod failures;
 mod fetches;
 mod messages;
 mod mismatch;
+mod moves;
 mod offset_commits;
+mod projection;
+mod projections;
 mod search;
 mod truncation;
 
@@ -21,24 +24,25 @@ use fencepost_spec::partition::{ParkedRequest, Partition, RecordKind};
 use fencepost_spec::types::*;
 use fencepost_spec::world::{State, World};
 
-use super::event::{
-    Addition, InternalEventKind, Logged, Pair, PartitionId, RecordedMarker, RecordedRequest, Stored,
-};
+use super::event::{InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, Stored};
 use crate::oracle::{ModelResponse, take_answer};
 use compare::{
     AppendGoal, Known, LogGoal, is_of_membership, is_of_settings, is_of_storage, is_transient,
     same_error,
 };
-pub(super) use fetches::OffsetQuery;
+pub(super) use messages::Operation;
 use messages::{Sequences, sequence_after};
 pub(super) use mismatch::{Cause, Mismatch};
 use offset_commits::OffsetCommits;
+pub(super) use projections::{OperationId, Projections};
 pub(super) use search::Options;
 use search::{Did, Reached, Unseen};
 use truncation::{Marker, deciding_markers};
 
-/// The number of distinct data partitions; further ones are merged.
+/// The number of data partitions of the model. With internal events, further ones are merged into the last.
 pub(super) const DATA_PARTITIONS: u8 = 4;
+/// Stands for all partitions that a projection omits.
+const OTHERS: PartitionIndex = PartitionIndex(DATA_PARTITIONS - 1);
 const OFFSETS: PartitionIndex = PartitionIndex(DATA_PARTITIONS);
 const ID: TransactionalId = TransactionalId(0);
 /// The state limit for leaving another request unresolved, which can double the states.
@@ -76,7 +80,7 @@ impl Said {
 }
 
 /// A transactional ID.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Track {
     states: Vec<State>,
     /// The broker's producer IDs, in the order of the model's, from 1.
@@ -153,6 +157,11 @@ impl Track {
         self.producer_ids.contains(&producer_id)
     }
 
+    /// Whether the recording shows only client traffic.
+    fn is_external(&self) -> bool {
+        self.shown.is_empty()
+    }
+
     fn shows(&self, did: Did) -> bool {
         match did {
             Did::Log => self.shown.contains(&InternalEventKind::TransactionLog),
@@ -162,41 +171,36 @@ impl Track {
         }
     }
 
-    /// Sends a request as model messages, one per operation.
-    pub(super) fn ask(&mut self, asked: &RecordedRequest) -> Vec<Message> {
-        if matches!(
-            asked,
-            RecordedRequest::EndTxn { .. } | RecordedRequest::InitProducerId { .. }
-        ) {
+    /// Sends an operation as model messages.
+    fn ask(&mut self, operation: Operation<'_>) -> Vec<Message> {
+        if let Operation::Request(
+            RecordedRequest::EndTxn { .. } | RecordedRequest::InitProducerId { .. },
+        ) = operation
+        {
             self.stagings.end();
         }
-        let messages = self.messages(asked);
-        self.send(messages)
-    }
-
-    /// Sends a broker's AddPartitionsToTxn.
-    pub(super) fn ask_additions(&mut self, asked: &Addition) -> Vec<Message> {
-        let messages = self.verifications(asked);
-        self.send(messages)
-    }
-
-    /// Sends markers that are not the coordinator's.
-    pub(super) fn ask_markers(&mut self, asked: &RecordedMarker) -> Vec<Message> {
-        let messages = self.markers_asked(asked);
-        self.send(messages)
-    }
-
-    fn send(&mut self, messages: Vec<Message>) -> Vec<Message> {
-        for state in &mut self.states {
-            if self.shown.is_empty() {
-                for message in &messages {
-                    // An unclaimed response to an old request with the same correlation number.
-                    take_answer(state, message);
-                }
-            }
-            state.network.extend(messages.iter().copied());
-        }
+        let messages = self.messages(operation);
+        messages.iter().for_each(|it| self.send(it));
         messages
+    }
+
+    /// Sends the AddPartitionsToTxn of an omitted partition's leader.
+    fn add_others(&mut self, producer: Pair) -> Message {
+        let message = self.verification(producer, OTHERS, false);
+        self.send(&message);
+        message
+    }
+
+    fn send(&mut self, message: &Message) {
+        let is_external = self.is_external();
+        for state in &mut self.states {
+            if is_external {
+                // An unclaimed response to an old request with the same correlation number.
+                take_answer(state, message);
+            }
+            state.network.push(*message);
+            state.network.sort_unstable();
+        }
     }
 
     /// Whether the partition is merged with others, so that its log cannot be checked.
@@ -204,23 +208,19 @@ impl Track {
         if at == usize::from(OFFSETS.0) {
             return self.offsets_places.len() > 1;
         }
-        at + 1 == usize::from(DATA_PARTITIONS) && self.places.len() > usize::from(DATA_PARTITIONS)
+        at == usize::from(OTHERS.0)
+            && (self.is_external() || self.places.len() > usize::from(DATA_PARTITIONS))
     }
 
     /// The response to one message has come.
-    pub(super) fn answered(
-        &mut self,
-        world: &World,
-        message: &Message,
-        said: Said,
-    ) -> Result<(), Mismatch> {
+    fn answered(&mut self, world: &World, message: &Message, said: Said) -> Result<(), Mismatch> {
         let error = said.error;
         if let Message::TxnOffsetCommit(m) = message
             && error != 0
         {
             self.stagings.refuse(m.offset);
         }
-        let is_external = self.shown.is_empty();
+        let is_external = self.is_external();
         if is_external {
             self.settle_overdue(world)?;
             if is_transient(error) || is_of_storage(error) {
@@ -228,7 +228,7 @@ impl Track {
             }
         } else if is_transient(error) {
             // The request's outcome is unknown.
-            return self.forget(message);
+            return self.forget(world, message);
         }
         if is_of_settings(error) {
             self.never_arrived(message);
@@ -240,7 +240,7 @@ impl Track {
             _ => false,
         };
         if crowded {
-            return self.forget(message);
+            return self.forget(world, message);
         }
         let mut message = *message;
         if let Message::TxnOffsetCommit(_) = message
@@ -266,7 +266,7 @@ impl Track {
             allowed.insert(answer);
             Some(fits(&answer))
         });
-        let found = self.advance(world, &mut goal)?;
+        let mut found = self.advance(world, &mut goal)?;
         if found.is_empty() && is_external && error == ErrorCode::ConcurrentTransactions.number() {
             // A pending transition whose append then fails leaves no other trace.
             return self.failed(world, &message, error);
@@ -283,11 +283,14 @@ impl Track {
                 }
             )));
         }
+        if error == 0 {
+            self.drop_copies(&mut found, &message);
+        }
         self.states = found;
         if let Some((producer_id, _)) = said.identity {
             self.learn(producer_id);
         }
-        self.trim()
+        self.trim(world)
     }
 
     /// A producer ID that the ID was given.
@@ -335,7 +338,7 @@ impl Track {
             self.learn(record.producer.0);
             self.learn(record.next.map_or(-1, |it| it.0));
         }
-        self.trim()
+        self.trim(world)
     }
 
     /// A partition has appended a batch of the ID.
@@ -380,7 +383,7 @@ impl Track {
             )));
         }
         self.states = found;
-        self.trim()
+        self.trim(world)
     }
 
     /// Checks a fetched marker against the coordinator's decision.
@@ -431,31 +434,7 @@ impl Track {
         }
         self.states = found;
         self.markers[at] += 1;
-        self.trim()
-    }
-
-    /// No response will arrive. The request may take effect at any time, or never.
-    ///
-    /// # Errors
-    /// If too many requests are unresolved.
-    pub(super) fn forget(&mut self, message: &Message) -> Result<(), Mismatch> {
-        if self.states.len() > MOST_OPEN {
-            return Err(Mismatch::Abandoned(Cause::Unanswered));
-        }
-        if self.shown.is_empty() {
-            self.in_flight.push((self.number, *message));
-        }
-        let mut states = Vec::new();
-        for state in &self.states {
-            let mut without = state.clone();
-            if let Some(at) = without.network.iter().position(|it| it == message) {
-                without.network.remove(at);
-                states.push(without);
-            }
-            states.push(state.clone());
-        }
-        self.states = unique(states);
-        Ok(())
+        self.trim(world)
     }
 
     /// The request was rejected before it reached anything that the model has.

@@ -9,7 +9,7 @@ use crate::recording::event::PartitionId;
 /// The number of commits whose offsets are retained.
 const REMEMBERED: usize = 100;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct OffsetCommit {
     name: Payload,
     group: String,
@@ -20,7 +20,7 @@ struct OffsetCommit {
 }
 
 /// The TxnOffsetCommits of an ID.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct OffsetCommits {
     all: VecDeque<OffsetCommit>,
     given: u8,

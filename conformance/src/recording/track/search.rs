@@ -2,15 +2,14 @@
 
 use std::collections::HashSet;
 
-use fencepost_spec::coordinator::Stage;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::{AppendTxnRecordAnswer, Message};
 use fencepost_spec::types::BrokerId;
 use fencepost_spec::world::{Action, State, World};
 
+use super::moves::Moves;
 use super::{Cause, ID, Mismatch, Track, unique};
-use crate::oracle::{OUR_ROUND, is_to_coordinator};
 
 /// The bounds of the search.
 #[derive(Clone, Copy, Debug)]
@@ -77,13 +76,14 @@ impl Track {
         world: &World,
         goal: &mut impl Goal,
     ) -> Result<Vec<State>, Mismatch> {
-        use Unseen::{FailedAppend, IdExpiry, IdleReload, OffsetExpiry, Reload, Timer};
-        let attempts: [(&[Unseen], bool); 6] = [
+        use Unseen::{FailedAppend, IdExpiry, IdleReload, OffsetExpiry, Reload, Reordering, Timer};
+        let attempts: [(&[Unseen], bool); 7] = [
             (&[], true),
             (&[Timer], true),
             (&[Reload], true),
-            (&[FailedAppend], self.shown.is_empty()),
-            (&[Timer, IdleReload], self.shown.is_empty()),
+            (&[FailedAppend], self.is_external()),
+            (&[Reordering], self.is_external()),
+            (&[Timer, IdleReload], self.is_external()),
             (&[Timer, IdExpiry, OffsetExpiry], self.options.expiry),
         ];
         for (unseen, _) in attempts.into_iter().filter(|(_, applies)| *applies) {
@@ -95,6 +95,15 @@ impl Track {
         Ok(Vec::new())
     }
 
+    pub(super) fn moves<'a>(&'a self, world: &'a World) -> Moves<'a> {
+        Moves {
+            world,
+            is_external: self.is_external(),
+            abandoned: &self.in_flight,
+            may_reorder: false,
+        }
+    }
+
     pub(super) fn search(
         &self,
         world: &World,
@@ -102,6 +111,10 @@ impl Track {
         unseen: &[Unseen],
         goal: &mut impl Goal,
     ) -> Result<Vec<State>, Mismatch> {
+        let moves = Moves {
+            may_reorder: unseen.contains(&Unseen::Reordering),
+            ..self.moves(world)
+        };
         let mut found = Vec::new();
         let mut seen: HashSet<(State, usize)> = HashSet::new();
         // Each unseen step happens at most once and in the given order, or the search would never end.
@@ -118,21 +131,23 @@ impl Track {
             if seen.len() >= self.options.max_states {
                 return Err(Mismatch::Abandoned(Cause::Orders(self.options.max_states)));
             }
-            if seen.contains(&(state.clone(), passed)) {
+            let key = (state, passed);
+            if seen.contains(&key) {
                 continue;
             }
-            for next in moves(world, &state) {
-                let shown = did(&state, &next).filter(|did| self.shows(*did));
-                match shown.map(|did| goal.step(did, &state, &next)) {
+            let state = &key.0;
+            for next in moves.successors(state) {
+                let shown = did(state, &next).filter(|did| self.shows(*did));
+                match shown.map(|did| goal.step(did, state, &next)) {
                     None | Some(Step::Part) => open.push((next, passed)),
                     Some(Step::Seen) => found.push(next),
                     Some(Step::Unseen) => {}
                 }
             }
             for (index, step) in unseen.iter().enumerate().skip(passed) {
-                open.extend(step.after(world, &state).map(|it| (it, index + 1)));
+                open.extend(step.after(world, state).map(|it| (it, index + 1)));
             }
-            seen.insert((state, passed));
+            seen.insert(key);
         }
         Ok(unique(found))
     }
@@ -148,12 +163,15 @@ pub(super) enum Unseen {
     Reload,
     /// A reload with no transition pending, which adds few states to a search.
     IdleReload,
+    /// Batches overtake each other. This is no step of its own.
+    Reordering,
 }
 
 impl Unseen {
     fn after(self, world: &World, state: &State) -> Option<State> {
         let actions: &[Action] = match self {
             Self::FailedAppend => return fail_append(state),
+            Self::Reordering => return None,
             Self::Timer => &[Action::Timeout(BrokerId(0), ID)],
             Self::OffsetExpiry => &[Action::ExpireOffsets],
             Self::IdExpiry => &[Action::ExpireId(BrokerId(0), ID)],
@@ -215,39 +233,4 @@ fn did(before: &State, after: &State) -> Option<Did> {
         .enumerate()
         .find(|(_, (before, after))| after.log_end > before.log_end)
         .map(|(at, _)| Did::Append(at))
-}
-
-/// Every enabled internal step, including the delivery of in-flight requests.
-fn moves(world: &World, state: &State) -> Vec<State> {
-    let mut actions = Vec::new();
-    if !state.log.appended.is_empty() {
-        actions.push(Action::CommitRecord);
-    }
-    if state
-        .group
-        .as_ref()
-        .is_some_and(|it| !it.unapplied.is_empty())
-    {
-        actions.push(Action::Materialise);
-    }
-    for message in &state.network {
-        let asked = matches!(message, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
-        if !asked && !message.is_answer_to_producer() {
-            actions.push(Action::Deliver {
-                message: *message,
-                broker: is_to_coordinator(message).then_some(BrokerId(0)),
-            });
-        }
-    }
-    let slot = &state.coordinators[0].slots[0];
-    if let Some(Stage::WritingMarkers { queued, .. }) = slot.pending.map(|it| it.stage) {
-        let queued = queued
-            .iter()
-            .map(|p| Action::SendMarker(BrokerId(0), ID, p));
-        actions.extend(queued);
-    }
-    actions
-        .iter()
-        .filter_map(|action| world.take(state, action))
-        .collect()
 }

@@ -1,8 +1,9 @@
 //! Truncates the model's logs, so that a state stays small however long the recording is. Model offsets have eight bits.
 
+use fencepost_spec::message::Message;
 use fencepost_spec::partition::{Record, RecordKind};
 use fencepost_spec::types::{Identity, Offset};
-use fencepost_spec::world::State;
+use fencepost_spec::world::{State, World};
 
 use super::{Cause, DATA_PARTITIONS, InternalEventKind, Mismatch, Track, unique};
 
@@ -35,7 +36,7 @@ pub(super) fn deciding_markers(log: &[Record]) -> impl Iterator<Item = (Marker, 
 }
 
 impl Track {
-    pub(super) fn trim(&mut self) -> Result<(), Mismatch> {
+    pub(super) fn trim(&mut self, world: &World) -> Result<(), Mismatch> {
         for at in 0..=usize::from(DATA_PARTITIONS) {
             let lengths = self.states.iter().map(|it| it.partitions[at].log.len());
             match lengths.max().unwrap_or(0) {
@@ -45,8 +46,8 @@ impl Track {
             }
         }
         for state in &mut self.states {
-            let slot = &mut state.coordinators[0].slots[0];
-            if slot.pending.is_none() && slot.round > 0 && state.network.is_empty() {
+            let slot = &state.coordinators[0].slots[0];
+            if slot.pending.is_none() && slot.round > 0 && !state.network.iter().any(has_round) {
                 state.coordinators[0].slots[0].round = 0;
             }
             if let Some(group) = state.group.as_mut()
@@ -55,7 +56,8 @@ impl Track {
                 group.ghost_published.clear();
             }
         }
-        self.states = unique(std::mem::take(&mut self.states));
+        let states = unique(std::mem::take(&mut self.states));
+        self.states = self.moves(world).earliest(states);
         Ok(())
     }
 
@@ -88,6 +90,13 @@ impl Track {
         self.markers[at] = self.markers[at].saturating_sub(common.len());
         common.len()
     }
+}
+
+fn has_round(message: &Message) -> bool {
+    matches!(
+        message,
+        Message::WriteTxnMarkers(_) | Message::WriteTxnMarkersAnswer(_)
+    )
 }
 
 fn rebase(state: &mut State, at: usize, base: u8) {

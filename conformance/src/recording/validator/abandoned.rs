@@ -1,6 +1,7 @@
 //! Abandons validation of IDs with too many possible states.
 
 use super::{Abandoned, Validator};
+use crate::recording::event::RecordedRequest;
 use crate::recording::track::{Cause, Mismatch};
 
 impl Validator {
@@ -17,6 +18,23 @@ impl Validator {
     pub fn with_expiry(mut self, expiry: bool) -> Self {
         self.options.expiry = expiry;
         self
+    }
+
+    /// The number of responses that were not checked because their ID was abandoned.
+    #[must_use]
+    pub fn skipped_after_giving_up(&self) -> u64 {
+        self.skipped
+    }
+
+    /// Counts a response that no track can check.
+    pub(super) fn skip(&mut self, request: &RecordedRequest) {
+        match self
+            .id_of(request)
+            .is_some_and(|it| self.lost.contains(&it))
+        {
+            true => self.skipped += 1,
+            false => self.summary.unseen += 1,
+        }
     }
 
     /// Abandons the ID or rejects the recording, depending on the mismatch.

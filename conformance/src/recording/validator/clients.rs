@@ -1,11 +1,14 @@
 //! Warns of clients that ignore errors. The model checks only responses, and accepts any request.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Range;
 
 use fencepost_wire::ErrorCode;
 use serde::Serialize;
 
-use crate::recording::event::{PartitionId, RecordedRequest, RecordedResponse, Sent, Written};
+use crate::recording::event::{
+    Pair, PartitionId, RecordedRequest, RecordedResponse, Sent, Written,
+};
 
 /// Retriable errors: NOT_LEADER_OR_FOLLOWER, the coordinator's three, NOT_ENOUGH_REPLICAS and CONCURRENT_TRANSACTIONS.
 const AGAIN: [i16; 6] = [6, 14, 15, 16, 19, 51];
@@ -31,24 +34,31 @@ struct Refused {
 /// The clients of a run.
 #[derive(Debug, Default)]
 pub(super) struct Clients {
-    /// Rejected and still unwritten batches of open transactions, by partition and sequence.
-    unwritten: HashMap<String, BTreeMap<(PartitionId, i32), Refused>>,
+    /// Rejected and still unwritten batches of open transactions, by producer, partition and sequence.
+    unwritten: HashMap<String, BTreeMap<(Pair, PartitionId, i32), Refused>>,
+    /// The event at which each ID's last transaction ended. Batches sent before it do not belong to the next one.
+    ended: HashMap<String, u64>,
     /// Requests with a non-retriable error.
     pub(super) refusals: u64,
     pub(super) warnings: Vec<Warning>,
 }
 
 impl Clients {
-    pub(super) fn asked(&mut self, event: u64, request: &RecordedRequest) {
+    /// An EndTxn or InitProducerId has succeeded.
+    fn end(&mut self, events: Range<u64>, id: &str, request: &RecordedRequest) {
+        self.ended.insert(id.to_owned(), events.end);
+        let unwritten = self.unwritten.remove(id).unwrap_or_default();
         let RecordedRequest::EndTxn {
-            id, commit: true, ..
+            producer,
+            commit: true,
+            ..
         } = request
         else {
             return;
         };
-        // Warn once, even if the request is retried.
-        let unwritten = self.unwritten.remove(id).unwrap_or_default();
-        if let Some(((place, sequence), refused)) = unwritten.first_key_value() {
+        // A fenced instance shares the ID, but not the epoch.
+        let own = unwritten.iter().find(|((by, ..), _)| by == producer);
+        if let Some(((_, place, sequence), refused)) = own {
             let what = format!(
                 "{id} commits without its batch for {}-{} (sequence {sequence}), which event {} rejected: {}",
                 place.0,
@@ -56,13 +66,17 @@ impl Clients {
                 refused.event,
                 ErrorCode(refused.error)
             );
-            self.warnings.push(Warning { event, what });
+            self.warnings.push(Warning {
+                event: events.start,
+                what,
+            });
         }
     }
 
+    /// `events` runs from the request to the response.
     pub(super) fn answered(
         &mut self,
-        event: u64,
+        events: Range<u64>,
         request: &RecordedRequest,
         answer: &RecordedResponse,
     ) {
@@ -73,7 +87,7 @@ impl Clients {
                 RecordedResponse::Identity { error, .. },
             ) => {
                 if *error == 0 {
-                    self.unwritten.remove(id);
+                    self.end(events, id, request);
                 }
                 *error
             }
@@ -90,7 +104,7 @@ impl Clients {
                     ..
                 },
                 RecordedResponse::Produce { written },
-            ) => self.produced(event, id, batches, written),
+            ) => self.produced(events, id, batches, written),
             _ => 0,
         };
         if error != 0 && !AGAIN.contains(&error) {
@@ -99,18 +113,33 @@ impl Clients {
     }
 
     /// Tracks unwritten batches, and returns the first non-retriable error.
-    fn produced(&mut self, event: u64, id: &str, batches: &[Sent], written: &[Written]) -> i16 {
+    fn produced(
+        &mut self,
+        events: Range<u64>,
+        id: &str,
+        batches: &[Sent],
+        written: &[Written],
+    ) -> i16 {
         let mut worst = 0;
+        let is_current = self.ended.get(id).is_none_or(|it| *it < events.start);
         for batch in batches {
             let error = written.iter().find(|it| it.at == batch.at);
             let error = error.map_or(0, |it| it.error);
-            let key = (batch.at.clone(), batch.sequence);
+            let key = (batch.producer, batch.at.clone(), batch.sequence);
             let unwritten = self.unwritten.entry(id.to_owned()).or_default();
             if error == 0 || error == DUPLICATE_SEQUENCE_NUMBER {
                 unwritten.remove(&key);
                 continue;
             }
-            unwritten.insert(key, Refused { event, error });
+            if is_current {
+                unwritten.insert(
+                    key,
+                    Refused {
+                        event: events.end,
+                        error,
+                    },
+                );
+            }
             if worst == 0 || AGAIN.contains(&worst) {
                 worst = error;
             }
@@ -124,6 +153,11 @@ mod tests {
     use super::*;
 
     const OUT_OF_ORDER: i16 = 45;
+    const ENDED: RecordedResponse = RecordedResponse::Identity {
+        error: 0,
+        producer: (-1, -1),
+        ongoing: None,
+    };
 
     fn produce(sequence: i32) -> RecordedRequest {
         let batch = Sent {
@@ -163,10 +197,10 @@ mod tests {
     fn warned(batches: &[(i32, i16)], commit: bool) -> (u64, Vec<Warning>) {
         let mut clients = Clients::default();
         for (event, (sequence, error)) in (1..).zip(batches) {
-            clients.answered(event, &produce(*sequence), &written(*error));
+            clients.answered(event..event, &produce(*sequence), &written(*error));
         }
-        clients.asked(9, &end(commit));
-        clients.asked(10, &end(commit));
+        clients.answered(9..10, &end(commit), &ENDED);
+        clients.answered(11..12, &end(commit), &ENDED);
         (clients.refusals, clients.warnings)
     }
 
@@ -177,6 +211,15 @@ mod tests {
         assert_eq!(warnings[0].event, 9);
         let what = &warnings[0].what;
         assert!(what.contains("event 2 rejected: OUT_OF_ORDER"), "{what}");
+    }
+
+    #[test]
+    fn a_batch_that_is_rejected_after_its_abort_is_not_blamed_on_the_next_commit() {
+        let mut clients = Clients::default();
+        clients.answered(2..3, &end(false), &ENDED);
+        clients.answered(1..4, &produce(0), &written(OUT_OF_ORDER));
+        clients.answered(5..6, &end(true), &ENDED);
+        assert_eq!(clients.warnings, []);
     }
 
     #[test]

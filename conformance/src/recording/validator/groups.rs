@@ -15,9 +15,10 @@ impl Validator {
     ) {
         for (group, places) in groups {
             for id in self.groups.stagers(group, places.as_deref()) {
-                let asked = self.ids.get_mut(&id).and_then(|it| it.ask_offsets(group));
-                if let Some(asked) = asked {
-                    open.offsets.push((id, group.clone(), asked));
+                let operation = (open.exchange, open.offsets.len());
+                let track = self.ids.get_mut(&id);
+                if track.is_some_and(|it| it.ask_offsets(operation, group)) {
+                    open.offsets.push((id, group.clone(), operation));
                 }
             }
         }
@@ -42,11 +43,11 @@ impl Validator {
                     continue;
                 };
                 if answer.error != 0 {
-                    track.offsets_unanswered(question);
+                    track.offsets_unanswered(*question);
                     continue;
                 }
                 let mut own = answer.offsets.clone();
-                own.retain(|(place, _, _)| track.has_staged(question, place));
+                own.retain(|(place, _, _)| track.has_staged(*question, place));
                 let alone = own
                     .iter()
                     .all(|(place, _, _)| self.groups.is_alone(group, place));
@@ -55,7 +56,7 @@ impl Validator {
                     .map(|(place, _, _)| self.groups.before(group, place))
                     .collect();
                 let before = alone.then_some(before.as_slice());
-                let taken = track.offsets_answered(&self.world, question, group, &own, before);
+                let taken = track.offsets_answered(&self.world, *question, group, &own, before);
                 self.summary.judged += u64::from(!own.is_empty());
                 self.misfit(id, taken, || {
                     let offsets = own.iter().map(|(place, offset, error)| match error {

@@ -1,12 +1,12 @@
 //! Validates partition logs and Fetch responses.
 
 use super::transactions::Ended;
-use super::{Limitation, Open, Part, Validator};
+use super::{Limitation, Open, Validator};
 use crate::recording::event::{
     Fetched, InternalEventKind, PartitionId, RecordedMarker, Sent, Stored, Written,
 };
 use crate::recording::log::{FetchRequest, Floor};
-use crate::recording::track::{Cause, Said};
+use crate::recording::track::{Cause, Operation, Said};
 
 impl Validator {
     /// What the events so far leave undecided about the partitions' logs.
@@ -15,11 +15,17 @@ impl Validator {
         let mut all = Vec::new();
         for (place, log) in &self.logs {
             let awaited = log.awaited_marker(|it| self.transactions.is_superseded(it));
+            // With internal events, the model has checked every append.
+            let is_noted = awaited.is_some()
+                || log.shortfall().is_some()
+                || self.shows(InternalEventKind::Partitions);
+            let unfetched = log.unfetched().filter(|_| !is_noted);
             let kinds = [
                 ("unreached-records", log.shortfall(), true),
                 ("awaited-marker", awaited, false),
                 ("unknown-transaction", log.unexplained_block(), false),
                 ("assumed-compaction", log.assumed_compaction(), false),
+                ("unfetched-records", unfetched, false),
             ];
             all.extend(kinds.into_iter().filter_map(|(kind, why, inconclusive)| {
                 Some(Limitation {
@@ -45,6 +51,26 @@ impl Validator {
         Ok(())
     }
 
+    /// Remembers the batches of which the recording has every attempt.
+    pub(super) fn sent(&mut self, batches: &[Sent]) {
+        for batch in batches.iter().filter(|_| self.shown.is_empty()) {
+            let first = self.first_epochs.get(&batch.producer.0);
+            if batch.sequence >= 0 && first.is_some_and(|it| *it <= batch.producer.1) {
+                self.logs.entry(batch.at.clone()).or_default().sent(batch);
+            }
+        }
+    }
+
+    /// The response to these batches is lost.
+    pub(super) fn unacknowledged(&mut self, batches: &[Sent]) {
+        for batch in batches {
+            if let Some(log) = self.logs.get_mut(&batch.at) {
+                // A batch that may have been written contradicts nothing.
+                let _ = log.attempts.failed(batch, None);
+            }
+        }
+    }
+
     pub(super) fn produced(
         &mut self,
         open: &Open,
@@ -58,6 +84,10 @@ impl Validator {
             };
             errors.push(written.error);
             if written.error != 0 || written.offset < 0 {
+                if let Some(log) = self.logs.get_mut(&batch.at) {
+                    let checked = log.attempts.failed(batch, Some(written.error));
+                    checked.map_err(|why| format!("{}-{}: {why}", batch.at.0, batch.at.1))?;
+                }
                 continue;
             }
             let stored = Stored {
@@ -71,6 +101,7 @@ impl Validator {
             let log = self.logs.entry(batch.at.clone()).or_default();
             let markers = log.insert(&stored)?;
             log.acknowledged(&stored);
+            log.attempts.acknowledged(batch);
             if let Some(number) = self.transactions.number(batch.producer)
                 && log.outcomes.assign(&stored, number)
             {
@@ -104,10 +135,17 @@ impl Validator {
                 from: at.map(|at| asked[at].1).or_else(in_session),
                 floor: floor.copied().unwrap_or_default(),
             };
+            let located = |why| format!("Fetch of {}-{}: {why}", answer.at.0, answer.at.1);
             let markers = log
                 .fetched(request, self.options.expiry, answer)
-                .map_err(|why| format!("Fetch of {}-{}: {why}", answer.at.0, answer.at.1))?;
+                .map_err(located)?;
+            let decided = log.outcomes.take_decided();
             self.markers(&answer.at, &markers)?;
+            for (transaction, commit) in decided {
+                self.decisions
+                    .marker(transaction, commit, &answer.at)
+                    .map_err(located)?;
+            }
         }
         Ok(())
     }
@@ -145,7 +183,7 @@ impl Validator {
             return Ok(());
         };
         self.summary.judged += 1;
-        let taken = track.appended(&self.world, place, batch);
+        let taken = track.internal().appended(&self.world, place, batch);
         self.misfit(&id, taken, || {
             format!("{}-{} appends {}", place.0, place.1, text(batch))
         })
@@ -175,13 +213,10 @@ impl Validator {
                 }
                 continue;
             }
-            let messages = self.ids.get_mut(&id).map(|it| it.ask_markers(asked));
-            let parts = messages.into_iter().flatten().zip(&asked.partitions);
-            open.messages.extend(parts.map(|(message, place)| Part {
-                id: id.clone(),
-                of: Some((asked.producer.0.to_string(), place.clone())),
-                message,
-            }));
+            for place in &asked.partitions {
+                let of = Some((asked.producer.0.to_string(), place.clone()));
+                self.ask(&id, Operation::Marker(asked, place), of, open);
+            }
         }
     }
 

@@ -10,17 +10,19 @@ mod transactions;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use fencepost_spec::message::Message;
 use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::world::World;
 
+use super::decisions::Decisions;
 use super::event::{
     Event, InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, RecordedResponse,
 };
 use super::log::{Floor, Log};
 use super::offsets::Groups;
-use super::track::{DATA_PARTITIONS, Mismatch, OffsetQuery, Options, Said, Track};
+use super::track::{
+    DATA_PARTITIONS, Mismatch, Operation, OperationId, Options, Projections, Said, Track,
+};
 use clients::Clients;
 pub use clients::Warning;
 use stateless::{answer_text, is_malformed, name, verdict_of};
@@ -32,9 +34,11 @@ use transactions::Transactions;
 pub struct Validator {
     world: World,
     shown: Vec<InternalEventKind>,
-    ids: HashMap<String, Track>,
+    ids: HashMap<String, Projections>,
     lost: HashSet<String>,
     owners: HashMap<i64, String>,
+    /// The first epoch that each producer ID was given in the recording. Batches of earlier ones may have been sent before it.
+    first_epochs: HashMap<i64, i16>,
     writers: HashMap<String, BTreeSet<String>>,
     logs: HashMap<PartitionId, Log>,
     /// The highest fetch offset requested of each partition.
@@ -44,10 +48,12 @@ pub struct Validator {
     given_up: Vec<Abandoned>,
     clients: Clients,
     transactions: Transactions,
+    decisions: Decisions,
     /// The exchange of the first request. Responses to lower ones may precede the recording's start.
     first_exchange: Option<u64>,
     is_damaged: bool,
     lost_responses: usize,
+    skipped: u64,
     begun: u64,
     summary: Summary,
     options: Options,
@@ -56,13 +62,16 @@ pub struct Validator {
 /// A request that awaits its response.
 #[derive(Debug)]
 struct Open {
+    exchange: u64,
+    /// The number of its event.
+    event: u64,
     asked: RecordedRequest,
     /// The request for each transactional ID, with its key in a batched response.
     messages: Vec<Part>,
     /// For a Fetch: what each partition's response must reach.
     floors: Vec<Floor>,
     /// For an OffsetFetch: the queries to the transactional IDs, by group.
-    offsets: Vec<(String, String, OffsetQuery)>,
+    offsets: Vec<(String, String, OperationId)>,
 }
 
 #[derive(Debug)]
@@ -70,7 +79,7 @@ struct Part {
     id: String,
     /// Its owner and partition in the response.
     of: Option<(String, PartitionId)>,
-    message: Message,
+    operation: OperationId,
 }
 
 impl Validator {
@@ -89,6 +98,7 @@ impl Validator {
             ids: HashMap::new(),
             lost: HashSet::new(),
             owners: HashMap::new(),
+            first_epochs: HashMap::new(),
             writers: HashMap::new(),
             logs: HashMap::new(),
             fetch_offsets: HashMap::new(),
@@ -97,9 +107,11 @@ impl Validator {
             given_up: Vec::new(),
             clients: Clients::default(),
             transactions: Transactions::default(),
+            decisions: Decisions::default(),
             first_exchange: None,
             is_damaged: false,
             lost_responses: 0,
+            skipped: 0,
             begun: 0,
             summary: Summary::default(),
             options: Options::DEFAULT,
@@ -110,7 +122,7 @@ impl Validator {
     #[must_use]
     pub fn summary(&self) -> Summary {
         Summary {
-            ids: self.ids.len(),
+            ids: self.ids.len() + self.lost.len(),
             partitions: self.logs.len(),
             ..self.summary
         }
@@ -160,7 +172,6 @@ impl Validator {
         self.summary.events += 1;
         let taken = match event {
             Event::Asked { exchange, request } => {
-                self.clients.asked(self.summary.events, request);
                 self.first_exchange.get_or_insert(*exchange);
                 self.transactions.requested(*exchange, request);
                 self.asked(*exchange, request);
@@ -168,8 +179,8 @@ impl Validator {
             }
             Event::Answered { exchange, answer } => match self.open.remove(exchange) {
                 Some(open) => {
-                    let event = self.summary.events;
-                    self.clients.answered(event, &open.asked, answer);
+                    let events = open.event..self.summary.events;
+                    self.clients.answered(events, &open.asked, answer);
                     self.completed(*exchange, &open, answer)
                 }
                 None => self.without_request(*exchange),
@@ -224,11 +235,11 @@ impl Validator {
     }
 
     /// The track of an ID. If the broker started empty, an unseen ID is new.
-    fn track(&mut self, id: &str) -> Option<&mut Track> {
+    fn track(&mut self, id: &str) -> Option<&mut Projections> {
         let fresh = self.shows(InternalEventKind::TransactionLog) && !self.lost.contains(id);
         if fresh && !self.ids.contains_key(id) {
             let track = Track::fresh(&self.world, &self.shown, self.options);
-            self.ids.insert(id.to_owned(), track);
+            self.ids.insert(id.to_owned(), Projections::new(track));
         }
         self.ids.get_mut(id)
     }
@@ -239,11 +250,16 @@ impl Validator {
 
     fn asked(&mut self, exchange: u64, request: &RecordedRequest) {
         let mut open = Open {
+            exchange,
+            event: self.summary.events,
             asked: request.clone(),
             messages: Vec::new(),
             floors: Vec::new(),
             offsets: Vec::new(),
         };
+        if let RecordedRequest::Produce { batches, .. } = request {
+            self.sent(batches);
+        }
         match request {
             RecordedRequest::InitProducerId { .. }
             | RecordedRequest::AddPartitions { .. }
@@ -253,13 +269,10 @@ impl Validator {
             | RecordedRequest::TxnOffsetCommit { .. } => self.asked_of_an_id(request, &mut open),
             RecordedRequest::BrokerAdditions { transactions } => {
                 for asked in transactions {
-                    let messages = self.track(&asked.id).map(|it| it.ask_additions(asked));
-                    let parts = messages.into_iter().flatten().zip(&asked.partitions);
-                    open.messages.extend(parts.map(|(message, place)| Part {
-                        id: asked.id.clone(),
-                        of: Some((asked.id.clone(), place.clone())),
-                        message,
-                    }));
+                    for place in &asked.partitions {
+                        let of = Some((asked.id.clone(), place.clone()));
+                        self.ask(&asked.id, Operation::Addition(asked, place), of, &mut open);
+                    }
                 }
             }
             RecordedRequest::WriteTxnMarkers { markers } => self.asked_markers(markers, &mut open),
@@ -300,21 +313,49 @@ impl Validator {
         if let RecordedRequest::TxnOffsetCommit { group, offsets, .. } = request {
             self.groups.commit(group, Some(&id), offsets);
         }
-        let messages = self.track(&id).map(|it| it.ask(request));
-        let parts = messages.into_iter().flatten().map(|message| Part {
-            id: id.clone(),
-            of: None,
-            message,
-        });
-        open.messages.extend(parts);
-        let places: Vec<&PartitionId> = match request {
-            RecordedRequest::Produce { batches, .. } => batches.iter().map(|it| &it.at).collect(),
-            RecordedRequest::AddPartitions { partitions, .. } => partitions.iter().collect(),
-            _ => Vec::new(),
+        let RecordedRequest::Produce {
+            version,
+            id: named,
+            batches,
+        } = request
+        else {
+            return self.ask(&id, Operation::Request(request), None, open);
         };
-        for place in places {
-            let writers = self.writers.entry(place.0.clone()).or_default();
-            writers.insert(id.clone());
+        for batch in batches {
+            let (version, named) = (*version, named.as_deref());
+            self.ask(
+                &id,
+                Operation::Batch {
+                    version,
+                    id: named,
+                    batch,
+                },
+                None,
+                open,
+            );
+        }
+    }
+
+    fn ask(
+        &mut self,
+        id: &str,
+        operation: Operation<'_>,
+        of: Option<(String, PartitionId)>,
+        open: &mut Open,
+    ) {
+        let Some(track) = self.track(id) else {
+            return;
+        };
+        let part = Part {
+            id: id.to_owned(),
+            of,
+            operation: (open.exchange, open.messages.len()),
+        };
+        track.ask(part.operation, operation);
+        open.messages.push(part);
+        for (topic, _) in operation.partitions() {
+            let writers = self.writers.entry(topic.clone()).or_default();
+            writers.insert(id.to_owned());
         }
     }
 
@@ -347,15 +388,20 @@ impl Validator {
     }
 
     fn unanswered(&mut self, open: &Open) {
+        if let RecordedRequest::Produce { batches, .. } = &open.asked {
+            self.unacknowledged(batches);
+        }
         for part in &open.messages {
             let track = self.ids.get_mut(&part.id);
-            if let Some(Err(Mismatch::Abandoned(why))) = track.map(|it| it.forget(&part.message)) {
+            if let Some(Err(Mismatch::Abandoned(why))) =
+                track.map(|it| it.lost(&self.world, part.operation))
+            {
                 self.give_up(&part.id, why);
             }
         }
         for (id, _, asked) in &open.offsets {
             if let Some(track) = self.ids.get_mut(id) {
-                track.offsets_unanswered(asked);
+                track.offsets_unanswered(*asked);
             }
         }
     }
@@ -458,14 +504,14 @@ impl Validator {
             return self.judge(open, |_, _| said);
         }
         if said.ongoing.is_some() || said.error != 0 && self.lost.contains(id) {
-            self.summary.unseen += 1;
+            self.skip(&open.asked);
             return Ok(());
         }
         // A rejected producer has not started yet; the coordinator may be loading.
         self.begun += 1;
         if said.error == 0 {
             let track = Track::adopted(&self.world, &self.shown, self.options, producer, two_phase);
-            self.ids.insert(id.to_owned(), track);
+            self.ids.insert(id.to_owned(), Projections::new(track));
             self.lost.remove(id);
         }
         Ok(())
@@ -476,6 +522,7 @@ impl Validator {
         if error != 0 || producer.0 < 0 {
             return Ok(());
         }
+        self.first_epochs.entry(producer.0).or_insert(producer.1);
         let owner = self
             .owners
             .entry(producer.0)
@@ -499,7 +546,7 @@ impl Validator {
             };
             judged = true;
             let said = said(at, part);
-            let taken = track.answered(&self.world, &part.message, said);
+            let taken = track.answered(&self.world, part.operation, said);
             self.misfit(&part.id, taken, || {
                 let what = name(&open.asked);
                 format!("{what} of {} returned {}", part.id, answer_text(said))
@@ -508,7 +555,7 @@ impl Validator {
         if judged {
             self.summary.judged += 1;
         } else {
-            self.summary.unseen += 1;
+            self.skip(&open.asked);
         }
         Ok(())
     }
@@ -526,7 +573,7 @@ impl Validator {
         let Some(track) = self.ids.get_mut(id) else {
             return Ok(());
         };
-        let taken = track.logged(&self.world, record);
+        let taken = track.internal().logged(&self.world, record);
         self.misfit(id, taken, || match record {
             Some(it) => format!(
                 "{id} is logged as {:?} ({},{}) with {} partitions",

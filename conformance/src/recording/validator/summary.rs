@@ -38,7 +38,7 @@ pub struct Abandoned {
 pub struct Limitation {
     /// `TOPIC-N`.
     pub partition: String,
-    /// `unreached-records`, `awaited-marker`, `unknown-transaction` or `assumed-compaction`.
+    /// `unreached-records`, `awaited-marker`, `unknown-transaction`, `assumed-compaction` or `unfetched-records`.
     pub kind: &'static str,
     /// The description.
     pub why: String,

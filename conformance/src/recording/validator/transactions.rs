@@ -123,7 +123,14 @@ impl Transactions {
                 },
                 RecordedResponse::Identity { producer: next, .. },
             ) => {
-                let batches = std::mem::take(&mut self.of(*producer)?.batches);
+                let Some(ended) = self.of(*producer) else {
+                    // Whatever was uncertain, a new epoch begins a new transaction.
+                    if *version >= 5 && self.epochs.get(&next.0).is_none_or(|it| *it < next.1) {
+                        self.begin(*next);
+                    }
+                    return None;
+                };
+                let batches = std::mem::take(&mut ended.batches);
                 self.forget(producer.0);
                 self.begin(if *version >= 5 { *next } else { *producer });
                 return Some(Ended {

@@ -28,6 +28,8 @@ enum Step {
     Init,
     AddPartition,
     Produce,
+    AddSecondPartition,
+    ProduceToSecond,
     AddOffsets,
     CommitOffsets,
     Commit,
@@ -38,11 +40,12 @@ use Step::*;
 
 /// Each step with the index of its producer. The two share a partition, and their transactions overlap.
 #[rustfmt::skip]
-const WORKLOAD: [(usize, Step); 20] = [
+const WORKLOAD: [(usize, Step); 25] = [
     (0, Init), (0, AddPartition), (0, Produce), (0, Produce), (0, AddOffsets), (0, CommitOffsets),
+    (0, AddSecondPartition), (0, ProduceToSecond),
     (1, Init), (1, AddPartition), (1, Produce),
     (0, Commit), (0, Read), (0, AddPartition), (0, Produce), (0, Abort),
-    (1, Init),
+    (1, Init), (0, AddSecondPartition), (0, ProduceToSecond), (0, Commit),
     (0, AddPartition), (0, Produce), (0, Commit), (0, Init), (0, Read),
 ];
 
@@ -141,14 +144,14 @@ struct Session {
     connection: Option<Connection>,
     timeout: Duration,
     is_tv2: bool,
-    /// Each with its next sequence number.
-    producers: [(Producer, i32); 2],
+    /// Each with its next sequence number in each partition.
+    producers: [(Producer, [i32; 2]); 2],
 }
 
 impl Session {
     fn start(version: TransactionVersion) -> Self {
         let broker = TestBroker::start_at(version).expect("a free port");
-        broker.create_topic("orders", 1).expect("a new topic");
+        broker.create_topic("orders", 2).expect("a new topic");
         // Some faults deliver a message of an earlier coordinator epoch.
         broker.move_coordinator().expect("the broker runs");
         let recording = NamedTempFile::new().expect("a temporary file");
@@ -161,7 +164,7 @@ impl Session {
             connection: None,
             timeout: Duration::from_secs(60),
             is_tv2: version == TransactionVersion::V2,
-            producers: [(Producer::NONE, 0); 2],
+            producers: [(Producer::NONE, [0; 2]); 2],
         }
     }
 
@@ -173,9 +176,10 @@ impl Session {
     fn request(&mut self, (index, step): (usize, Step)) -> Result<bool, WireError> {
         let open = || Connection::open(self.proxy.address(), self.timeout);
         let mut client = self.connection.take().map_or_else(open, Ok)?;
-        let (id, at) = (IDS[index], TopicPartition::new("orders", 0));
-        let (producer, sequence) = self.producers[index];
-        let mut next = (producer, sequence);
+        let is_second = matches!(step, AddSecondPartition | ProduceToSecond);
+        let (id, at) = (IDS[index], TopicPartition::new("orders", is_second.into()));
+        let mut next = self.producers[index];
+        let (producer, sequence) = (next.0, next.1[usize::from(is_second)]);
         let tv2 = i16::from(self.is_tv2);
         let error = match step {
             Init => {
@@ -184,14 +188,16 @@ impl Session {
                     ..InitProducerId::plain(id)
                 };
                 let response = client.init_producer_id(4, request)?;
-                next = (response.producer, 0);
+                next = (response.producer, [0; 2]);
                 response.error.0
             }
-            AddPartition | AddOffsets if self.is_tv2 => 0,
-            AddPartition => client.add_partitions_to_txn(3, id, producer, &[at])?[0].1.0,
+            AddPartition | AddSecondPartition | AddOffsets if self.is_tv2 => 0,
+            AddPartition | AddSecondPartition => {
+                client.add_partitions_to_txn(3, id, producer, &[at])?[0].1.0
+            }
             AddOffsets => client.add_offsets_to_txn(3, id, producer, "group")?.0,
-            Produce => {
-                next.1 += 1;
+            Produce | ProduceToSecond => {
+                next.1[usize::from(is_second)] += 1;
                 let batch = Batch::transactional(producer, sequence, id);
                 client.produce(11 + tv2, Some(id), &at, &batch)?.error.0
             }
@@ -213,12 +219,14 @@ impl Session {
                 };
                 let response = client.end_txn(4 + tv2, id, producer, result)?;
                 if self.is_tv2 {
-                    next = (response.producer, 0);
+                    next = (response.producer, [0; 2]);
                 }
                 response.error.0
             }
             Read => {
                 client.offset_fetch("group", &at, true)?;
+                let second = TopicPartition::new("orders", 1);
+                client.fetch(&second, 0, IsolationLevel::ReadCommitted)?;
                 client.fetch(&at, 0, IsolationLevel::ReadCommitted)?.error.0
             }
         };
