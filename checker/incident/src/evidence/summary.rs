@@ -131,8 +131,11 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
     let (advice, commands) = match hangs {
         true => {
             says += ", and read_committed consumers stop there.";
-            if of.is_some_and(|it| it.state.ends_with("Commit")) {
-                says += " If its commit marker was lost (KAFKA-20734), an abort discards committed records.";
+            // A coordinator remembers only the last outcome, so nothing but an unused epoch rules out a commit.
+            if !of.is_some_and(|it| {
+                it.state == "Empty" && it.epoch.is_some() && it.epoch == held.epoch
+            }) {
+                says += " If it was committed and its marker lost (KAFKA-20734), an abort discards committed records.";
             }
             (
                 "To abort it (the first command checks the live cluster before it does):",

@@ -48,7 +48,8 @@ pub(super) fn run(cluster: &mut Cluster, id: &str, json: bool) -> Result<Exit, F
 const fn text(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::NothingOpen => {
-            "The coordinator had no open transaction. `fencepost txn hanging` finds those that only a partition holds."
+            "The coordinator had no open transaction. `fencepost txn hanging` finds those that only a partition holds; the \
+             new epoch has erased their outcome, so aborting one needs --force."
         }
         Outcome::Aborted => "Its open transaction was aborted.",
         Outcome::Committed => {

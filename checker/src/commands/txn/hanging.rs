@@ -33,7 +33,7 @@ fn exit(report: &Report, abort: bool) -> Exit {
     match &report.failure {
         Some(error) if abort || !remains => failure::of(error.clone()).exit(),
         _ if remains => Exit::Finding,
-        _ if report.inconclusive.is_empty() => Exit::AsExpected,
+        _ if report.inconclusive.is_empty() && !report.is_blind() => Exit::AsExpected,
         _ => Exit::Usage,
     }
 }
@@ -65,6 +65,9 @@ fn text(report: &Report, abort: bool) -> String {
             several(report.not_checked.len(), "partition")
         );
     }
+    if report.is_blind() {
+        text += "inconclusive: this client sees no topic in the cluster\n";
+    }
     if text.is_empty() {
         text += "no hanging transaction\n";
     }
@@ -84,8 +87,10 @@ fn line(row: &Transaction) -> String {
         None if row.aborted => "; aborted".to_owned(),
         None => String::new(),
     };
+    let warning = row.warning.map(|it| format!("\n  warning: {it}"));
+    let warning = warning.unwrap_or_default();
     format!(
-        "{} from offset {}: producer {} at epoch {}; {owner}{outcome}\n",
+        "{} from offset {}: producer {} at epoch {}; {owner}{outcome}{warning}\n",
         printable(&row.partition),
         row.start_offset,
         row.producer_id,

@@ -16,6 +16,9 @@ use super::{Result, TRANSACTION_STATE, age_ms, coordinators, partition_name};
 /// Lets in-flight markers arrive, and reveals a producer that is still writing, regardless of its timestamps.
 const SETTLE: Duration = Duration::from_secs(1);
 
+const UNRECORDED: &str = "no coordinator has a record of its outcome; if it is an older commit whose marker was lost (KAFKA-20734), \
+                          an abort discards committed records";
+
 /// Which hanging transactions to abort.
 pub struct Options {
     /// Whether to write abort markers, or only to report which would be written.
@@ -42,6 +45,8 @@ pub struct Report {
     pub inconclusive: Vec<Transaction>,
     /// Partitions that could not be described, with the cause.
     pub not_checked: BTreeMap<String, String>,
+    /// The number of partitions that were described.
+    pub checked: usize,
     /// Metadata omits the topics that the caller may not describe.
     pub topics_may_be_hidden: bool,
     /// The first failed request.
@@ -62,6 +67,8 @@ pub struct Transaction {
     pub aborted: bool,
     /// Why `--abort` did not, or would not, abort it.
     pub reason: Option<String>,
+    /// Why an abort that needs no `--force` may still discard a commit.
+    pub warning: Option<&'static str>,
 }
 
 /// Finds the hanging transactions, and aborts those that `options` allow.
@@ -76,6 +83,7 @@ pub fn find(cluster: &mut Cluster, options: &Options) -> Result<Report> {
     let partitions = partitions.filter(|it| it.topic != TRANSACTION_STATE);
     let partitions = partitions.cloned().collect();
     let open = report.describe(cluster, partitions);
+    report.checked = open.len();
     let suspects = suspects(cluster, open);
     if !suspects.is_empty() {
         std::thread::sleep(SETTLE);
@@ -152,10 +160,19 @@ fn objection(suspect: &Suspect, current: &OpenTransaction, options: &Options) ->
                 "it may be a commit whose marker was lost (KAFKA-20734); --force {id} discards its records"
             ));
         }
+        Verdict::Superseded if !is_forced => {
+            return Some(format!(
+                "the coordinator has moved to a later epoch and no longer knows whether it committed (KAFKA-20734); --force {id} discards its records"
+            ));
+        }
         Verdict::Inconclusive(reason) if !is_forced => {
             return Some(format!("its coordinator's state is unknown ({reason})"));
         }
-        Verdict::Hanging | Verdict::PossiblyCommitted | Verdict::Inconclusive(_) => {}
+        Verdict::Hanging
+        | Verdict::Unrecorded
+        | Verdict::Superseded
+        | Verdict::PossiblyCommitted
+        | Verdict::Inconclusive(_) => {}
     }
     if *current != suspect.open {
         return Some("its producer is still writing".to_owned());
@@ -184,11 +201,17 @@ impl Transaction {
             idle_ms: age_ms(current.last_timestamp),
             aborted: false,
             reason: objection(suspect, current, options),
+            warning: (suspect.verdict == Verdict::Unrecorded).then_some(UNRECORDED),
         }
     }
 }
 
 impl Report {
+    /// Whether ACLs may have hidden every topic, so that finding nothing means nothing.
+    pub fn is_blind(&self) -> bool {
+        self.topics_may_be_hidden && self.checked == 0 && self.not_checked.is_empty()
+    }
+
     /// Describes partitions, and records those that fail.
     fn describe(&mut self, cluster: &mut Cluster, partitions: Vec<TopicPartition>) -> Open {
         let mut open = Open::new();

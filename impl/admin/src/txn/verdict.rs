@@ -16,8 +16,12 @@ pub(super) enum Evidence<'a> {
 pub(super) enum Verdict {
     /// The coordinator will write a marker to the partition.
     Healthy,
-    /// No coordinator will write a marker, and nothing indicates a commit.
+    /// No coordinator will write a marker, and it has begun no transaction at this epoch, so none has committed.
     Hanging,
+    /// Hanging, and nothing indicates a commit. But the coordinator has forgotten the ID, or any earlier transaction of this epoch.
+    Unrecorded,
+    /// Hanging, and the coordinator has moved to a later epoch, which erased the outcome.
+    Superseded,
     /// Hanging, but the coordinator's last commit may be this transaction's, with its marker lost (KAFKA-20734).
     PossiblyCommitted,
     /// Hanging, but the producer has a transaction in progress at the same epoch and may still add the partition to it.
@@ -29,7 +33,7 @@ pub(super) enum Verdict {
 pub(super) fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<'_>) -> Verdict {
     let coordinator = match evidence {
         Evidence::Described(coordinator) => coordinator,
-        Evidence::Absent => return Verdict::Hanging,
+        Evidence::Absent => return Verdict::Unrecorded,
         Evidence::Unknown(reason) => return Verdict::Inconclusive(reason.to_owned()),
     };
     let is_included = coordinator.partitions.contains(partition);
@@ -44,11 +48,14 @@ pub(super) fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<
         // KIP-890: under transaction.version 2 the commit itself bumps the epoch.
         ("PrepareCommit" | "CompleteCommit", 0 | 1) => Verdict::PossiblyCommitted,
         ("Ongoing", 0) => Verdict::ProducerActive,
+        ("Empty", 0) => Verdict::Hanging,
+        ("PrepareAbort" | "CompleteAbort" | "PrepareEpochFence" | "Dead", 0) => Verdict::Unrecorded,
+        // An abort one epoch ahead may be this transaction's, or under transaction.version 1 that of the producer's next session.
         ("PrepareCommit" | "CompleteCommit", 2..)
-        | ("Ongoing", 1..)
-        | ("Empty" | "PrepareAbort" | "CompleteAbort" | "PrepareEpochFence" | "Dead", 0..) => {
-            Verdict::Hanging
-        }
+        | (
+            "Ongoing" | "Empty" | "PrepareAbort" | "CompleteAbort" | "PrepareEpochFence" | "Dead",
+            1..,
+        ) => Verdict::Superseded,
         (state, 0..) => Verdict::Inconclusive(format!("unknown transaction state {state:?}")),
     }
 }
@@ -80,12 +87,14 @@ mod tests {
             ("PrepareCommit", 6, 0, Verdict::Healthy),
             ("PrepareAbort", 6, 0, Verdict::Healthy),
             ("Ongoing", 5, 1, Verdict::ProducerActive),
-            ("Ongoing", 6, 1, Verdict::Hanging),
+            ("Ongoing", 6, 1, Verdict::Superseded),
             ("PrepareCommit", 6, 1, Verdict::PossiblyCommitted),
             ("CompleteCommit", 5, 1, Verdict::PossiblyCommitted),
             ("CompleteCommit", 6, 1, Verdict::PossiblyCommitted),
-            ("CompleteCommit", 7, 1, Verdict::Hanging),
-            ("CompleteAbort", 5, 1, Verdict::Hanging),
+            ("CompleteCommit", 7, 1, Verdict::Superseded),
+            ("CompleteAbort", 5, 1, Verdict::Unrecorded),
+            ("CompleteAbort", 6, 1, Verdict::Superseded),
+            ("Empty", 6, 1, Verdict::Superseded),
             ("Empty", 5, 1, Verdict::Hanging),
         ] {
             assert_eq!(verdict(state, epoch, included), expected, "{state} {epoch}");

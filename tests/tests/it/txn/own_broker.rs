@@ -56,7 +56,8 @@ fn a_producer_that_no_coordinator_knows_is_aborted_once_it_is_old_enough() {
     let young = cluster.expect(1, "hanging --abort --force 4711");
     let reason = young["hanging"][0]["reason"].to_string();
     assert!(reason.contains("--min-age is 900 s"), "{young}");
-    cluster.expect(0, "hanging --abort --min-age 1s");
+    let aborted = cluster.expect(0, "hanging --abort --min-age 1s");
+    assert!(aborted["hanging"][0]["warning"].is_string(), "{aborted}");
     assert_eq!(cluster.markers(&orders), [false]);
 }
 
@@ -74,6 +75,50 @@ fn records_that_may_belong_to_a_commit_are_aborted_only_by_force() {
     assert!(committed.to_string().contains("KAFKA-20734"), "{committed}");
     cluster.expect(0, &forced(producer.id));
     assert_eq!(cluster.markers(&stock), [false]);
+}
+
+/// Whatever follows a commit erases the coordinator's record of it.
+#[test]
+fn a_later_epoch_does_not_make_a_commit_safe_to_abort() {
+    for sequel in [
+        "txn abort",
+        "restart",
+        "begin",
+        "commit",
+        "begin, txn abort",
+    ] {
+        let (_broker, cluster) = start();
+        let (orders, stock) = (cluster.topic("orders", 1), cluster.topic("stock", 1));
+        let producer = cluster.begin("shop", &orders);
+        cluster.write("shop", producer, &stock);
+        cluster.commit("shop", producer);
+        for step in sequel.split(", ") {
+            match step {
+                "txn abort" => _ = cluster.expect(0, "abort shop"),
+                "restart" => _ = cluster.init("shop"),
+                "begin" => _ = cluster.begin("shop", &orders),
+                _ => cluster.commit("shop", cluster.begin("shop", &orders)),
+            }
+        }
+        let report = cluster.expect(1, ABORT_NOW);
+        let reason = report["hanging"][0]["reason"].to_string();
+        assert!(reason.contains("--force"), "{sequel}: {report}");
+    }
+}
+
+#[test]
+fn hanging_is_inconclusive_if_acls_hide_every_topic() {
+    let mut broker = Serve::start(program(), &[]).expect("the broker starts");
+    let cluster = Fixture(broker.address());
+    cluster.topic("orders", 1);
+    cluster.expect(0, "hanging");
+    broker.kill().expect("the broker runs");
+    let authorizer =
+        "--set=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    broker
+        .restart_with(&[authorizer])
+        .expect("the broker starts");
+    assert_eq!(cluster.expect(2, "hanging")["checked"], 0);
 }
 
 #[test]
