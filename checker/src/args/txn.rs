@@ -86,7 +86,7 @@ pub(crate) struct Audit {
     /// The topics to scan; by default all.
     #[arg(value_name = "TOPIC")]
     pub topics: Vec<String>,
-    /// Scan only the records of this recent period, such as 90s, 5m or 2h.
+    /// Audit only this recent period, such as 90s, 5m or 2h. Earlier records are read as far as its transactions need them.
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub last: Option<Duration>,
     /// Scan the segment files in these partition directories instead of connecting to a broker.

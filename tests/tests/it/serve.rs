@@ -157,10 +157,10 @@ fn txn_audit_finds_a_transaction_without_a_marker() {
     let first = "orders-0, offset 0: a transaction without a marker; the next marker, at offset 2, is COMMIT";
     assert!(says.starts_with(first), "{says}");
     assert_eq!((says.lines().count(), code(&found)), (3, 1), "{says}");
-    // These records have timestamp 0.
-    for (last, expected) in [("1h", 0), ("1000000h", 1)] {
+    // These records have timestamp 0, and only their marker is recent.
+    for last in ["1h", "1000000h"] {
         let since = fencepost(&[&audit[..], &["--last", last]].concat());
-        assert_eq!(code(&since), expected, "{last}");
+        assert_eq!(code(&since), 1, "{last}");
     }
 
     // The same log as a file.

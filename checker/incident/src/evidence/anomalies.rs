@@ -34,8 +34,8 @@ struct Anomaly {
     producer_epoch: i16,
     #[serde(skip)]
     rule: &'static str,
-    #[serde(skip)]
-    is_certain: bool,
+    #[serde(rename = "inconclusive")]
+    is_inconclusive: bool,
 }
 
 impl Anomalies {
@@ -50,21 +50,17 @@ impl Anomalies {
             all.findings.extend(log.findings.iter().map(|it| Anomaly {
                 partition: log.partition.clone(),
                 kind: it.flaw.name(),
-                says: match it.flaw {
+                says: it.qualified(match it.flaw {
                     // The dump may omit the next marker's result.
                     Flaw::Unmarked(None) => "a transaction without a marker".to_owned(),
                     flaw => flaw.to_string(),
-                },
+                }),
                 first_offset: it.written.first_offset.get(),
                 last_offset: it.written.last_offset.get(),
                 producer_id: it.written.producer_id.get(),
                 producer_epoch: it.written.producer_epoch.get(),
                 rule: it.flaw.rule(),
-                // A marker may be in a part of the log that was not dumped.
-                is_certain: match it.flaw {
-                    Flaw::Unmarked(_) => coverage.missing_offsets == 0,
-                    flaw => !flaw.is_inconclusive(),
-                },
+                is_inconclusive: it.is_inconclusive(),
             }));
         }
         if !logs.is_empty() && all.exit().is_none() {
@@ -75,7 +71,7 @@ impl Anomalies {
 
     /// The exit code that they call for, if any.
     pub fn exit(&self) -> Option<Exit> {
-        match self.findings.iter().any(|it| it.is_certain) {
+        match self.findings.iter().any(|it| !it.is_inconclusive) {
             true => Some(Exit::Finding),
             false => (self.is_damaged || !self.findings.is_empty()).then_some(Exit::Usage),
         }

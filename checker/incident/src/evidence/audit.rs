@@ -53,6 +53,7 @@ impl Batches {
             written_at: Timestamp::from_millis(
                 field(&["CreateTime:", "LogAppendTime:"]).unwrap_or(-1),
             ),
+            is_log_append_time: fields.contains("LogAppendTime:"),
             producer: producer(),
             content: match (is_control, is_transactional) {
                 (true, true) => Content::Marker(None),
@@ -94,7 +95,11 @@ impl Batches {
             all.dedup_by_key(|it| (it.first_offset, it.producer));
         }
         let mut audit = LogAudit::default();
-        all.iter().for_each(|it| audit.take_summary(it));
+        for batch in &all {
+            // Lines of a dump may have been filtered out anywhere.
+            audit.may_skip();
+            audit.take_summary(batch);
+        }
         (!all.is_empty()).then(|| Audited {
             partition: partition.to_owned(),
             findings: audit.findings(),

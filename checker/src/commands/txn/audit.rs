@@ -17,6 +17,9 @@ use fencepost_model::numbers::{count, several, utc};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
 
+const BY_TIMESTAMP: &str = "--last selects by timestamp. Recent records with an older event time are audited only if they follow \
+                            a batch of the period, or a marker of the period decides them.";
+
 #[derive(Debug, Default, Serialize)]
 struct Report {
     findings: Vec<Row>,
@@ -48,7 +51,8 @@ struct Row {
     says: String,
     #[serde(skip)]
     rule: &'static str,
-    #[serde(skip)]
+    /// Whether a log without data loss can look the same.
+    #[serde(rename = "inconclusive")]
     is_inconclusive: bool,
     first_offset: i64,
     last_offset: i64,
@@ -121,6 +125,9 @@ pub(super) fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Ex
             }
         }
     }
+    report
+        .notes
+        .extend(args.last.map(|_| BY_TIMESTAMP.to_owned()));
     report.print(json)
 }
 
@@ -154,7 +161,7 @@ impl Report {
         } else if self.partitions.iter().any(|it| it.coverage.is_damaged()) {
             Some("inconclusive: part of a log could not be audited")
         } else if !self.findings.is_empty() {
-            Some("inconclusive: a marker may be lost")
+            Some("inconclusive: a correct broker can also have written this")
         } else if self.partitions.iter().all(|it| it.batches == 0) {
             Some("inconclusive: there is no batch to audit")
         } else {
@@ -229,8 +236,8 @@ impl Row {
             partition: partition.to_owned(),
             kind: found.flaw.name(),
             rule: found.flaw.rule(),
-            is_inconclusive: found.flaw.is_inconclusive(),
-            says: found.flaw.to_string(),
+            is_inconclusive: found.is_inconclusive(),
+            says: found.qualified(found.flaw.to_string()),
             first_offset: written.first_offset.get(),
             last_offset: written.last_offset.get(),
             producer_id: written.producer_id.get(),

@@ -125,4 +125,23 @@ pub struct Finding {
     pub written: Written,
     /// The anomaly.
     pub flaw: Flaw,
+    /// Why a correct broker may have written the batches that were read.
+    pub doubt: Option<&'static str>,
+}
+
+impl Finding {
+    /// Whether a log without data loss can look the same.
+    #[must_use]
+    pub const fn is_inconclusive(&self) -> bool {
+        self.doubt.is_some() || self.flaw.is_inconclusive()
+    }
+
+    /// Adds the doubt, if there is one, to a description of the anomaly.
+    #[must_use]
+    pub fn qualified(&self, description: String) -> String {
+        match self.doubt {
+            Some(doubt) => format!("possibly {description}, unless {doubt}"),
+            None => description,
+        }
+    }
 }

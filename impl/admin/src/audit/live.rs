@@ -5,6 +5,10 @@ use std::ops::Range;
 use fencepost::batch::{BatchError, RecordBatch};
 use fencepost_wire::{Connection, ErrorCode, IsolationLevel, TopicPartition, WireError};
 
+use super::LogAudit;
+
+/// The least number of offsets that are read before a time window.
+const MIN_CONTEXT: i64 = 1_000;
 const MAX_BYTES: usize = 8 * 1024 * 1024;
 /// The ListOffsets timestamp for the log start offset.
 const EARLIEST: i64 = -2;
@@ -39,22 +43,65 @@ pub fn read_live(
     since: Option<i64>,
     take: impl FnMut(&RecordBatch) -> Result<(), BatchError>,
 ) -> Result<i64, LiveError> {
-    read_offsets(leader, partition, since, take).map(|unread| unread.start)
+    let window = offsets_since(leader, partition, since)?;
+    read_offsets(leader, partition, window, take)
 }
 
-/// Returns the offsets from the one reached to the high watermark.
-pub(crate) fn read_offsets(
+/// Audits the partition's current batches, optionally from a timestamp in milliseconds.
+///
+/// A marker has the broker's time, but the records that it decides may be much older, or carry an event time. The audit
+/// therefore reaches back until it has the previous marker of every producer in the window.
+pub(crate) fn audit_live(
     leader: &mut Connection,
     partition: &TopicPartition,
     since: Option<i64>,
-    mut take: impl FnMut(&RecordBatch) -> Result<(), BatchError>,
+) -> Result<LogAudit, LiveError> {
+    let window = offsets_since(leader, partition, since)?;
+    if window.is_empty() {
+        return Ok(LogAudit::default());
+    }
+    let log_start = match since {
+        Some(_) => offsets_since(leader, partition, None)?.start,
+        None => window.start,
+    };
+    let mut context = MIN_CONTEXT;
+    loop {
+        let start = window.start.saturating_sub(context).max(log_start);
+        let mut audit = LogAudit::of_window(window.start);
+        let reached = read_offsets(leader, partition, start..window.end, |it| audit.take(it))?;
+        if start == log_start || !audit.lacks_context() {
+            audit.lacks_tail(window.end.max(reached).abs_diff(reached));
+            return Ok(audit);
+        }
+        // Geometric growth keeps the total within a small multiple of the last pass.
+        context = (window.end - start).saturating_mul(4);
+    }
+}
+
+/// The offsets from the first record with at least this timestamp to the high watermark.
+fn offsets_since(
+    leader: &mut Connection,
+    partition: &TopicPartition,
+    since: Option<i64>,
 ) -> Result<Range<i64>, LiveError> {
     let (error, end) = leader.latest_offset(partition, IsolationLevel::ReadUncommitted)?;
     accepted(error)?;
     let (error, first) = leader.offset_of_time(partition, since.unwrap_or(EARLIEST))?;
     accepted(error)?;
     // Nothing was written since.
-    let mut next = if first < 0 { end } else { first };
+    Ok(if first < 0 { end..end } else { first..end })
+}
+
+/// Returns the offset reached.
+fn read_offsets(
+    leader: &mut Connection,
+    partition: &TopicPartition,
+    Range {
+        start: mut next,
+        end,
+    }: Range<i64>,
+    mut take: impl FnMut(&RecordBatch) -> Result<(), BatchError>,
+) -> Result<i64, LiveError> {
     while next < end {
         let (error, mut log) = leader.fetch_log(partition, next, MAX_BYTES)?;
         accepted(error)?;
@@ -79,7 +126,7 @@ pub(crate) fn read_offsets(
             break;
         }
     }
-    Ok(next..end.max(next))
+    Ok(next)
 }
 
 fn accepted(error: ErrorCode) -> Result<(), LiveError> {

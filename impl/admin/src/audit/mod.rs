@@ -18,9 +18,9 @@ use fencepost::types::{Offset, ProducerId, Sequence, Timestamp, TransactionResul
 
 pub use coverage::{BLIND_SPOTS, Coverage};
 pub use finding::{Decision, Finding, Flaw, Written};
-pub(crate) use live::read_offsets;
+pub(crate) use live::audit_live;
 pub use live::{LiveError, read_live};
-use producer::Producer;
+use producer::{Data, Position, Producer};
 pub use segments::{SegmentError, read_partition};
 
 /// What an audit needs of a batch. `explain` builds it from a line of `kafka-dump-log.sh`.
@@ -30,6 +30,7 @@ pub struct BatchSummary {
     pub first_offset: Offset,
     pub last_offset: Offset,
     pub written_at: Timestamp,
+    pub is_log_append_time: bool,
     pub producer: Option<BatchProducer>,
     pub content: Content,
 }
@@ -54,9 +55,31 @@ pub struct LogAudit {
     found: Vec<Finding>,
     ended: u64,
     coverage: Coverage,
+    /// Batches before this offset are context: only what later ones reveal is reported.
+    window_start: i64,
+    unread_gaps: u64,
+    follows_unread: bool,
 }
 
 impl LogAudit {
+    pub(crate) fn of_window(window_start: i64) -> Self {
+        Self {
+            window_start,
+            ..Self::default()
+        }
+    }
+
+    /// Whether a batch in the window may depend on batches before those that were read.
+    pub(crate) fn lacks_context(&self) -> bool {
+        self.producers.values().any(Producer::lacks_context)
+    }
+
+    /// A gap before the next batch may be a part of the log that was not read, such as a segment that was not copied.
+    #[doc(hidden)]
+    pub fn may_skip(&mut self) {
+        self.follows_unread = true;
+    }
+
     /// The next batch.
     ///
     /// # Errors
@@ -79,6 +102,7 @@ impl LogAudit {
             first_offset: batch.base_offset(),
             last_offset: batch.last_offset(),
             written_at: header.max_timestamp,
+            is_log_append_time: batch.has_append_time(),
             producer: batch.producer(),
             content,
         });
@@ -87,13 +111,20 @@ impl LogAudit {
 
     #[doc(hidden)]
     pub fn take_summary(&mut self, batch: &BatchSummary) {
+        let missing_before = self.coverage.missing_offsets;
         let is_in_order = self.coverage.advance(batch.first_offset, batch.last_offset);
+        let follows_gap = self.coverage.missing_offsets > missing_before;
+        self.unread_gaps += u64::from(std::mem::take(&mut self.follows_unread) && follows_gap);
         let Some(by) = batch.producer.filter(|_| is_in_order) else {
             return;
         };
-        let missing = self.coverage.missing_offsets;
+        let position = Position {
+            missing_offsets: self.coverage.missing_offsets,
+            unread_gaps: self.unread_gaps,
+            is_context: batch.last_offset.get() < self.window_start,
+        };
         let known = self.producers.entry(by.producer_id);
-        let producer = known.or_insert_with(|| Producer::new(by.producer_epoch, missing));
+        let producer = known.or_insert_with(|| Producer::new(by.producer_epoch, position));
         let written = Written {
             producer_id: by.producer_id,
             producer_epoch: by.producer_epoch,
@@ -101,21 +132,28 @@ impl LogAudit {
             last_offset: batch.last_offset,
             written_at: batch.written_at,
         };
-        match batch.content {
+        let (found, ended) = match batch.content {
             Content::Data {
                 last_sequence,
                 is_transactional,
             } => {
-                let sequences = by.base_sequence.zip(last_sequence).map(Into::into);
-                let flaw = producer.writes(written, sequences, is_transactional, missing);
-                self.found
-                    .extend(flaw.map(|flaw| Finding { written, flaw }));
+                let data = Data {
+                    written,
+                    sequences: by.base_sequence.zip(last_sequence).map(Into::into),
+                    is_transactional,
+                    is_log_append_time: batch.is_log_append_time,
+                };
+                (Vec::from_iter(producer.writes(data, position)), 0)
             }
             Content::Marker(result) => {
-                self.ended += producer.open().len() as u64;
-                self.found.extend(producer.ends(written, result));
+                let ended = producer.open().len() as u64;
+                (producer.ends(written, result, position), ended)
             }
-            Content::Other => {}
+            Content::Other => return,
+        };
+        if !position.is_context {
+            self.found.extend(found);
+            self.ended += ended;
         }
     }
 
@@ -138,7 +176,7 @@ impl LogAudit {
 
     /// The transactions that may still get their marker.
     pub fn open(&self) -> impl Iterator<Item = Written> {
-        let last = |producer: &Producer| producer.open().last().copied();
+        let last = |producer: &Producer| producer.open().last();
         self.producers.values().filter_map(last)
     }
 
@@ -146,13 +184,7 @@ impl LogAudit {
     #[must_use]
     pub fn findings(&self) -> Vec<Finding> {
         let mut found = self.found.clone();
-        for producer in self.producers.values() {
-            let passed = producer.open().iter().rev().skip(1);
-            found.extend(passed.map(|written| Finding {
-                written: *written,
-                flaw: Flaw::Unmarked(None),
-            }));
-        }
+        found.extend(self.producers.values().flat_map(Producer::unmarked));
         found.sort_by_key(|it| it.written.first_offset);
         found
     }

@@ -79,6 +79,7 @@ fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), Segme
         error,
     };
     let mut file = BufReader::with_capacity(1 << 20, File::open(path).map_err(refused)?);
+    audit.may_skip();
     let mut at = 0;
     loop {
         let batch = next_batch(&mut file).map_err(refused)?;

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use fencepost_wire::cluster::PerPartition;
 use fencepost_wire::{Cluster, RequestError, TopicPartition};
 
-use crate::audit::{LiveError, LogAudit, read_offsets};
+use crate::audit::{LiveError, LogAudit, audit_live};
 
 /// Scans each partition on its leader, from the start or over the `last` period. A partition whose leader moves is scanned again.
 ///
@@ -20,10 +20,7 @@ pub fn audit<T>(
     let since = last.map(before_now);
     cluster.on_each_leader(partitions, |leader, partition| {
         on_start(partition);
-        let mut audit = LogAudit::default();
-        let unread =
-            read_offsets(leader, partition, since, |batch| audit.take(batch)).map_err(classify)?;
-        audit.lacks_tail(unread.end.abs_diff(unread.start));
+        let audit = audit_live(leader, partition, since).map_err(classify)?;
         Ok(summarize(partition, &audit))
     })
 }
