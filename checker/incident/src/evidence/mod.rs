@@ -3,6 +3,7 @@
 
 mod anomalies;
 mod audit;
+mod command_line;
 mod dump;
 mod entries;
 mod incident;

@@ -1,6 +1,7 @@
 //! Splits a file into tool outputs. Tables of `kafka-transactions.sh` are recognised by their headers, and the output of
 //! `kafka-dump-log.sh` by its line format.
 
+use super::command_line::partition_of;
 use super::entries::{self, Entry, entries};
 use super::lines::{Prefix, is_noise, joined, plain};
 use super::rows::{Columns, Kind, Row};
@@ -33,7 +34,8 @@ pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
     let lines: Vec<String> = text.split(end).map(plain).collect();
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     let mut outputs = Vec::new();
-    let (mut at, mut asked) = (0, None);
+    // The lines since the previous table began, among which is the next one's command line.
+    let (mut at, mut since) = (0, 0);
     while at < lines.len() {
         if let Some((start, _)) = entries::start(lines[at]) {
             let prefix = Prefix::of(&lines[at][..start]);
@@ -42,10 +44,11 @@ pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
             };
             let end = (at..lines.len()).find(is_table).unwrap_or(lines.len());
             outputs.push(Output::Log(entries(&lines[at..end], at, prefix)));
-            asked = lines[at..end].iter().rev().find_map(|it| partition_of(it));
             at = end;
         } else if let Some(head) = Head::at(&lines[at..]) {
+            let asked = partition_of(&lines[since..at]);
             at += head.lines;
+            since = at;
             let is_other = |at: &usize| {
                 entries::start(lines[*at]).is_some() || Head::at(&lines[*at..]).is_some()
             };
@@ -61,33 +64,17 @@ pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
             outputs.push(Output::Table {
                 kind: head.columns.kind(),
                 rows,
-                asked: asked.take(),
+                asked,
                 is_wrapped: head.lines > 1,
                 unread,
             });
-            // A command line may appear between two tables.
-            asked = lines[at..end].iter().rev().find_map(|it| partition_of(it));
             at = end;
         } else {
-            asked = partition_of(lines[at]).or(asked);
             skipped.extend((!is_noise(lines[at])).then_some(at));
             at += 1;
         }
     }
     outputs
-}
-
-/// The partition named in a `describe-producers` command line.
-fn partition_of(line: &str) -> Option<String> {
-    let mut words = line.split([' ', '\t', '=']).filter(|word| !word.is_empty());
-    let value = |flag: &str| {
-        let mut words = words.clone();
-        words.find(|word| *word == flag)?;
-        words.next()
-    };
-    let (topic, partition) = (value("--topic")?, value("--partition")?);
-    words.find(|word| *word == "describe-producers")?;
-    Some(format!("{topic}-{partition}"))
 }
 
 /// The header of a table.
