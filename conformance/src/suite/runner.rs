@@ -192,19 +192,26 @@ pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
         return Ok(Vec::new());
     }
     let mut cases = matching(super::all(), &options.globs);
-    if cases.is_empty() {
-        // Cases for Fencepost's broker are unlisted, but run on any broker when selected by name.
-        cases = matching(fencepost_only::all(), &options.globs);
+    // Cases for Fencepost's broker are unlisted, but run on any broker when only they match a pattern.
+    let matches_any =
+        |glob: &str, cases: &[Case]| cases.iter().any(|it| glob::matches(glob, it.id));
+    let mut unlisted = options.globs.clone();
+    unlisted.retain(|glob| !matches_any(glob, &cases));
+    if !unlisted.is_empty() {
+        cases.extend(matching(fencepost_only::all(), &unlisted));
     }
     cases.retain(|case| level.is_none_or(|level| level.includes(case.level)));
-    cases.extend(options.globs.iter().filter_map(|id| walk::named(id)));
-    if cases.is_empty() {
+    // A mistyped pattern must not pass because another one matches.
+    let mut unmatched = options.globs.clone();
+    unmatched.retain(|glob| !matches_any(glob, &cases) && walk::named(glob).is_none());
+    if !unmatched.is_empty() {
         let level = level.map_or("any level", Level::name);
         return Err(SuiteError::NoCase(format!(
             "{} at {level}",
-            options.globs.join(" ")
+            unmatched.join(" ")
         )));
     }
+    cases.extend(options.globs.iter().filter_map(|id| walk::named(id)));
     Ok(cases)
 }
 
@@ -397,5 +404,15 @@ mod tests {
             ..globs
         };
         assert!(matches!(chosen(&both), Err(SuiteError::NoCase(_))));
+    }
+
+    #[test]
+    fn every_pattern_must_select_a_case() {
+        let options = Options {
+            globs: ["end/10", "edn/21"].map(str::to_owned).into(),
+            ..Options::default()
+        };
+        let expected = SuiteError::NoCase("edn/21 at any level".to_owned());
+        assert_eq!(selected_ids(&options), Err(expected));
     }
 }

@@ -238,3 +238,32 @@ fn a_failed_replay_prints_its_reproduce_command() {
     let line = format!("reproduce: fencepost replay {trace} --bootstrap {address}");
     assert!(told.contains(&line), "{told}");
 }
+
+#[test]
+fn a_run_that_reaches_no_broker_replaces_the_earlier_reports() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let [junit, json] =
+        ["run.xml", "run.json"].map(|it| folder.path().join(it).display().to_string());
+    for path in [&junit, &json] {
+        std::fs::write(path, "an earlier pass").expect("the file is writable");
+    }
+    let closed = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
+    let bootstrap = closed.expect("a free port").to_string();
+    let report = format!("json={json}");
+    let output = fencepost(&[
+        "conform",
+        "--bootstrap",
+        &bootstrap,
+        "--junit",
+        &junit,
+        "--report",
+        &report,
+    ]);
+    assert_eq!(code(&output), 3);
+    let xml = std::fs::read_to_string(junit).expect("a report");
+    assert!(
+        xml.contains(r#"errors="1""#) && xml.contains(&bootstrap),
+        "{xml}"
+    );
+    assert!(!std::fs::exists(json).expect("the folder is readable"));
+}
