@@ -169,7 +169,7 @@ pub(crate) struct Record {
     /// connect without TLS. With --command-config they act as its principal, so this must be a loopback address.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:0")]
     pub listen: String,
-    /// The output file: one JSON event per line, without record keys or values.
+    /// The output file: one JSON event per line, without record keys or values. An existing one is saved as FILE.1, FILE.2 and so on.
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
 }

@@ -6,9 +6,10 @@ use fencepost_conformance::recording::Proxy;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
 use fencepost_wire::Connection;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Write};
 use std::net::TcpListener;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
@@ -31,12 +32,29 @@ pub(super) fn run(args: &Record) -> Result<Exit, Failure> {
     let no_listener = |error| Failure::Usage(format!("cannot listen on {listen}: {error}"));
     // Overwrite an existing recording only once the proxy is listening.
     let listener = TcpListener::bind(listen).map_err(no_listener)?;
+    let replaced = back_up(&args.out);
     // Each event is written immediately, so that an interrupted recording is complete.
     let file = File::create(&args.out).map_err(|source| Failure::File {
         verb: "write",
         path: shown.clone(),
         source,
     })?;
+    match replaced {
+        Ok(None) => {}
+        Ok(Some(copy)) => {
+            let _ = writeln!(
+                io::stderr(),
+                "note: the previous {shown} is saved as {}",
+                copy.display()
+            );
+        }
+        Err(error) => {
+            let _ = writeln!(
+                io::stderr(),
+                "warning: the previous {shown} was overwritten; cannot copy it: {error}"
+            );
+        }
+    }
     let proxy = Proxy::for_endpoint(listener, &bootstrap, Box::new(file)).map_err(no_listener)?;
     let has_input = ended.recv_timeout(ENDED_BEFORE) == Err(RecvTimeoutError::Timeout);
     let end = match has_input {
@@ -61,6 +79,24 @@ pub(super) fn run(args: &Record) -> Result<Exit, Failure> {
     // Stop recording when stdin ends, for any reason.
     let _ = ended.recv();
     Ok(Exit::AsExpected)
+}
+
+/// Copies an earlier recording to `FILE.1`, or the next free number. Leaving it in place would let `validate` pass a run
+/// that was never recorded.
+fn back_up(path: &Path) -> io::Result<Option<PathBuf>> {
+    if !fs::metadata(path).is_ok_and(|it| it.is_file() && it.len() > 0) {
+        return Ok(None);
+    }
+    let mut number = 1;
+    loop {
+        let mut name = path.as_os_str().to_owned();
+        name.push(format!(".{number}"));
+        match File::create_new(&name) {
+            Ok(_) => return fs::copy(path, &name).map(|_| Some(name.into())),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
+            Err(error) => return Err(error),
+        }
+    }
 }
 
 /// Returns a channel that signals once, when standard input reaches EOF.

@@ -155,6 +155,28 @@ fn a_recorder_that_cannot_listen_keeps_the_existing_file() {
 }
 
 #[test]
+fn the_recorder_saves_an_earlier_recording() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let out = folder.path().join("run.jsonl").display().to_string();
+    let bootstrap = nobody().to_string();
+    for run in ["1", "2"] {
+        fs::write(&out, run).expect("the file is writable");
+        let mut recorder = command(&["record", "--bootstrap", &bootstrap, "--out", &out])
+            .stdout(Stdio::null())
+            .stderr(Stdio::piped())
+            .spawn()
+            .expect("the program runs");
+        let mut lines = BufReader::new(recorder.stderr.take().expect("stderr is piped")).lines();
+        let note = lines.next().expect("a line").expect("text");
+        recorder.kill().expect("the recorder runs");
+        recorder.wait().expect("the process exits");
+        assert!(note.ends_with(&format!("run.jsonl.{run}")), "{note}");
+    }
+    let read = |suffix| fs::read_to_string(format!("{out}{suffix}")).expect("the file exists");
+    assert_eq!(["", ".1", ".2"].map(read), ["", "1", "2"]);
+}
+
+#[test]
 fn the_recorder_warns_at_startup_if_the_broker_is_unreachable() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let out = folder.path().join("run.jsonl").display().to_string();
@@ -257,6 +279,7 @@ fn an_abandoned_id_is_reported_with_the_event_and_the_reason() {
         (&given_up["id"], &given_up["event"]),
         (&"shop".into(), &7.into())
     );
+    assert_eq!(report["ids"], 1);
     assert!(
         given_up["why"]
             .as_str()
