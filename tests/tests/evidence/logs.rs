@@ -46,6 +46,29 @@ pub(crate) fn a_valid_log_has_no_findings(rng: &mut Rng) -> Result<bool, String>
     Ok(true)
 }
 
+/// The log is valid, but a segment in its middle was not copied.
+pub(crate) fn a_missing_segment_is_not_blamed_on_the_broker(rng: &mut Rng) -> Result<bool, String> {
+    let log = History::random(rng).log;
+    if log.len() < 3 {
+        return Ok(false);
+    }
+    let start = rng.usize(1..log.len() - 1);
+    let end = (start + rng.usize(1..4)).min(log.len() - 1);
+    let (first, last) = (&log[..start], &log[end..]);
+    let text = dump(first, true) + &dump(last, true);
+    let audited = audit(&[segment(first), segment(last)]);
+    let explained = explain(&text);
+    for (report, gap) in [
+        (&audited, "/partitions/0/missing_offsets"),
+        (&explained, "/missing_offsets"),
+    ] {
+        let mut findings = report.json["findings"].as_array().into_iter().flatten();
+        let is_qualified = report.verdict() != 1 && findings.all(|it| it["inconclusive"] == true);
+        report.require(is_qualified && report.has(gap), "no accusation", &text)?;
+    }
+    Ok(true)
+}
+
 pub(crate) fn a_corrupt_log_is_reported_by_both_tools(rng: &mut Rng) -> Result<bool, String> {
     let history = History::random(rng);
     let log = corrupt_log(rng, &history.log);

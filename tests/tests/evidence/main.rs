@@ -7,11 +7,14 @@ mod corruption;
 mod history;
 mod logs;
 mod oracle;
+mod pasted;
 mod recording;
 mod regressions;
 mod segments;
 mod tools;
 mod validate;
+mod wide;
+mod windows;
 
 use std::ops::Range;
 
@@ -68,6 +71,12 @@ generated! {
     validate::a_recording_of_a_corrupt_log_is_not_accepted: 120,
     validate::a_corrupt_fetch_response_is_not_accepted: 100,
     validate::a_damaged_recording_is_not_blamed_on_the_broker: 40,
+    wide::a_valid_run_over_many_partitions_is_accepted: 40,
+    wide::a_violation_on_any_partition_is_found: 40,
+    wide::a_written_batch_needs_an_attempt_that_was_not_rejected: 20,
+    windows::a_period_includes_the_transactions_that_end_in_it: 8,
+    pasted::a_pasted_command_is_read_as_the_shell_would: 40,
+    logs::a_missing_segment_is_not_blamed_on_the_broker: 60,
     logs::a_valid_log_has_no_findings: 40,
     logs::a_corrupt_log_is_reported_by_both_tools: 120,
     logs::a_truncated_file_is_reported: 30,

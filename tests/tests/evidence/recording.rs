@@ -14,6 +14,9 @@ pub(crate) struct Recording {
     pub lines: Vec<String>,
     /// The fetch offset of the consumer's session.
     session: Option<i64>,
+    /// The partition that the consumer reads.
+    consumed: usize,
+    exchanges: usize,
 }
 
 /// A `read_committed` Fetch response.
@@ -153,7 +156,13 @@ impl Recording {
         );
     }
 
+    /// Lets the consumer read another partition.
+    pub(crate) fn select(&mut self, partition: usize) {
+        (self.consumed, self.session) = (partition, None);
+    }
+
     pub(crate) fn fetch(&mut self, from: i64, response: &Response) {
+        let at = (PARTITION.0, self.consumed);
         let stored = |it: &Batch| {
             json!({
                 "offset": it.offset, "last": it.end() - 1, "producer": it.producer, "sequence": it.sequence,
@@ -161,25 +170,37 @@ impl Recording {
             })
         };
         let partition = json!({
-            "at": PARTITION, "error": 0, "high_watermark": response.high_watermark, "last_stable_offset": response.last_stable_offset,
+            "at": at, "error": 0, "high_watermark": response.high_watermark, "last_stable_offset": response.last_stable_offset,
             "aborted": response.aborted, "batches": response.batches.iter().map(stored).collect::<Vec<_>>(),
         });
         // An incremental request (KIP-227) omits a partition whose fetch offset has not changed.
         let is_changed = self.session.replace(from) != Some(from);
-        let partitions = Vec::from_iter(is_changed.then_some((PARTITION, from)));
+        let partitions = Vec::from_iter(is_changed.then_some((at, from)));
         self.exchange(
             &json!({"kind": "fetch", "committed": true, "partitions": partitions}),
             &json!({"kind": "fetch", "partitions": [partition]}),
         );
     }
 
-    fn exchange(&mut self, request: &Value, answer: &Value) {
-        let exchange = self.lines.len() / 2;
-        let events = [
-            json!({"event": "asked", "exchange": exchange, "request": request}),
-            json!({"event": "answered", "exchange": exchange, "answer": answer}),
-        ];
-        self.lines.extend(events.map(|it| it.to_string()));
+    pub(crate) fn exchange(&mut self, request: &Value, answer: &Value) {
+        let exchange = self.ask(request);
+        self.answer(exchange, Some(answer));
+    }
+
+    pub(crate) fn ask(&mut self, request: &Value) -> usize {
+        self.exchanges += 1;
+        let event = json!({"event": "asked", "exchange": self.exchanges, "request": request});
+        self.lines.push(event.to_string());
+        self.exchanges
+    }
+
+    /// Without an answer, the connection closes.
+    pub(crate) fn answer(&mut self, exchange: usize, answer: Option<&Value>) {
+        let event = match answer {
+            Some(answer) => json!({"event": "answered", "exchange": exchange, "answer": answer}),
+            None => json!({"event": "lost", "exchange": exchange}),
+        };
+        self.lines.push(event.to_string());
     }
 }
 

@@ -12,11 +12,16 @@ use crate::history::Batch;
 const TIME: i64 = 1_767_261_600_000;
 
 pub(crate) fn segment(log: &[Batch]) -> Vec<u8> {
-    log.iter().flat_map(encoded).collect()
+    later_segment(log, 0)
 }
 
-fn encoded(batch: &Batch) -> Vec<u8> {
-    let time = Timestamp::from_millis(TIME);
+/// With timestamps that are later by this many milliseconds.
+pub(crate) fn later_segment(log: &[Batch], delay: i64) -> Vec<u8> {
+    let time = Timestamp::from_millis(TIME + delay);
+    log.iter().flat_map(|it| encoded(it, time)).collect()
+}
+
+fn encoded(batch: &Batch, time: Timestamp) -> Vec<u8> {
     let producer = batch.is_transactional().then(|| BatchProducer {
         producer_id: ProducerId::new(batch.producer.0),
         producer_epoch: ProducerEpoch::new(batch.producer.1),

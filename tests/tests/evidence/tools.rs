@@ -1,7 +1,8 @@
 //! Runs the three commands on generated files.
 
+use std::ffi::OsStr;
 use std::fs;
-use std::path::Path;
+use std::net::SocketAddr;
 use std::process::Command;
 
 use fencepost_tests::program::program;
@@ -16,9 +17,13 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    fn of(arguments: &[&str], file: &Path, flags: &[&str]) -> Self {
+    fn of(arguments: &[&str], subject: impl AsRef<OsStr>, flags: &[&str]) -> Self {
         let mut command = Command::new(program());
-        command.args(arguments).arg(file).args(flags).arg("--json");
+        command
+            .args(arguments)
+            .arg(subject)
+            .args(flags)
+            .arg("--json");
         let output = command.output().expect("the program runs");
         let report = Self {
             code: output.status.code().expect("an exit code"),
@@ -77,6 +82,12 @@ pub(crate) fn audit(segments: &[Vec<u8>]) -> Report {
         fs::write(path, bytes).expect("the directory is writable");
     }
     Report::of(&["txn", "audit", "--files"], directory.path(), &[])
+}
+
+/// Audits the last hour of the topic `orders`.
+pub(crate) fn audit_last(broker: SocketAddr) -> Report {
+    let flags = ["--last", "1h", "--bootstrap", &broker.to_string()];
+    Report::of(&["txn", "audit"], "orders", &flags)
 }
 
 /// The search for a trace is not the subject here, so it is cut short.

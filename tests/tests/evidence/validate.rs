@@ -84,8 +84,10 @@ fn require_report(
     }
     let text = recording.lines.join("\n");
     let report = validate(&text, history.is_tv2, rng.u8(..4) == 0);
+    // The consumer has read to the end, so it is no report that it has not.
+    let mut limitations = report.json["limitations"].as_array().into_iter().flatten();
     report.require(
-        report.code != 0 || report.has("/limitations"),
+        report.code != 0 || limitations.any(|it| it["kind"] != "unfetched-records"),
         "a report",
         &text,
     )?;
