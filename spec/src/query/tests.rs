@@ -340,7 +340,7 @@ fn the_manual_documents_every_word() {
     // Every other piece is in backticks.
     let code = Vec::from_iter(page.split('`').skip(1).step_by(2)).join(" ");
     let words = |text: &str| {
-        let text = text.to_lowercase().replace('_', "").replace(" is ", " ");
+        let text = text.to_lowercase().replace('_', "");
         format!(
             " {} ",
             Vec::from_iter(
@@ -356,7 +356,8 @@ fn the_manual_documents_every_word() {
     expected.extend(Stage::ALL.map(|it| format!("{it:?}")));
     expected.extend(TransactionState::ALL.map(|it| format!("{it:?}")));
     expected.extend(MetadataField::ALL.map(|it| format!("{it:?}")));
-    let code = words(&code);
+    // `is` may stand within a phrase.
+    let code = words(&code) + &words(&code.replace(" is ", " "));
     expected.retain(|it| !code.contains(&words(it)));
     assert_eq!(expected, [""; 0]);
 }
