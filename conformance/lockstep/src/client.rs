@@ -2,7 +2,7 @@
 
 use super::edge::{same_messages, taken};
 use super::{Counters, Exclusion, Lockstep, Mismatch};
-use crate::actors::{ClientOutput, EMPTY_TRANSACTIONS, has_empty_transactions};
+use crate::actors::ClientOutput;
 use fencepost_spec::client::{ClientContext, Producer};
 use fencepost_spec::step::{Out, Step};
 use fencepost_spec::types::ProducerIndex;
@@ -35,11 +35,7 @@ impl Lockstep {
             tally.exclusions.meet(Exclusion::Client(*gap));
         }
         let expected = out.messages.to_vec();
-        let is_empty = has_empty_transactions(ctx.workload);
-        if is_empty {
-            tally.exclusions.adapt(EMPTY_TRANSACTIONS);
-        }
-        let is_left_out = is_empty || output.gaps.iter().any(|gap| gap.leaves_out());
+        let is_left_out = output.gaps.iter().any(|gap| gap.leaves_out());
         if self.compares && !is_left_out {
             same_messages(expected, output.messages)?;
         }

@@ -14,18 +14,6 @@ pub(super) fn is_compacted(model: &Partition) -> bool {
     has_gap || model.log.iter().any(|it| it.kind == RecordKind::Emptied)
 }
 
-/// Whether the model's snapshot has a transaction open that its cleaner has removed. Recovery would then reopen it. A real cleaner
-/// touches only closed segments, each of which ends with a snapshot.
-pub(super) fn has_outdated_snapshot(model: &Partition) -> bool {
-    let producers = model.snapshot.iter().flat_map(|it| &it.producers);
-    let mut open = producers.filter_map(|it| it.open);
-    open.any(|first| {
-        model
-            .record_at(first)
-            .is_none_or(|it| it.kind == RecordKind::Emptied)
-    })
-}
-
 /// Replaces what production's cleaner has left, and the state recovered from that, by what the model's has left.
 pub(super) fn align(model: &Partition, found: &mut Partition) {
     if !is_compacted(model) {

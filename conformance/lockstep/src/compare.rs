@@ -112,7 +112,11 @@ fn abstract_into(
         && !since.is_some_and(Since::kept_offsets)
     {
         let at = usize::from(frame.scenario.partitions);
-        differs |= replace(&mut state.partitions[at], offsets.abstract_partition()?);
+        let mut found = offsets.abstract_partition()?;
+        if frame.scenario.pace.apply_lag {
+            found.applied = state.partitions[at].applied;
+        }
+        differs |= replace(&mut state.partitions[at], found);
         let group = Some(offsets.abstract_group()?.into());
         differs |= state.group != group;
         state.group = group;

@@ -1,7 +1,7 @@
 //! Crash points. For every durable write of every step, the process crashes before, during and right after the write. The state
 //! recovered from the bytes alone must equal the result of the model's load or recovery at that point.
 
-use super::compacted::{align, has_outdated_snapshot};
+use super::compacted::align;
 use super::compare::{forget_batches, refused, takes_snapshots};
 use super::{Lockstep, Mismatch};
 use crate::actors::{Difference, Frame, Moment, Production, RecoveredPartition, Write};
@@ -195,9 +195,6 @@ fn crash_at(
                 Moment::After => taken.model.1,
             };
             let expected = recovered_partition(frame, state, *partition);
-            if has_outdated_snapshot(&expected.partition) {
-                return Ok(None);
-            }
             let lags = frame.scenario.pace.apply_lag;
             let applied = lags.then_some(expected.partition.applied);
             let found = before.partitions_after_crash(after, write, moment, applied)?;

@@ -179,7 +179,7 @@ impl Batches {
         self.has_gap |= given_up.is_some_and(|batch| batch.number.is_some());
     }
 
-    fn remove(&mut self, id: BatchId) -> Option<Batch> {
+    pub(super) fn remove(&mut self, id: BatchId) -> Option<Batch> {
         let at = self.queue.iter().position(|batch| batch.id == id)?;
         Some(self.queue.remove(at))
     }
@@ -198,7 +198,12 @@ impl Batches {
         std::mem::take(&mut self.queue)
     }
 
-    /// Restarts the sequences for a new epoch. No queued batch has been sent.
+    /// Treats every batch as unsent, so that it gets a new sequence.
+    pub(super) fn renumber(&mut self) {
+        self.queue.iter_mut().for_each(|batch| batch.number = None);
+    }
+
+    /// Restarts the sequences for a new epoch.
     pub(super) fn restart(&mut self) {
         self.last_acked = None;
         self.rewind();

@@ -3,7 +3,7 @@
 //! No coordinator knows its epoch, so it bumps the epoch itself when a failed batch leaves a sequence in doubt. Source: KIP-98,
 //! KIP-360, KAFKA-14034.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::batches::Batches;
 use super::errors::{Api, Class, classify};
@@ -21,6 +21,7 @@ const INIT: Request = Request::InitProducerId { expected: None };
 ///
 /// It has the inputs and effects of a [`TransactionManager`](super::TransactionManager). [`Call::InitTransactions`] requests its
 /// producer ID, [`Call::Send`] is valid from then on, and the other calls are rejected. Its batches are not transactional.
+/// When it sends a batch again under a new epoch, the caller discards responses to the earlier send.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct IdempotentProducer {
     state: State,
@@ -31,6 +32,8 @@ pub struct IdempotentProducer {
     fatal_error: Option<Cause>,
     epoch_bump_required: bool,
     batches: BTreeMap<TopicPartition, Batches>,
+    /// The incomplete batches behind which another has been acknowledged.
+    overtaken: BTreeSet<BatchId>,
 }
 
 impl IdempotentProducer {
@@ -45,6 +48,7 @@ impl IdempotentProducer {
             fatal_error: None,
             epoch_bump_required: false,
             batches: BTreeMap::new(),
+            overtaken: BTreeSet::new(),
         }
     }
 
@@ -199,7 +203,10 @@ impl IdempotentProducer {
         let api = Api::Produce;
         match classify(api, code) {
             Class::Success => {
-                batches.acknowledge(batch);
+                let earlier = batches.queue().iter().map(|it| it.id);
+                self.overtaken.extend(earlier.take_while(|it| *it != batch));
+                self.overtaken.remove(&batch);
+                batches.remove(batch);
                 effects.push(Effect::BatchFinished {
                     partition,
                     batch,
@@ -208,6 +215,11 @@ impl IdempotentProducer {
             }
             Class::Retry | Class::FindAndRetry => batches.retry(batch),
             Class::OutOfOrder if may_close => batches.retry(batch),
+            // None of the partition's batches is in the log, so they can start again under a new epoch.
+            Class::OutOfOrder if !self.overtaken.contains(&batch) => {
+                batches.renumber();
+                self.bump(effects);
+            }
             Class::OutOfOrder | Class::Abortable | Class::AbortableWithBump => {
                 self.fail_batch(partition, batch, Cause::Answered { api, code }, effects);
             }
@@ -230,7 +242,8 @@ impl IdempotentProducer {
             return;
         };
         self.epoch_bump_required |= failed.number.is_some();
-        batches.give_up(batch);
+        batches.remove(batch);
+        self.overtaken.remove(&batch);
         effects.push(Effect::BatchFinished {
             partition,
             batch,
@@ -241,6 +254,7 @@ impl IdempotentProducer {
     fn fatal(&mut self, cause: Cause, effects: &mut Vec<Effect>) {
         (self.state, self.fatal_error) = (State::FatalError, Some(cause));
         self.epoch_bump_required = false;
+        self.overtaken.clear();
         for (partition, mut batches) in std::mem::take(&mut self.batches) {
             let failed = batches.take_all().into_iter();
             effects.extend(failed.map(|batch| Effect::BatchFinished {
@@ -251,13 +265,16 @@ impl IdempotentProducer {
         }
     }
 
-    /// Renumbering a batch that was sent could write it twice, so the bump waits until none is left. It restarts the sequences of
-    /// every partition (KAFKA-12152).
+    /// Renumbering a batch that may be in the log could write it twice, so this bump waits until none is left.
     fn bump_if_drained(&mut self, effects: &mut Vec<Effect>) {
         let mut queued = self.batches.values().flat_map(Batches::queue);
-        if !self.epoch_bump_required || queued.any(|it| it.number.is_some()) {
-            return;
+        if self.epoch_bump_required && queued.all(|it| it.number.is_none()) {
+            self.bump(effects);
         }
+    }
+
+    /// Restarts the sequences of every partition (KAFKA-12152).
+    fn bump(&mut self, effects: &mut Vec<Effect>) {
         self.epoch_bump_required = false;
         self.batches.values_mut().for_each(Batches::restart);
         let bumped = self.producer.and_then(|producer| {
@@ -269,7 +286,8 @@ impl IdempotentProducer {
         });
         match bumped {
             Some(_) => self.producer = bumped,
-            None => self.request_producer_id(Backoff::None, effects),
+            None if self.state == State::Ready => self.request_producer_id(Backoff::None, effects),
+            None => {}
         }
     }
 
@@ -278,7 +296,10 @@ impl IdempotentProducer {
             return;
         };
         for (partition, batches) in &mut self.batches {
-            while (!self.epoch_bump_required || batches.has_retry())
+            // A batch of the new epoch would fence those of an older one.
+            let mut sent = batches.queue().iter().filter_map(|it| it.number);
+            let holds_new = self.epoch_bump_required || sent.any(|it| it.producer != producer);
+            while (!holds_new || batches.has_retry())
                 && let Some(batch) = batches.next_to_send(producer)
                 && let Some(number) = batch.number
             {

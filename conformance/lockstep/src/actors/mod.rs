@@ -18,7 +18,6 @@ mod replica;
 
 pub use broker::{Broker, Sending};
 pub use client::{Client, ClientInput, ClientOutput, Gap};
-pub(crate) use client::{EMPTY_TRANSACTIONS, has_empty_transactions};
 pub use limits::THIRD_COPY;
 pub(crate) use limits::adaptation;
 pub use offsets::Offsets;

@@ -300,7 +300,7 @@ impl Production {
         };
         let (Some(replica), Some(old)) = (after.replicas().get(at), known.replicas().get(at))
         else {
-            return offsets_after_crash((after, known), batch, moment);
+            return offsets_after_crash((after, known), batch, moment, applied);
         };
         let end = batch.map_or(replica.core()?.log().end_offset(), RecordBatch::base_offset);
         let mut disk = Disk::below(
@@ -336,6 +336,7 @@ fn offsets_after_crash(
     (after, known): (&Production, &Production),
     batch: Option<&RecordBatch>,
     moment: Moment,
+    applied: Option<Offset>,
 ) -> Result<Vec<RecoveredPartition>, Difference> {
     let missing = || Difference::Missing("batch of the offsets partition".to_owned());
     let (offsets, known) = (after.offsets(), known.offsets());
@@ -349,8 +350,10 @@ fn offsets_after_crash(
         let mut disk = disk.clone();
         disk.log.extend_from_slice(&cut);
         let offsets = offsets.recovered(&disk)?;
+        let mut partition = offsets.abstract_partition()?;
+        partition.applied = applied.unwrap_or(partition.applied);
         Ok(RecoveredPartition {
-            partition: offsets.abstract_partition()?,
+            partition,
             offsets: Some(offsets.abstract_offsets()?),
         })
     });

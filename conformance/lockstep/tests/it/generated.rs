@@ -6,20 +6,10 @@ mod scenario_text;
 use fencepost::client::{Api, Class};
 use fencepost_lockstep::map::impl_error;
 use fencepost_lockstep::sample_runs;
-use fencepost_spec::client::{ErrorClass, Item, classify};
+use fencepost_spec::client::{ErrorClass, classify};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::RequestKind;
-use fencepost_spec::scenario::{RuleSet, Scenario};
 use scenario_text::{for_all, nightly};
-
-/// Scenarios that lockstep's application cannot run on the production client.
-fn is_not_driven(scenario: &Scenario) -> bool {
-    scenario.pace.apply_lag && scenario.offsets
-        || scenario.workloads.iter().any(|it| {
-            it.transactional_id.is_none() && it.inputs > 0
-                || it.items.iter().skip(1).any(|it| *it == Item::FetchOffset)
-        })
-}
 
 fn agree(seed: u64, cases: u64) {
     const STEPS: usize = 150;
@@ -27,9 +17,6 @@ fn agree(seed: u64, cases: u64) {
         let entry = text.entry().expect("a scenario");
         // Production does not have the rules that a `rule` line changes.
         let entry = entry.without_settings();
-        if is_not_driven(&entry.scenario(RuleSet::Tv2)) {
-            return Ok(());
-        }
         let runs = entry.runs.iter().map(|(rules, _)| (entry, *rules));
         sample_runs(runs, STEPS)
             .map(drop)

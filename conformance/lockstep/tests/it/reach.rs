@@ -120,7 +120,6 @@ fn the_search_continues_after_an_adapted_step() {
             "like: offsets-only;faults: none;replication: in steps",
             "before its log is replicated",
         ),
-        ("P: id 0", "transactions are empty"),
     ] {
         let run = run_case(scenario(text), RuleSet::Tv2, Options::default());
         assert_eq!(run.divergence, None, "{text}");

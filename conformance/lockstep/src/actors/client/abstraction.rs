@@ -1,6 +1,6 @@
 //! The production client as the model's producer.
 
-use super::{Client, Running, StepContext, has_empty_transactions};
+use super::{Client, Running, StepContext};
 use crate::actors::{Difference, Frame};
 use crate::map::{self, Unmapped};
 use fencepost::client::{Request, State};
@@ -22,7 +22,6 @@ impl Client {
         let context = StepContext::new(frame, model.index);
         match self {
             Self::LeftOut(_) => Ok(model.clone()),
-            Self::Unstarted if has_empty_transactions(context.workload) => Ok(model.clone()),
             Self::Unstarted => Ok(Producer {
                 phase: Phase::Unstarted,
                 identity: context.seeded_identity(),

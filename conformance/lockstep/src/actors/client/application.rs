@@ -4,8 +4,10 @@ use super::driver::{batch_id, partition_of};
 use super::{ClientInput, ClientOutput, Ended, Gap, Running, StepContext};
 use crate::actors::Difference;
 use crate::actors::offsets::consumer::Consumer;
-use crate::map::{DATA_TOPIC, GROUP, cluster_version};
-use fencepost::client::{Call, ConsumerGroupMetadata, Input, OffsetAndMetadata, State};
+use crate::map::{self, DATA_TOPIC, GROUP, cluster_version};
+use fencepost::client::{
+    Api, Call, Cause, ConsumerGroupMetadata, Input, OffsetAndMetadata, Response, State,
+};
 use fencepost::types::{GenerationId, GroupId, MemberId, Offset as ImplOffset, TopicPartition};
 use fencepost_spec::client::{Item, Outcome, Phase, Workload};
 use fencepost_spec::message::Message;
@@ -18,7 +20,18 @@ impl Running {
         context: StepContext<'_>,
         output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
-        self.drive(context, Input::Call(Call::InitTransactions), output)?;
+        let init = Input::Call(Call::InitTransactions);
+        match context.seeded.filter(|_| context.is_initialized) {
+            None => self.drive(context, init, output)?,
+            Some((identity, _)) => {
+                self.core.step(init);
+                self.core
+                    .step(Input::Answered(Response::Identity(map::identity(
+                        identity,
+                    )?)));
+                self.skip_seeded_records(context)?;
+            }
+        }
         self.proceed(context, output)
     }
 
@@ -73,6 +86,9 @@ impl Running {
         context: StepContext<'_>,
         output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
+        if self.is_consumed {
+            return Ok(Some(Ended::Closed(Phase::Done)));
+        }
         if self.core.is_idempotent() {
             return self.proceed_idempotent(context, output);
         }
@@ -106,10 +122,7 @@ impl Running {
                     self.drive(context, Input::Call(Call::BeginTransaction), output)?;
                     true
                 }
-                State::InTransaction => match self.consumed_all(context.workload) {
-                    true => return Ok(Some(Ended::Closed(Phase::Done))),
-                    false => self.next_item(context, output)?,
-                },
+                State::InTransaction => self.next_item(context, output)?,
                 // The external decision is final, so the application cannot abort a resumed transaction instead.
                 State::AbortableError if !self.is_taking_over() => self.abort(context, output)?,
                 State::AbortableError | State::FatalError => {
@@ -170,7 +183,7 @@ impl Running {
         output: &mut ClientOutput,
     ) -> Result<bool, Difference> {
         let most = usize::from(context.workload.max_in_flight);
-        if self.waits() || self.in_flight().count() + self.core.unsent() >= most {
+        if self.waits() || self.in_flight().count() >= most || self.core.unsent() > 0 {
             return Ok(false);
         }
         match context.workload.items.get(usize::from(self.item)) {
@@ -222,21 +235,25 @@ impl Running {
         context: StepContext<'_>,
         output: &mut ClientOutput,
     ) -> Result<bool, Difference> {
-        while !self.sent.is_empty() {
+        let batch_failed = matches!(
+            self.core.manager().and_then(|it| it.last_error()),
+            Some(
+                Cause::BatchExpired
+                    | Cause::Answered {
+                        api: Api::Produce,
+                        ..
+                    }
+            )
+        );
+        while batch_failed && !self.sent.is_empty() {
             output.gaps.push(Gap::GivenUpTogether);
             self.expire(context, 0, output)?;
         }
-        if self.waits() {
+        if self.waits() || !self.sent.is_empty() {
             return Ok(false);
         }
         self.end(context, TransactionResult::Abort, output)?;
         Ok(true)
-    }
-
-    /// Whether all input is consumed: an offset was fetched, and it is at the end of the input.
-    pub(super) fn consumed_all(&self, workload: &Workload) -> bool {
-        let consumes = workload.items.contains(&Item::FetchOffset);
-        consumes && self.item > 0 && self.position.0 >= workload.inputs
     }
 
     /// Whether there is a next transaction and its transaction version is already selected.

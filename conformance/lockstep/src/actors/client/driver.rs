@@ -162,7 +162,7 @@ pub(super) fn batch_id(txn: u8, item: u8) -> BatchId {
 
 /// The payload of a script item's record.
 pub(super) fn payload(workload: &Workload, position: Payload, batch: BatchId) -> Payload {
-    if workload.inputs > 0 {
+    if workload.inputs > 0 && workload.transactional_id.is_some() {
         position
     } else {
         // The item index is the low byte of the batch ID.

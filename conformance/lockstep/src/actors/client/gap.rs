@@ -9,7 +9,7 @@ pub enum Gap {
     Idempotent,
     /// Everything after an abandoned TxnOffsetCommit.
     GivenUpOffsets,
-    /// Everything after an upgrade that the client learns of during an epoch bump.
+    /// Everything after an upgrade that the client learns of during an epoch bump or an empty transaction.
     LateUpgrade,
     /// Coordinator lookup.
     Lookup,
@@ -53,7 +53,9 @@ impl Gap {
             Self::TwoPhase => "two-phase commit client",
             Self::Idempotent => "client without a transactional ID",
             Self::GivenUpOffsets => "client after an abandoned TxnOffsetCommit",
-            Self::LateUpgrade => "client after an upgrade during an epoch bump",
+            Self::LateUpgrade => {
+                "client after an upgrade during an epoch bump or an empty transaction"
+            }
             Self::Lookup => "client's FindCoordinator",
             Self::EarlyCopy => "client's out-of-order batch retry",
             Self::AskedInError => "client's retry after an abortable error",
@@ -70,7 +72,7 @@ impl Gap {
                 "production, like Kafka, retries until it gets a response; the model's client aborts"
             }
             Self::LateUpgrade => {
-                "production starts TV2 with the bumped epoch; the model's client bumps it again"
+                "the model's client bumps its epoch before TV2, and production does not at that point"
             }
             Self::Lookup => {
                 "the model has no coordinator lookup, so the harness responds immediately"

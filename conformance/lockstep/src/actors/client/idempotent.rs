@@ -8,20 +8,20 @@ use fencepost_spec::client::Phase;
 use fencepost_spec::types::PartitionIndex;
 
 impl Running {
-    /// Runs the script until it needs a response. It keeps sending during an epoch bump, so the client must hold those batches.
+    /// Runs the script until it needs a response. It sends one more batch during an epoch bump, which the client must hold.
     pub(super) fn proceed_idempotent(
         &mut self,
         context: StepContext<'_>,
         output: &mut ClientOutput,
     ) -> Result<Option<Ended>, Difference> {
-        if self.is_rejected || self.core.state() == State::FatalError {
+        if self.core.state() == State::FatalError {
             return Ok(Some(Ended::Closed(Phase::Fatal)));
         }
         let workload = context.workload;
         while self.core.state() == State::Ready {
             let is_sent = usize::from(self.item) == workload.items.len();
             let is_flushed = is_sent && self.sent.is_empty() && !self.waits();
-            if is_flushed || workload.transactions == 0 || self.consumed_all(workload) {
+            if is_flushed || workload.transactions == 0 {
                 return Ok(Some(Ended::Closed(Phase::Done)));
             }
             if !self.next_item(context, output)? {

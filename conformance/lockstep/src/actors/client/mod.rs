@@ -18,7 +18,7 @@ mod two_phase;
 
 pub use gap::Gap;
 
-use super::{Difference, Excluded, Frame};
+use super::{Difference, Frame};
 use crate::map::Topics;
 use driver::Sent;
 use fencepost::client::Input;
@@ -29,19 +29,6 @@ use fencepost_spec::scenario::Granularity;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{Manager, Seed};
 use machine::Machine;
-
-/// The exclusion of a client that [has empty transactions](has_empty_transactions).
-pub(crate) const EMPTY_TRANSACTIONS: Excluded = Excluded {
-    what: "client whose transactions are empty",
-    reason: "production, like Kafka, skips EndTxn (KAFKA-5260); the model's client sends it",
-};
-
-/// Whether the script ends transactions that have neither a record nor an offset.
-pub(crate) fn has_empty_transactions(workload: &Workload) -> bool {
-    workload.transactional_id.is_some()
-        && workload.transactions > 0
-        && workload.items.iter().all(|it| *it == Item::FetchOffset)
-}
 
 /// A producer instance.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -85,8 +72,8 @@ pub struct Running {
     outcome: [Outcome; 3],
     /// The outcome of the transaction that it has resumed (KIP-939).
     takeover: Outcome,
-    /// Whether a batch without a transaction was rejected, after which the application closes.
-    is_rejected: bool,
+    /// Whether the offset that it has fetched is at the end of the input.
+    is_consumed: bool,
     /// Whether its consumer is waiting for an OffsetFetch response.
     fetching: bool,
     /// The in-flight request's number, its attempt, and whether it has been retried.
@@ -108,6 +95,8 @@ struct StepContext<'a> {
     /// Whether requests carry their attempt number.
     tagged: bool,
     may_upgrade: bool,
+    /// Whether the producer has its producer ID before it starts.
+    is_initialized: bool,
     /// What the external transaction manager has stored and decided.
     manager: Manager,
     /// The producer ID and epoch with which this producer has already written up to a sequence of p0.
@@ -125,6 +114,9 @@ impl<'a> StepContext<'a> {
             version: frame.before.version,
             tagged: frame.scenario.granularity == Granularity::E2,
             may_upgrade: frame.before.budgets.left(Fault::Upgrade) > 0,
+            is_initialized: frame.before.producers[usize::from(index.0)]
+                .first_identity
+                .is_some(),
             manager: frame.before.manager,
             seeded: match frame.scenario.seed {
                 Seed::SequenceAt(last) if index.0 == 0 => {
@@ -194,9 +186,6 @@ impl Client {
     ) -> Result<ClientOutput, Difference> {
         let context = StepContext::new(frame, index);
         let mut output = ClientOutput::default();
-        if has_empty_transactions(context.workload) {
-            return Ok(output);
-        }
         let ended = match (&mut *self, input) {
             (Self::LeftOut(gap), _) => {
                 output.gaps.push(*gap);
@@ -233,9 +222,11 @@ impl Client {
         let Self::Running(client) = self else {
             return Ok(());
         };
+        let is_empty = workload.transactional_id.is_some()
+            && workload.items.iter().all(|it| *it == Item::FetchOffset);
         if let Some(upgraded) = client.upgraded.take() {
             client.core = *upgraded;
-        } else if client.has_chosen_next_version(workload) {
+        } else if is_empty || client.has_chosen_next_version(workload) {
             *self = Self::LeftOut(Gap::LateUpgrade);
             return Ok(());
         }
@@ -286,7 +277,7 @@ impl Running {
             ending: false,
             outcome: [Outcome::Open; 3],
             takeover: Outcome::Open,
-            is_rejected: false,
+            is_consumed: false,
             fetching: false,
             number: 0,
             attempt: 0,

@@ -5,7 +5,7 @@ use super::driver::{Early, Sent, partition_of};
 use super::{ClientOutput, Running, StepContext};
 use crate::actors::Difference;
 use crate::map::{self, impl_error};
-use fencepost::client::{Api, BatchId, Class, Effect, Input, Request, Response, classify};
+use fencepost::client::{Api, BatchId, Class, Input, Request, Response, classify};
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost_spec::client::Item;
 use fencepost_spec::error_code::ErrorCode;
@@ -63,6 +63,7 @@ impl Running {
                 }
                 self.fetching = false;
                 self.position = *offset;
+                self.is_consumed = offset.0 >= context.workload.inputs;
                 self.generation = Some(*generation);
                 self.item += 1;
                 Ok(())
@@ -195,21 +196,19 @@ impl Running {
             if effects.is_empty() {
                 return self.copy_early(context, &sent, output);
             }
-            let fails = |it: &Effect| {
-                matches!(
-                    it,
-                    Effect::BatchFinished {
-                        outcome: Err(_),
-                        ..
-                    }
-                )
-            };
-            if is_idempotent && effects.iter().any(fails) {
-                self.is_rejected = true;
-                return Ok(());
+        }
+        let producer = self.core.producer();
+        self.drive(context, input, output)?;
+        if is_idempotent && self.core.producer() != producer {
+            // The partition's batches have been sent anew.
+            for it in self
+                .sent
+                .iter_mut()
+                .filter(|it| it.partition == sent.partition)
+            {
+                (it.copies, it.answered) = (1, false);
             }
         }
-        self.drive(context, input, output)?;
         let waits = self.sent.iter_mut().find(|it| it.batch == sent.batch);
         let has_gone = output.messages.len() > said_before;
         if let Some(waits) = waits.filter(|_| !has_gone) {
