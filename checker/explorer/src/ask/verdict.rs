@@ -75,6 +75,10 @@ pub(super) fn not_found(target: Target, condition: &Query, report: &Report) -> M
         } @else {
             h2 { "Never, within the scenario's bounds" }
             p { code { (report.heading) } " was not found in " (states) " states, searched exhaustively." }
+            @if !report.assumptions.is_empty() {
+                p { "This rests on the model's assumptions:" }
+                ul { @for it in &report.assumptions { li { (it) } } }
+            }
         }
         @if delays_requests && condition.names_retriable_error() {
             p { "This scenario delays a request instead of returning a retriable error. Add the line "

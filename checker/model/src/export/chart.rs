@@ -143,6 +143,8 @@ fn label(line: &Line) -> String {
         "offset_commit" => "OffsetCommit",
         "offset_fetch" => "OffsetFetch",
         "append_txn_record" => "log append",
+        "compact" => "log compaction",
+        "promote" => "leader change",
         "commit_record" => "record replicated",
         other => other,
     };
@@ -185,7 +187,10 @@ fn named_sender(line: &Line) -> Option<String> {
 fn notes(step: &traces::Step) -> Vec<(Note, String)> {
     let event = step.summary.split_once(": ").map_or("", |(_, it)| it);
     let event = event.split(['(', ';']).next().unwrap_or(event).trim_end();
-    let fault = step.is_fault.then(|| format!("Fault: {event}"));
+    let fault = step.is_fault.then(|| match event.starts_with("is ") {
+        true => format!("Fault: {} {event}", step.line.actor),
+        false => format!("Fault: {event}"),
+    });
     let faults = fault.into_iter().chain(step.divergence.clone());
     let changes = step.major_changes().map(|it| match it.field.as_str() {
         "last_stable_offset" => (Note::StableOffset, it.to_string()),

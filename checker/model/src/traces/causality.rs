@@ -2,9 +2,9 @@
 
 use super::execution::{Execution, notable_changes};
 use crate::model::Model;
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 
-/// Fills in each step's `depends_on` and `decides`.
+/// Fills in each step's `depends_on`, `is_overtaken` and `decides`.
 ///
 /// A step's action is tried in each earlier state, back to the last one in which it is not enabled. It depends on every step
 /// across which its outcome differs.
@@ -40,7 +40,13 @@ pub(super) fn trace_dependencies<M: Model>(
             }
             after = before;
         }
+        // A request may be disabled for a while, so every state since it was sent is tried.
+        let (actual, sent) = (outcome(at), run.sending_step(at).unwrap_or(at));
+        let is_overtaken = (sent + 1..at)
+            .filter_map(outcome)
+            .any(|it| Some(it) != actual);
         run.steps[at].depends_on = depends_on;
+        run.steps[at].is_overtaken = is_overtaken;
         // A liveness property is not violated by any one step.
         let violates_invariant =
             model.violations(&states[at + 1]) & !model.violations(&states[at]) != 0;
@@ -61,22 +67,51 @@ fn deciding_step(run: &Execution, at: usize) -> Option<usize> {
     })
 }
 
-/// For each step, the length of the shortest chain of dependencies and messages from it to one of `effects`.
-pub(super) fn distances(
-    run: &Execution,
-    effects: impl Iterator<Item = usize>,
-) -> Vec<Option<usize>> {
-    let mut distances = vec![None; run.steps.len()];
-    let mut queue = VecDeque::from_iter(effects.map(|at| (at, 0)));
+/// The direct causes of each step.
+pub(super) struct CausalGraph(Vec<Vec<usize>>);
+
+impl CausalGraph {
+    /// A step's causes are the sender of its message, the steps that determine its outcome, and the last step to change its
+    /// own actor or another that it changes.
+    pub(super) fn of(run: &Execution) -> Self {
+        let mut last_change = HashMap::new();
+        let causes = run.steps.iter().enumerate().map(|(at, step)| {
+            let mut causes = step.depends_on.clone();
+            causes.extend(run.sending_step(at));
+            causes.extend(last_change.get(&step.line.actor));
+            for change in step.changes.iter().filter(|it| !it.is_message()) {
+                causes.extend(last_change.insert(&change.actor, at).filter(|it| *it != at));
+            }
+            causes
+        });
+        Self(causes.collect())
+    }
+
+    /// For each step, the length of the shortest causal chain from it to one of `effects`, if there is one.
+    pub(super) fn distances_to(&self, effects: impl Iterator<Item = usize>) -> Vec<Option<usize>> {
+        distances(&self.0, effects)
+    }
+
+    /// The same for chains from one of `origins` to each step.
+    pub(super) fn distances_from(
+        &self,
+        origins: impl Iterator<Item = usize>,
+    ) -> Vec<Option<usize>> {
+        let mut effects = vec![Vec::new(); self.0.len()];
+        for (effect, causes) in self.0.iter().enumerate() {
+            causes.iter().for_each(|it| effects[*it].push(effect));
+        }
+        distances(&effects, origins)
+    }
+}
+
+fn distances(edges: &[Vec<usize>], starts: impl Iterator<Item = usize>) -> Vec<Option<usize>> {
+    let mut distances = vec![None; edges.len()];
+    let mut queue = VecDeque::from_iter(starts.map(|at| (at, 0)));
     while let Some((at, distance)) = queue.pop_front() {
         if distances[at].is_none() {
             distances[at] = Some(distance);
-            let causes = run.steps[at].depends_on.iter().copied();
-            queue.extend(
-                causes
-                    .chain(run.sending_step(at))
-                    .map(|it| (it, distance + 1)),
-            );
+            queue.extend(edges[at].iter().map(|it| (*it, distance + 1)));
         }
     }
     distances

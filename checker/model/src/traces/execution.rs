@@ -33,6 +33,8 @@ pub struct Step {
     pub satisfies: Vec<String>,
     /// The indexes of the earlier steps that determine its outcome, latest first. Only a replay computes them.
     pub(super) depends_on: Vec<usize>,
+    /// Whether its message was overtaken: had it arrived earlier, the outcome would have differed.
+    pub(super) is_overtaken: bool,
     /// The index of the step that violates an invariant, if this is the last to determine that step's outcome.
     pub(super) decides: Option<usize>,
 }
@@ -56,6 +58,7 @@ impl Execution {
             divergence: None,
             satisfies: Vec::new(),
             depends_on: Vec::new(),
+            is_overtaken: false,
             decides: None,
         };
         let violated: Vec<_> = Id::in_mask(masks[actions.len()]).collect();
@@ -126,6 +129,20 @@ impl Step {
         )
     }
 
+    /// Whether a client can see it: in a partition's log, as an error, or as the outcome of a transaction.
+    pub(super) fn is_observable(&self) -> bool {
+        let mut errors = self.responses.iter().filter_map(|it| it.field("error"));
+        let is_visible = |it: &Change| {
+            let is_outcome = it.field.starts_with("transaction ")
+                && it.after.as_ref().is_some_and(|it| it.ends_with("Told"));
+            is_outcome || is_setback(it) || it.field.starts_with("offset ")
+        };
+        self.rejection().is_some()
+            || errors.any(|error| error != "NONE")
+            || self.line.field("keep_prepared_txn").is_some()
+            || self.changes.iter().any(is_visible)
+    }
+
     /// Its changes to logs, transaction states, and what applications know.
     pub fn major_changes(&self) -> impl Iterator<Item = &Change> {
         const FIELDS: [&str; 5] = [
@@ -143,7 +160,7 @@ impl Step {
 }
 
 /// Whether a producer fails, or a batch loses its verification guard.
-pub(super) fn is_setback(change: &Change) -> bool {
+fn is_setback(change: &Change) -> bool {
     matches!(change.after.as_deref(), Some("Fatal" | "guard is gone"))
 }
 

@@ -1,125 +1,99 @@
-//! Selects the few steps that explain a violation or a condition.
-//!
-//! Steps are ranked by their role, and within a role by their causal distance from the result.
+//! Selects the few steps that explain a violation or a condition, by their place in the run's [`CausalGraph`].
 
-use super::causality::distances;
-use super::execution::{Execution, Step, is_setback};
-use fencepost_spec::properties::Id;
-use fencepost_spec::trace::Change;
+use super::causality::CausalGraph;
+use super::execution::Execution;
+use fencepost_spec::properties::{Id, Kind};
+use std::cmp::Reverse;
 
-/// A message is delayed if it is in flight for more steps than an ordinary round trip takes.
+/// How many overtaken messages are preferred to observable steps.
+const RACES: usize = 2;
+
+/// The steps of an ordinary round trip. A message that arrives sooner is not late.
 const ROUND_TRIP: usize = 5;
 
-/// Why a step matters, most important first.
+/// How a step is related to the result, most important first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
+enum Relation {
     /// The last step, or one that satisfies part of the condition. Never omitted.
-    Required,
-    WritesBlamedRecord,
-    FirstDivergence,
-    Fault,
+    Result,
+    /// It introduces what the result comes from: a fault, a changed rule's first effect, or a record that the property blames.
+    Origin,
     /// The last step to determine the outcome of the violating step.
-    DecidesViolation,
-    DecidingMarker,
-    Rejection,
-    Divergence,
-    /// Another instance resumes a prepared transaction.
-    Takeover,
-    Acknowledgement,
-    Delayed,
-    /// A record is written, or Produce or EndTxn is handled.
-    Write,
-    Transition,
-    Other,
+    Decides,
+    /// One of the overtaken messages that were in flight longest.
+    Race,
+    /// A cause that a client can see, or that a changed rule affects.
+    ObservableCause,
+    /// A cause that handles a request.
+    RequestCause,
+    InternalCause,
+    /// No causal chain leads from it to the result.
+    Unrelated,
 }
 
-/// The indexes of the `count` most important steps, in order.
+/// The indexes of the `count` most important steps, in order. Within a relation, steps nearer to the result or an origin come first.
 pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usize> {
-    let steps = run.steps.len();
-    let delays = (0..steps).filter_map(|at| Some((at - run.sending_step(at)?, at)));
-    // A partition leader's request waits for the previous transaction even in a run without faults.
-    let delays = delays.filter(|(_, at)| run.steps[*at].line.verb != "add_partition_by_broker");
-    let delayed = delays.filter(|(delay, _)| *delay > ROUND_TRIP).max();
+    let steps = 0..run.steps.len();
+    let graph = CausalGraph::of(run);
+    let is_result = |at: usize| at + 1 == steps.end || !run.steps[at].satisfies.is_empty();
+    let to_result = graph.distances_to(steps.clone().filter(|at| is_result(*at)));
+    // A liveness property is violated by the whole last state, not by the step that happens to come last.
+    let is_liveness = property.is_some_and(|id| id.row().kind == Kind::Liveness);
+    let is_cause = |at: usize| is_liveness || to_result[at].is_some();
     let first_divergence = run.steps.iter().position(|it| it.divergence.is_some());
-    let blamed = |partition: &str| -> Vec<u8> {
-        let records = run
-            .blamed
-            .iter()
-            .filter(|(id, it, _)| Some(*id) == property && it == partition);
-        records.map(|(.., offset)| *offset).collect()
+    let is_origin = |at: usize| {
+        first_divergence == Some(at)
+            || writes_blamed_record(run, at, property)
+            || run.steps[at].is_fault
     };
-    let hangs = |partition| {
-        property == Some(Id::L1)
-            && run.final_value(partition, "last_stable_offset")
-                != run.final_value(partition, "high_watermark")
-    };
-    let rank = |at: usize| {
+    let from_origin = graph.distances_from(steps.clone().filter(|at| is_origin(*at)));
+    let is_race = |at: &usize| run.steps[*at].is_overtaken && is_cause(*at) && !is_result(*at);
+    let mut races = Vec::from_iter(steps.clone().filter(is_race));
+    let delay = |at: &usize| run.sending_step(*at).map_or(0, |sent| at - sent);
+    races.retain(|at| delay(at) > ROUND_TRIP);
+    races.sort_by_key(|at| Reverse(delay(at)));
+    races.truncate(RACES);
+    let relation = |at: usize| {
         let step = &run.steps[at];
-        let any = |test: fn(&Change) -> bool| step.changes.iter().any(test);
-        let writes_blamed = appended(step).any(|(p, offset)| blamed(p).contains(&offset));
-        let decides =
-            appended(step).any(|(p, offset)| hangs(p) || blamed(p).iter().any(|it| *it <= offset));
-        let reasons = [
+        let violates = |it: usize| property.is_none_or(|id| run.steps[it].violates.contains(&id));
+        let relations = [
+            (Relation::Result, is_result(at)),
+            (Relation::Origin, is_origin(at)),
+            (Relation::Decides, step.decides.is_some_and(violates)),
+            (Relation::Unrelated, !is_cause(at)),
+            (Relation::Race, races.contains(&at)),
             (
-                Rank::Required,
-                at + 1 == steps || !step.satisfies.is_empty(),
+                Relation::ObservableCause,
+                step.is_observable() || step.divergence.is_some(),
             ),
-            (Rank::WritesBlamedRecord, writes_blamed),
-            (Rank::FirstDivergence, first_divergence == Some(at)),
-            (Rank::Fault, step.is_fault),
-            (
-                Rank::DecidesViolation,
-                step.decides.is_some_and(|it| {
-                    property.is_none_or(|id| run.steps[it].violates.contains(&id))
-                }),
-            ),
-            (
-                Rank::DecidingMarker,
-                decides && step.line.verb.contains("marker"),
-            ),
-            (Rank::Rejection, rejects(step) || any(is_setback)),
-            (Rank::Divergence, step.divergence.is_some()),
-            (
-                Rank::Takeover,
-                step.line.field("keep_prepared_txn").is_some(),
-            ),
-            (Rank::Acknowledgement, any(acknowledges)),
-            (Rank::Delayed, delayed.is_some_and(|(_, it)| it == at)),
-            (
-                Rank::Write,
-                appended(step).next().is_some()
-                    || matches!(&*step.line.verb, "produce" | "end_txn"),
-            ),
-            (Rank::Transition, any(|it| it.field.contains("pending"))),
+            (Relation::RequestCause, step.result.is_some()),
         ];
-        let reason = reasons.into_iter().find(|(_, applies)| *applies);
-        reason.map_or(Rank::Other, |(rank, _)| rank)
+        let found = relations.into_iter().find(|(_, applies)| *applies);
+        found.map_or(Relation::InternalCause, |(relation, _)| relation)
     };
-    let distances = distances(run, (0..steps).filter(|at| rank(*at) == Rank::Required));
+    let distance = |at: usize| {
+        let both = [to_result[at].filter(|_| !is_liveness), from_origin[at]];
+        both.into_iter().flatten().min().unwrap_or(usize::MAX)
+    };
     // Among equals, later steps are closer to the violation.
-    let mut ranked: Vec<_> = (0..steps).rev().map(|at| (rank(at), at)).collect();
-    ranked.sort_by_key(|(rank, at)| (*rank, distances[*at].unwrap_or(usize::MAX)));
-    ranked.truncate(count.max(ranked.partition_point(|(rank, _)| *rank == Rank::Required)));
+    let mut ranked: Vec<_> = steps.clone().rev().map(|at| (relation(at), at)).collect();
+    ranked.sort_by_key(|(relation, at)| (*relation, distance(*at)));
+    ranked.truncate(count.max(ranked.partition_point(|(it, _)| *it == Relation::Result)));
     let mut chosen: Vec<_> = ranked.into_iter().map(|(_, at)| at).collect();
     chosen.sort_unstable();
     chosen
 }
 
-/// The partition and offset of each record that a step appends.
-fn appended(step: &Step) -> impl Iterator<Item = (&str, u8)> {
-    let new = step.changes.iter().filter(|change| change.before.is_none());
-    new.filter_map(|it| Some((&*it.actor, it.field.strip_prefix("offset ")?.parse().ok()?)))
-}
-
-fn rejects(step: &Step) -> bool {
-    let mut errors = step.responses.iter().filter_map(|it| it.field("error"));
-    step.rejection().is_some() || errors.any(|error| error != "NONE")
-}
-
-/// Whether an application learns how its transaction ended.
-fn acknowledges(change: &Change) -> bool {
-    change.field.starts_with("transaction ")
-        && change.after.as_ref().is_some_and(|it| it.ends_with("Told"))
+fn writes_blamed_record(run: &Execution, at: usize, property: Option<Id>) -> bool {
+    let mut blamed = run.blamed.iter().filter(|it| Some(it.0) == property);
+    blamed.any(|(_, partition, offset)| {
+        let field = format!("offset {offset}");
+        let mut new = run.steps[at]
+            .changes
+            .iter()
+            .filter(|it| it.before.is_none());
+        new.any(|it| it.actor == *partition && it.field == field)
+    })
 }
 
 #[cfg(test)]
@@ -136,5 +110,14 @@ mod tests {
         let brief = text::brief(&run, Some(Id::S7));
         let note = "pending: removed (was appending CompleteAbort); this determines the outcome of step 22";
         assert!(brief.contains(note), "{brief}");
+    }
+
+    #[test]
+    fn a_late_request_is_a_key_step_because_its_outcome_depends_on_the_delay() {
+        let trace = Trace::read("S7_late_bump_tv1.trace".as_ref()).expect("a built-in trace");
+        let run = replay(&trace).expect("it replays").execution;
+        let is_bump = |at: &usize| run.steps[*at].line.field("expected").is_some();
+        let bump = key_steps(&run, Some(Id::S7), 4).into_iter().find(is_bump);
+        assert!(bump.is_some_and(|at| run.steps[at].is_overtaken));
     }
 }
