@@ -34,10 +34,10 @@ impl GroupCoordinator {
             Ok(()) => None,
         };
         if let Some(code) = refused {
-            return vec![Output::reply(
-                join.request,
-                membership::not_joined(code, join.member_id.clone()),
-            )];
+            // An empty KIP-848 group may have been deleted already, and its tombstones must reach the log.
+            let answer = membership::not_joined(code, join.member_id.clone());
+            effects.push(Output::reply(join.request, answer));
+            return effects;
         }
         let config = self.config;
         let group = self.groups.entry(join.group.clone()).or_default();

@@ -53,6 +53,34 @@ fn members_of_both_protocols_share_the_partitions() {
     assert_eq!(party.host.value().state(), ConsumerGroupState::Stable);
 }
 
+#[test]
+fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
+    let mut party = Party::new(1);
+    party.send(&joining("new", "a")).expect("joins");
+    party.send(&beating("new", -1)).expect("leaves");
+    let before = party.host.group.partition().log().end_offset();
+    let stale = Classic {
+        id: "stale".to_owned(),
+        ..Classic::default()
+    };
+    let effects = party
+        .host
+        .step(Input::JoinGroup(stale.join("a", RequestId(1))));
+    let logged = effects.iter().find_map(|effect| match effect {
+        Effect::Append(batch) => Some((batch.base_offset(), batch.next_offset())),
+        _ => None,
+    });
+    assert_eq!(
+        logged,
+        Some((before, party.host.group.partition().log().end_offset()))
+    );
+    party.hear(effects);
+    assert_eq!(
+        party.joined(RequestId(1)),
+        Some(Err(ErrorCode::UnknownMemberId))
+    );
+}
+
 /// KIP-429: it keeps consuming while it rejoins, and revokes only the reassigned partitions.
 #[test]
 fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
