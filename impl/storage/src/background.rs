@@ -20,7 +20,7 @@ use crate::logs::{Logs, SharedLog, read, remove_topic, write};
 use crate::metadata::{Metadata, MetadataImage, PartitionId};
 use crate::reserve;
 use crate::segments::{self, StoredLog};
-use crate::settings::Defaults;
+use crate::settings::{Defaults, METADATA_TOPIC_ID};
 
 /// Which dirty logs a checkpoint stores.
 #[derive(Clone, Copy, Debug)]
@@ -450,9 +450,24 @@ impl Background {
     /// checkpoint removes the files.
     #[must_use]
     pub fn expired(&self, now: Timestamp) -> Vec<(PartitionId, Offset)> {
+        // A config takes effect when it is acknowledged, long before the checkpoint that applies it.
+        let mut changed = BTreeMap::new();
+        let mut note_changes = |chunk: &Chunk| {
+            for entry in &chunk.entries {
+                if let Entry::Metadata(Metadata::TopicConfigured { id, config }) = entry {
+                    changed.insert(*id, config.clone());
+                }
+            }
+        };
+        self.chunks.iter().for_each(&mut note_changes);
+        self.logs.backlog.peek(note_changes);
+        let applied = |id| self.metadata.topics.get(&id).map(|it| &it.config);
+        let config = |id| changed.get(&id).or_else(|| applied(id));
         let mut expired = Vec::new();
         for (at, log) in self.logs.all() {
-            let settings = self.defaults.of(&self.metadata, at);
+            let settings = self
+                .defaults
+                .with(config(at.topic), config(METADATA_TOPIC_ID));
             let stored = read(&log).stored().clone();
             if !settings.deletes() {
                 continue;

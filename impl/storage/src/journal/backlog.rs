@@ -113,6 +113,12 @@ impl Backlog {
         queue.taken_bytes = bytes;
     }
 
+    /// Visits the queued chunks, oldest first.
+    pub(crate) fn peek(&self, visit: impl FnMut(&Chunk)) {
+        let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+        queue.chunks.iter().for_each(visit);
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.chunks.is_empty()

@@ -63,6 +63,27 @@ fn retention_deletes_segments_by_time_and_by_size() {
     assert_eq!(expired(&compacts, 1000), None);
 }
 
+#[test]
+fn retention_obeys_a_config_that_no_checkpoint_has_applied_yet() {
+    let mut storage = stored(&SimDisk::new(1), &[("retention.ms", "100")]);
+    let now = Timestamp::from_millis(1000);
+    for (name, value, logs) in [
+        ("retention.ms", "5000", 0),
+        ("retention.ms", "200", 1),
+        ("cleanup.policy", "compact", 0),
+    ] {
+        let (id, config) = (TOPIC, [(name.into(), value.into())].into());
+        let change = Metadata::TopicConfigured { id, config };
+        storage.journal.append(Entry::Metadata(change));
+        write(&mut storage).unwrap();
+        assert_eq!(
+            storage.background.expired(now).len(),
+            logs,
+            "{name}={value}"
+        );
+    }
+}
+
 /// The log start offset after retention. Each record has its own segment and one of `times`, and was written at
 /// `stored`.
 fn expired_of(times: &[i64], stored: i64, now: i64) -> Option<i64> {
