@@ -204,6 +204,14 @@ impl PartitionLog {
         read
     }
 
+    /// See [`crate::Reader::leader_epoch`].
+    pub(crate) fn leader_epoch(&self, offset: Offset) -> Option<LeaderEpoch> {
+        match self.tail.range(..=offset).next_back() {
+            Some((_, batch)) => batch.header().leader_epoch,
+            None => self.stored.epoch_at(offset),
+        }
+    }
+
     /// See [`crate::Reader::find_time`].
     pub(crate) fn find_time(
         &self,

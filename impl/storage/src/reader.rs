@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use fencepost::batch::RecordBatch;
-use fencepost::types::{Offset, Timestamp};
+use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::findings::Finding;
 use crate::logs::{Logs, read};
@@ -76,6 +76,14 @@ impl Reader {
         };
         let found = read(&log).find_time(&self.logs.files(at), time.as_millis());
         found.inspect_err(|error| self.failed(at, error))
+    }
+
+    /// The leader epoch in which the record at this offset was appended, even if it has been removed since. This reads no file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn leader_epoch(&self, at: PartitionId, offset: Offset) -> Option<LeaderEpoch> {
+        let log = self.logs.get(at)?;
+        read(&log).leader_epoch(offset)
     }
 
     /// The size in bytes and the end offset of a partition's segments.

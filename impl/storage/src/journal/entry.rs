@@ -88,6 +88,13 @@ pub struct Group {
 }
 
 impl Group {
+    /// The entries, in order.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn entries(&self) -> &[Entry] {
+        &self.entries
+    }
+
     /// The position of the last entry, which the writer returns once the group is durable.
     #[must_use]
     pub fn last(&self) -> Position {

@@ -5,10 +5,12 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use fencepost::batch::RecordBatch;
+use fencepost::types::Offset;
 
 use crate::checkpoint::{self, Checkpoint};
 use crate::codec::{put_bytes, take_bytes, take_text};
@@ -31,6 +33,8 @@ struct Source {
     /// Where the part that belongs to the checkpoint ends.
     end: u64,
     is_log: bool,
+    /// The offsets that the remaining batches of a segment may have.
+    offsets: Range<Offset>,
 }
 
 /// The sending side.
@@ -110,10 +114,14 @@ impl Export {
                     files.remove(&Kind::TxnIndex.name(segment.base));
                 }
             }
+            let segments = log.segments.iter();
+            let mut offsets =
+                BTreeMap::from_iter(segments.map(|it| (Kind::Log.name(it.base), it.base..it.end)));
             let present = self.disk.list(&dir)?;
             files.retain(|name, (_, is_log)| *is_log || present.binary_search(name).is_ok());
             self.sources
                 .extend(files.into_iter().map(|(name, (end, is_log))| Source {
+                    offsets: offsets.remove(&name).unwrap_or(Offset::ZERO..Offset::ZERO),
                     path: format!("{dir}/{name}"),
                     file: None,
                     offset: 0,
@@ -142,7 +150,7 @@ impl Source {
             if let Some(first) = batch_length(&bytes).filter(|it| *it > bytes.len()) {
                 bytes = read(first)?;
             }
-            bytes.truncate(intact_prefix(&bytes));
+            bytes.truncate(intact_prefix(&bytes, &mut self.offsets));
             if bytes.is_empty() {
                 return Err(io::Error::new(
                     io::ErrorKind::InvalidData,
@@ -170,14 +178,17 @@ fn batch_length(bytes: &[u8]) -> Option<usize> {
     Some(BATCH_PREFIX + u32::from_be_bytes(*length) as usize)
 }
 
-/// The length of the leading batches that are complete and have a valid checksum.
-fn intact_prefix(bytes: &Bytes) -> usize {
+/// The length of the leading batches that are complete, have a valid checksum and follow each other within `offsets`, which
+/// then starts after them.
+fn intact_prefix(bytes: &Bytes, offsets: &mut Range<Offset>) -> usize {
     let mut end = 0;
     while let Some(next) = batch_length(&bytes[end..]).map(|it| end + it)
         && next <= bytes.len()
-        && RecordBatch::parse(bytes.slice(end..next)).is_ok()
+        && let Ok(batch) = RecordBatch::parse(bytes.slice(end..next))
+        && offsets.start <= batch.base_offset()
+        && batch.next_offset() <= offsets.end
     {
-        end = next;
+        (end, offsets.start) = (next, batch.next_offset());
     }
     end
 }

@@ -15,6 +15,7 @@ mod index;
 mod layout;
 mod limits;
 mod mend;
+mod placement;
 mod producers;
 mod read;
 mod segment;

@@ -77,6 +77,16 @@ impl LogFiles<'_> {
         position: u64,
         max_bytes: usize,
     ) -> io::Result<Batches> {
+        self.batches_after(segment, (position, None), max_bytes)
+    }
+
+    /// As [`Self::batches`], given the offset at which the previous batch ends.
+    fn batches_after(
+        &self,
+        segment: &Segment,
+        from @ (position, _): (u64, Option<i64>),
+        max_bytes: usize,
+    ) -> io::Result<Batches> {
         let file = self.disk.open(&self.path(&Kind::Log.name(segment.base)))?;
         let mut left = segment.log_bytes.saturating_sub(position);
         let mut size = (max_bytes.max(HEADER_LEN) as u64).min(left);
@@ -112,7 +122,14 @@ impl LogFiles<'_> {
                     }
                     error => return Ok(Err(error.to_string())),
                 },
-                (batches, _) => return Ok(Ok(batches)),
+                (mut batches, _) => {
+                    let count = self.count_in_place(segment, file.as_ref(), from, &batches);
+                    if count == 0 && !batches.is_empty() {
+                        return Ok(Err("the batch's offsets overlap another batch's".to_owned()));
+                    }
+                    batches.truncate(count);
+                    return Ok(Ok(batches));
+                }
             }
         }
     }
@@ -138,9 +155,11 @@ impl LogFiles<'_> {
         start: Offset,
         mut visit: impl FnMut(RecordBatch) -> io::Result<bool>,
     ) -> io::Result<u64> {
+        let mut previous_end = None;
         while position < segment.log_bytes {
-            match self.batches(segment, position, SCAN_BYTES)? {
+            match self.batches_after(segment, (position, previous_end.take()), SCAN_BYTES)? {
                 Ok(batches) => {
+                    previous_end = batches.last().map(|it| it.next_offset().get());
                     for batch in batches {
                         position += batch.bytes().len() as u64;
                         if !visit(batch)? {
@@ -169,9 +188,11 @@ impl LogFiles<'_> {
         is_before: impl Fn(&RecordBatch) -> bool,
         may_pass: impl Fn(&Damage) -> bool,
     ) -> io::Result<u64> {
+        let mut previous_end = None;
         while position < segment.log_bytes {
-            match self.batches(segment, position, LOOK_BYTES)? {
+            match self.batches_after(segment, (position, previous_end.take()), LOOK_BYTES)? {
                 Ok(batches) => {
+                    previous_end = batches.last().map(|it| it.next_offset().get());
                     for batch in batches {
                         if !is_before(&batch) {
                             return Ok(position);
@@ -215,7 +236,9 @@ impl LogFiles<'_> {
     ) -> io::Result<Vec<RecordBatch>> {
         let segment = &log.segments[from.segment];
         let batches = self.batches(segment, from.position, max_bytes)?;
-        Ok(batches.map_err(|why| self.damage(segment, from.position, why))?)
+        let batches = batches.map_err(|why| self.damage(segment, from.position, why))?;
+        let restored = batches.into_iter().map(|it| self.restore_epoch(log, it));
+        restored.collect()
     }
 
     /// The first batch that ends after `start` and has a record at or after this time. Corrupt batches are skipped.
@@ -238,7 +261,7 @@ impl LogFiles<'_> {
             if let Ok(found) = self.batches(segment, position, HEADER_LEN)?
                 && let Some(found) = found.into_iter().next()
             {
-                return Ok(Some(found));
+                return self.restore_epoch(log, found).map(Some);
             }
         }
         Ok(None)

@@ -44,6 +44,12 @@ impl StoredLog {
         self.segments.iter().map(|it| it.log_bytes).sum()
     }
 
+    /// The leader epoch in which the record at this offset was appended.
+    pub(crate) fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
+        let begun = self.epochs.partition_point(|(_, start)| *start <= offset);
+        self.epochs[..begun].last().map(|(epoch, _)| *epoch)
+    }
+
     /// Drops segments that lie wholly below `to`.
     pub(crate) fn delete_below(&mut self, to: Offset) {
         self.start = self.start.max(to);

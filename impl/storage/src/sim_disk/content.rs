@@ -121,10 +121,10 @@ impl Content {
     }
 
     /// Corrupts a byte in place, as a failing disk does.
-    pub(super) fn corrupt(&mut self, offset: usize) {
+    pub(super) fn corrupt(&mut self, offset: usize, mask: u8) {
         for bytes in [&mut self.issued, &mut self.durable] {
             if let Some(byte) = bytes.get_mut(offset) {
-                *byte ^= 0x40;
+                *byte ^= mask;
             }
         }
     }

@@ -167,11 +167,19 @@ impl SimDisk {
     /// # Panics
     /// If the file does not exist.
     pub fn corrupt(&self, path: &str, offset: u64) {
+        self.flip_bits(path, offset, 0x40);
+    }
+
+    /// Inverts the bits of `mask` in a byte of a file.
+    ///
+    /// # Panics
+    /// If the file does not exist.
+    pub fn flip_bits(&self, path: &str, offset: u64, mask: u8) {
         let state = &mut *self.state();
         let Some(Node::File(file)) = state.names.get(path) else {
             panic!("there is no file {path}");
         };
-        state.files[file].corrupt(offset as usize);
+        state.files[file].corrupt(offset as usize, mask);
     }
 
     /// Makes the sector that contains this byte unreadable, replacing any previously unreadable sector.

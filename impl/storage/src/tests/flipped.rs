@@ -9,8 +9,8 @@ use fencepost::types::{Offset, Timestamp};
 use super::support::{at, create_topic, open, records, small, write};
 use crate::{Disk, Entry, Fsync, Options, Random, Reader, SimDisk, Storage};
 
-/// Undetectable corruption, outside the batch checksum: a small change of the base offset, and the leader epoch.
-const UNSEEN: [std::ops::Range<u64>; 2] = [7..8, 12..16];
+/// The leader epoch in a batch header. It is restored from the checkpoint, so its corruption hides no batch.
+const EPOCH: std::ops::Range<u64> = 12..16;
 const HEADER: u64 = 61;
 
 /// A log of many batches of two records in three segments, with several index entries in each.
@@ -102,7 +102,7 @@ fn reads_resume_at_the_next_index_entry_after_a_corrupt_header() {
     let places = places(&disk, &batches);
     for number in [0, 66, 129] {
         let (path, position) = &places[number];
-        for byte in (0..HEADER).filter(|byte| !UNSEEN.iter().any(|it| it.contains(byte))) {
+        for byte in (0..HEADER).filter(|byte| !EPOCH.contains(byte)) {
             disk.corrupt(path, position + byte);
             let unread = unread(&storage.reader, &batches);
             assert_eq!(unread[0], number, "byte {byte}");
@@ -119,6 +119,36 @@ fn reads_resume_at_the_next_index_entry_after_a_corrupt_header() {
             disk.corrupt(path, position + byte);
         }
     }
+}
+
+#[test]
+fn every_bit_outside_the_checksum_is_verified_or_restored() {
+    let disk = SimDisk::new(1);
+    let (storage, batches) = many_batches(&disk);
+    let places = places(&disk, &batches);
+    let last_of_segment = places.iter().rposition(|it| it.0 == places[0].0).unwrap();
+    for number in [0, 21, last_of_segment, last_of_segment + 1, 129] {
+        let (path, position) = &places[number];
+        for (byte, bit) in [7, 12, 15]
+            .into_iter()
+            .flat_map(|it| (0..8).map(move |bit| (it, bit)))
+        {
+            disk.flip_bits(path, position + byte, 1 << bit);
+            let expected = Vec::from_iter((!EPOCH.contains(&byte)).then_some(number));
+            assert_eq!(
+                unread(&storage.reader, &batches),
+                expected,
+                "bit {bit} of byte {byte}"
+            );
+            disk.flip_bits(path, position + byte, 1 << bit);
+        }
+    }
+    let findings = storage.reader.take_findings();
+    assert!(
+        findings
+            .iter()
+            .any(|it| it.to_string().contains("corrupt leader epoch"))
+    );
 }
 
 /// Otherwise every fetch at that offset would read a gigabyte.
@@ -165,10 +195,9 @@ fn random_corruption_never_returns_a_wrong_batch() {
             let lies_before = |(it, position): &(String, u64)| it == path && *position <= byte;
             let number = places.iter().rposition(lies_before);
             let in_batch = number.map(|it| byte - places[it].1);
-            let is_unseen = |byte| UNSEEN.iter().any(|it| it.contains(&byte));
-            if !in_batch.is_some_and(is_unseen) && changed.insert((path, byte)) {
+            if changed.insert((path, byte)) {
                 disk.corrupt(path, byte);
-                damaged.extend(number);
+                damaged.extend(number.filter(|_| !in_batch.is_some_and(|it| EPOCH.contains(&it))));
             }
         }
         let unread = unread(&storage.reader, &batches);
