@@ -274,20 +274,6 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
-        case: "ListOffsets for the earliest offset after a restart",
-        kafka: "the leader epoch of the first record",
-        fencepost: "the current leader epoch",
-        reason: "Clients use it to detect truncation, and one node never truncates what they have read.",
-        covers: |it| {
-            it.is("ListOffsets", "LeaderEpoch")
-                && it.kafka == 0
-                && int(&it.fencepost) > 0
-                && find(&it.request.body, "Timestamp")
-                    .iter()
-                    .all(|time| matches!(int(time), -2 | -4))
-        },
-    },
-    Allowed {
         case: "IncrementalAlterConfigs with an undefined operation",
         kafka: "UNKNOWN_SERVER_ERROR",
         fencepost: "INVALID_REQUEST",

@@ -163,6 +163,14 @@ impl NodeConfig {
         self.authorizer.super_users = [super_user.to_owned()].into();
     }
 
+    /// For the simulator: how often transactional IDs, offsets and producers are checked for expiry.
+    #[doc(hidden)]
+    pub fn set_expiry_interval(&mut self, interval: Duration) {
+        self.transactional_id_expiry_interval = interval;
+        self.offset_expiry_interval = interval;
+        self.producer_expiry_interval = interval;
+    }
+
     /// The endpoints that this node advertises to the other members of its cluster.
     pub(crate) fn endpoints(&self) -> Vec<Endpoint> {
         if !self.listeners.is_empty() {

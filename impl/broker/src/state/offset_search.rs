@@ -35,6 +35,14 @@ impl FoundOffset {
         offset: -1,
         leader_epoch: -1,
     };
+
+    fn at(offset: Offset, leader_epoch: Option<LeaderEpoch>) -> Self {
+        Self {
+            offset: offset.get(),
+            leader_epoch: LeaderEpoch::to_wire(leader_epoch),
+            ..Self::NONE
+        }
+    }
 }
 
 /// One partition of a ListOffsets request.
@@ -73,22 +81,35 @@ impl OffsetQuery {
             .zip(replicas.topics.partition_id(&self.at))
             .ok_or(ResponseError::UnknownTopicOrPartition)?;
         let bound = replica.fetch_bound(self.isolation);
-        let found = |offset: Offset| {
-            Lookup::Found(FoundOffset {
-                offset: offset.get(),
-                leader_epoch: replicas.topics.leader_epoch.get(),
-                ..FoundOffset::NONE
-            })
-        };
+        let (log, current) = (replica.log(), replicas.topics.leader_epoch);
+        let found = |offset, epoch| Lookup::Found(FoundOffset::at(offset, Some(epoch)));
+        let start = log.start_offset();
         Ok(match self.timestamp {
-            LATEST => found(bound),
-            EARLIEST | EARLIEST_LOCAL => found(replica.log().start_offset()),
+            LATEST => found(bound, current),
+            EARLIEST | EARLIEST_LOCAL if start >= log.held_from() => {
+                let first = log.batches_from(start).next();
+                found(
+                    start,
+                    first
+                        .and_then(|it| it.header().leader_epoch)
+                        .unwrap_or(current),
+                )
+            }
+            EARLIEST | EARLIEST_LOCAL
+                if replicas
+                    .topics
+                    .epoch_start(&self.at)
+                    .is_some_and(|it| it <= start) =>
+            {
+                found(start, current)
+            }
             LATEST_TIERED => Lookup::Found(FoundOffset::NONE),
-            MAX_TIMESTAMP | 0.. => Lookup::Search(Box::new(Search {
+            // Even without reading a file, storage may wait for a lock that a slow disk holds.
+            EARLIEST | EARLIEST_LOCAL | MAX_TIMESTAMP | 0.. => Lookup::Search(Box::new(Search {
                 query: self,
                 id,
                 reader: store.reader().cloned(),
-                log: replica.log().clone(),
+                log: log.clone(),
                 bound,
             })),
             _ => return Err(ResponseError::UnsupportedVersion),
@@ -96,7 +117,7 @@ impl OffsetQuery {
     }
 }
 
-/// A search by timestamp in a snapshot of a log.
+/// A search by timestamp, or for the first record's leader epoch, in a snapshot of a log.
 #[derive(Debug)]
 pub(crate) struct Search {
     query: OffsetQuery,
@@ -130,10 +151,14 @@ impl Search {
 
     pub(crate) fn run(&self) -> Result<FoundOffset, ResponseError> {
         let record = match self.query.timestamp {
-            MAX_TIMESTAMP => match self.latest_time()? {
-                Some(latest) => self.first_since(latest)?,
-                None => None,
-            },
+            EARLIEST | EARLIEST_LOCAL => {
+                let start = self.log.start_offset();
+                let epoch = self
+                    .stored()
+                    .and_then(|(reader, id)| reader.leader_epoch(id, start));
+                return Ok(FoundOffset::at(start, epoch));
+            }
+            MAX_TIMESTAMP => self.latest_record()?,
             time => self.first_since(time)?,
         };
         // As in Kafka, the whole log is searched, and a match beyond the bound yields nothing.
@@ -145,7 +170,7 @@ impl Search {
     fn first_since(&self, time: i64) -> Result<Option<FoundOffset>, ResponseError> {
         let log = &self.log;
         let start = log.start_offset();
-        let mut from = match self.stored_since(time)? {
+        let from = match self.stored_since(time)? {
             Some(batch) => batch.base_offset().max(start),
             None => log.held_from(),
         };
@@ -155,6 +180,16 @@ impl Search {
             first.flatten()
         };
         // One batch suffices unless the log starts inside it, after the matching record.
+        self.find_map(from, in_batch)
+    }
+
+    /// Visits the batches from `from` on, until `visit` returns something.
+    fn find_map<T>(
+        &self,
+        mut from: Offset,
+        mut visit: impl FnMut(&RecordBatch) -> Option<T>,
+    ) -> Result<Option<T>, ResponseError> {
+        let log = &self.log;
         while from < log.held_from()
             && let Some((reader, id)) = self.stored()
         {
@@ -163,11 +198,41 @@ impl Search {
                 .map_err(|_| ResponseError::KafkaStorageError)?;
             let Some(last) = stored.last() else { break };
             from = last.next_offset();
-            if let Some(found) = stored.iter().find_map(in_batch) {
+            if let Some(found) = stored.iter().find_map(&mut visit) {
                 return Ok(Some(found));
             }
         }
-        Ok(log.batches_from(log.held_from()).find_map(in_batch))
+        Ok(log.batches_from(log.held_from()).find_map(visit))
+    }
+
+    /// The first record with the largest timestamp.
+    fn latest_record(&self) -> Result<Option<FoundOffset>, ResponseError> {
+        let Some(indexed) = self.latest_time()? else {
+            return Ok(None);
+        };
+        if let Some(found) = self.first_since(indexed)? {
+            return Ok(Some(found));
+        }
+        // That timestamp is a deleted record's, in the batch in which the log starts.
+        let (start, mut latest) = (self.log.start_offset(), -1);
+        self.find_map(start, |batch| {
+            if batch.base_offset() < start {
+                // As in `first_in`, an undecodable batch has no matching record.
+                let _ = batch.visit_records(&KafkaCodecs::for_log(), usize::MAX, |it| {
+                    if it.offset >= Some(start) {
+                        latest = latest.max(it.timestamp.as_millis());
+                    }
+                });
+            } else if batch.header().record_count > 0 {
+                latest = latest.max(batch.header().max_timestamp.as_millis());
+            }
+            None::<()>
+        })?;
+        if latest < 0 {
+            Ok(None)
+        } else {
+            self.first_since(latest)
+        }
     }
 
     /// The largest timestamp, found through the time indexes alone.

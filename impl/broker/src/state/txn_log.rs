@@ -22,13 +22,13 @@ pub(crate) struct TxnLog {
 }
 
 impl TxnLog {
-    /// Makes the replicas leaders.
+    /// Makes the replicas leaders. As in Kafka, the coordinator epoch is their leader epoch.
     pub(crate) fn new(
         replicas: impl IntoIterator<Item = Partition>,
         coordinator_epoch: i32,
     ) -> Self {
         let mut partitions: Vec<Partition> = replicas.into_iter().collect();
-        let leader_epoch = LeaderEpoch::new(0);
+        let leader_epoch = LeaderEpoch::new(coordinator_epoch);
         for replica in &mut partitions {
             replica.handle(
                 Event::BecomeLeader { leader_epoch },

@@ -1,9 +1,9 @@
 //! A log changes while another thread reads it.
 
 use bytes::Bytes;
-use fencepost::batch::scan;
+use fencepost::batch::{NewRecord, scan};
 use fencepost::error_code::ErrorCode;
-use fencepost::types::{Offset, TopicPartition};
+use fencepost::types::{LeaderEpoch, Offset, TopicPartition};
 use fencepost_storage::{Background, Disk, Options, SimDisk, Writer};
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -254,6 +254,48 @@ fn list_offsets_sees_deletions_during_the_read() {
             assert_eq!((line.error_code, line.offset), expected);
         }
     }
+}
+
+/// The offset and leader epoch for a timestamp, after a restart and the deletion of the first of three records in one batch.
+fn listed_after_a_restart(timestamp: i64) -> (i64, i32) {
+    let (disk, at) = (SimDisk::new(1), TopicPartition::new("t", 0));
+    let (mut node, mut writer, _) = open(&disk);
+    node.create("t");
+    let mut three = batch("");
+    three.leader_epoch = Some(LeaderEpoch::new(0));
+    three.records = [9, 3, 5]
+        .map(|it| NewRecord::new(NOW.plus_millis(it), None, None))
+        .into();
+    node.plant(&at, &three);
+    writer.write(&[node.take_group().unwrap()]).unwrap();
+    disk.kill();
+    let (mut node, writer, background) = open(&disk);
+    node.topic_admin()
+        .delete_records(&at, Some(Offset::new(1)))
+        .unwrap();
+    let asked = ListOffsetsPartition::default().with_timestamp(timestamp);
+    let asked = ListOffsetsTopic::default()
+        .with_name(topic())
+        .with_partitions(vec![asked]);
+    let request = ListOffsetsRequest::default().with_topics(vec![asked]);
+    let broker = Behind {
+        node,
+        writer,
+        background,
+    };
+    let response = broker.ask((7, &request), nothing, true);
+    let found = &response.topics[0].partitions[0];
+    (found.offset, found.leader_epoch)
+}
+
+#[test]
+fn the_earliest_offset_has_the_leader_epoch_of_its_record() {
+    assert_eq!(listed_after_a_restart(-2), (1, 0));
+}
+
+#[test]
+fn the_maximum_timestamp_is_found_although_a_deleted_record_has_a_larger_one() {
+    assert_eq!(listed_after_a_restart(-3), (2, 0));
 }
 
 fn produce(value: &'static str) -> Bytes {
