@@ -96,6 +96,7 @@ pub(super) fn named(id: &str) -> Option<Case> {
 /// Walks.
 fn play(s: &mut TestContext, seed: u64) -> Outcome {
     let mut random = Random::new(seed);
+    choose_versions(s, seed);
     coordinator::init(s)?;
     let produces = match s.features.is_tv2() && random.below(4) > 0 {
         true => TransactionVersion::Tv2,
@@ -129,6 +130,19 @@ fn play(s: &mut TestContext, seed: u64) -> Outcome {
     }
     setup::settle_if_busy(s)?;
     compare::all(s)
+}
+
+/// Every other walk sends older versions of Produce, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn. They have their own random
+/// stream, so that a seed sends the same requests whichever versions a broker has.
+fn choose_versions(s: &mut TestContext, seed: u64) {
+    let mut random = Random::new(!seed);
+    if seed.is_multiple_of(2) {
+        for (key, version) in [(0, 11), (24, 3), (25, 3), (26, 4)] {
+            s.features.prefer_alike(key, version, |alike| {
+                alike.start() + random.below(alike.len() as u64) as i16
+            });
+        }
+    }
 }
 
 /// A client sends one version of Produce; the model keeps separate verification state per version, and Kafka does not

@@ -1,17 +1,20 @@
 //! What the broker supports.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use fencepost_wire::VersionRange;
 
 use super::outcome::Stop;
-use crate::suite::versions::negotiate;
+use crate::suite::versions::{lowest_alike, negotiate};
 
 /// The broker's API versions and the cluster's finalized `transaction.version`.
 #[derive(Debug)]
 pub(crate) struct Features {
     apis: BTreeMap<i16, VersionRange>,
     transaction_version: i16,
+    /// The version that is sent in place of each of these.
+    preferred: BTreeMap<(i16, i16), i16>,
 }
 
 impl Features {
@@ -19,6 +22,23 @@ impl Features {
         Self {
             apis,
             transaction_version,
+            preferred: BTreeMap::new(),
+        }
+    }
+
+    /// From now on, sends the version that `choose` picks among those with the same rules as `version`, as an older client would.
+    pub(crate) fn prefer_alike(
+        &mut self,
+        key: i16,
+        version: i16,
+        choose: impl FnOnce(RangeInclusive<i16>) -> i16,
+    ) {
+        if let Some(range) = self.apis.get(&key)
+            && let Some(highest) = negotiate(key, version, *range)
+        {
+            let lowest = lowest_alike(key, version).max(range.min);
+            self.preferred
+                .insert((key, version), choose(lowest..=highest));
         }
     }
 
@@ -45,11 +65,14 @@ impl Features {
         let Some(range) = self.apis.get(&key) else {
             return Err(Stop::Skip(format!("the broker does not support {name}")));
         };
-        negotiate(key, version, *range).ok_or_else(|| {
-            Stop::Skip(format!(
-                "{name} v{version} is required, but the broker supports {} to {}",
-                range.min, range.max
-            ))
-        })
+        let preferred = self.preferred.get(&(key, version)).copied();
+        preferred
+            .or_else(|| negotiate(key, version, *range))
+            .ok_or_else(|| {
+                Stop::Skip(format!(
+                    "{name} v{version} is required, but the broker supports {} to {}",
+                    range.min, range.max
+                ))
+            })
     }
 }
