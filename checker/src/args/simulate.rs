@@ -35,7 +35,8 @@ pub(crate) struct Simulate {
     /// With --seed, and one seed: write its history here, as JSON lines in the form of Jepsen's kafka workload.
     #[arg(long, value_name = "FILE", requires = "seed", conflicts_with = "seeds")]
     pub history: Option<PathBuf>,
-    /// With --seed, and one seed: write the broker's requests and responses here, as a recording for `fencepost validate`.
+    /// With --seed, and one seed: write the broker's requests and responses under the seed's basic workload here, as a
+    /// recording for `fencepost validate`.
     #[arg(long, value_name = "FILE", requires = "seed", conflicts_with = "seeds")]
     pub events: Option<PathBuf>,
 }

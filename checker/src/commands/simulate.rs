@@ -1,5 +1,6 @@
 //! `fencepost simulate`: the broker's own code on a simulated disk, clock and network.
 
+mod coverage;
 mod history;
 mod validation;
 
@@ -10,11 +11,13 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 use std::rc::Rc;
+use std::sync::{Mutex, PoisonError};
 use std::thread::available_parallelism;
 
-use fencepost_simulation::cluster::{self, ReplicationCounts};
+use fencepost_simulation::cluster::{self, Outcome, ReplicationCounts};
 use fencepost_simulation::history::lines;
-use fencepost_simulation::{Counts, Outcome, Plan, shrink, simulate, simulate_watched};
+use fencepost_simulation::single::{self, Plan, simulate};
+use fencepost_simulation::{Counts, Coverage, CoverageItems};
 use serde::Serialize;
 
 use crate::args::{ProfileArg, Simulate};
@@ -31,7 +34,8 @@ const NIGHTLY: u64 = 600_000;
 const CLUSTER_DEFAULT: u64 = 100;
 const CLUSTER_NIGHTLY: u64 = 30_000;
 
-/// One seed in this many is also validated against the model, which takes longer than the simulation itself.
+/// One seed in this many is also validated against the model, which takes longer than the simulation itself. It is a multiple
+/// of 5, because only those seeds stay within the model.
 const VALIDATE_EVERY: u64 = 10;
 
 #[derive(Serialize)]
@@ -44,6 +48,9 @@ struct Report {
     replication: ReplicationCounts,
     /// Statistics of the validation against the model.
     model: ValidationStats,
+    /// The API versions, journal entry types, faults and behaviours that occurred in some seed, and those that did not.
+    reached: CoverageItems,
+    missed: CoverageItems,
     violations: Vec<Violation>,
 }
 
@@ -89,17 +96,17 @@ pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, F
     }
     if let Some(path) = &args.history {
         let history = match args.nodes {
-            1 => simulate(&Plan::new(first)).history,
+            1 => simulate(&Plan::new(first), None).history,
             nodes => cluster::simulate(&cluster::Plan::new(first, nodes)).history,
         };
         write(path, &lines(&history))?;
     }
     if let Some(path) = &args.events {
-        let plan = Plan::new(first);
+        let plan = fencepost_simulation::Plan::new(first);
         let model = Rc::new(RefCell::new(ModelValidation::keeping(
             plan.transaction_version,
         )));
-        let _ = simulate_watched(&plan, model.clone());
+        let _ = fencepost_simulation::simulate_watched(&plan, model.clone());
         write(path, &model.borrow().recording())?;
     }
     let report = report(first, seeds, args.nodes, Pace::of(progress))?;
@@ -118,9 +125,11 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
 fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failure> {
     let threads = available_parallelism().map_or(1, usize::from);
     let number = usize::try_from(seeds).map_err(|error| Failure::Usage(error.to_string()))?;
+    let coverage = Mutex::new(Coverage::default());
     let work = |at| {
         let seed = first + at as u64;
-        let ran = one(seed, nodes);
+        let (ran, covered) = one(seed, nodes);
+        *coverage.lock().unwrap_or_else(PoisonError::into_inner) += covered;
         pace.report(|| format!("seed {seed}"));
         Ok(ran)
     };
@@ -151,7 +160,12 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
             });
         }
     }
+    let coverage = coverage
+        .into_inner()
+        .unwrap_or_else(PoisonError::into_inner);
     Ok(Report {
+        reached: coverage.reached(),
+        missed: coverage.missed(),
         seeds,
         counts,
         nodes,
@@ -161,57 +175,43 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
     })
 }
 
-/// Runs a plan. Some seeds are also validated against the model.
-fn run_plan(plan: &Plan) -> (Outcome, ValidationStats) {
-    if !plan.seed.is_multiple_of(VALIDATE_EVERY) {
-        return (simulate(plan), ValidationStats::default());
+/// Runs the plan of a seed, or a part of it. Some seeds are also validated against the model.
+fn run_plan(seed: u64, plan: &Plan) -> (Outcome, ValidationStats) {
+    if !seed.is_multiple_of(VALIDATE_EVERY) {
+        return (simulate(plan, None), ValidationStats::default());
     }
-    let model = Rc::new(RefCell::new(ModelValidation::new(plan.transaction_version)));
-    let outcome = simulate_watched(plan, model.clone());
+    let model = Rc::new(RefCell::new(ModelValidation::new(
+        plan.transaction_version(),
+    )));
+    let outcome = simulate(plan, Some(model.clone()));
     let judged = model.borrow().judged();
     (outcome, judged)
 }
 
-fn one(seed: u64, nodes: u8) -> Seed {
-    if nodes > 1 {
-        let cluster::Outcome {
-            counts,
-            replication,
-            violations,
-            ..
-        } = cluster::simulate(&cluster::Plan::new(seed, nodes));
-        return Seed {
-            seed,
-            counts,
-            judged: ValidationStats::default(),
-            replication,
-            violations,
-        };
-    }
-    let (outcome, judged) = run_plan(&Plan::new(seed));
-    Seed {
+fn one(seed: u64, nodes: u8) -> (Seed, Coverage) {
+    let (outcome, judged) = match nodes {
+        1 => run_plan(seed, &Plan::new(seed)),
+        _ => (
+            cluster::simulate(&cluster::Plan::new(seed, nodes)),
+            ValidationStats::default(),
+        ),
+    };
+    let ran = Seed {
         seed,
         counts: outcome.counts,
         judged,
-        replication: ReplicationCounts::default(),
-        violations: outcome.violations.into_iter().map(Into::into).collect(),
-    }
+        replication: outcome.replication,
+        violations: outcome.violations,
+    };
+    (ran, outcome.coverage)
 }
 
 /// The minimised run in which a seed violates a property.
 fn explain(seed: u64, nodes: u8, name: &str) -> Vec<String> {
-    if nodes > 1 {
-        return cluster::explain(&cluster::Plan::new(seed, nodes), name);
+    match nodes {
+        1 => single::explain(&Plan::new(seed), name, |it| run_plan(seed, it).0),
+        _ => cluster::explain(&cluster::Plan::new(seed, nodes), name),
     }
-    let plan = Plan::new(seed);
-    let outcome = run_plan(&plan).0;
-    let property = outcome
-        .violations
-        .iter()
-        .map(|it| it.property)
-        .find(|it| it.name() == name);
-    let property = property.expect("a seed determines its violations");
-    shrink(&plan, outcome, property, |it| run_plan(it).0).lines()
 }
 
 fn text(report: &Report) -> String {
@@ -282,7 +282,7 @@ fn text(report: &Report) -> String {
             count(it.migrations)
         ),
     };
-    text
+    text + &coverage::text(&report.reached, &report.missed)
 }
 
 #[cfg(test)]
@@ -309,6 +309,10 @@ mod tests {
         assert!(json["torn_writes"].is_u64());
         assert_eq!(json["lost"], 0);
         assert_eq!(json["violations"], serde_json::json!([]));
-        assert!(text(&report).contains("12 seeds: "));
+        assert!(json["reached"]["api_versions"]["Produce"].is_array());
+        assert!(json["missed"]["faults"].is_array());
+        let text = text(&report);
+        assert!(text.contains("12 seeds: "), "{text}");
+        assert!(text.contains("API versions reached: "), "{text}");
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::thread::{available_parallelism, scope};
 
 use fencepost::fault::{self, Fault};
-use fencepost_simulation::{Plan, cluster, simulate};
+use fencepost_simulation::{Plan, cluster, simulate, single};
 
 /// Runs a seed and returns its first violation.
 type Run = fn(u64) -> Option<String>;
@@ -19,22 +19,27 @@ fn seeds_until_found(fault: Fault, seeds: u64, run: Run) -> Option<(u64, String)
     found.filter(|(count, _)| run(count - 1).is_none())
 }
 
+fn first(violations: &[impl ToString]) -> Option<String> {
+    violations.first().map(ToString::to_string)
+}
+
+/// A seed's swarm may leave out most of its basic workload, so that runs too.
+fn on_one_node(seed: u64) -> Option<String> {
+    first(&single::simulate(&single::Plan::new(seed), None).violations)
+        .or_else(|| first(&simulate(&Plan::new(seed)).violations))
+}
+
 #[test]
 fn every_fault_is_found() {
-    find_all(Fault::NODE, 20_000, |seed| {
-        simulate(&Plan::new(seed))
-            .violations
-            .first()
-            .map(ToString::to_string)
-    });
+    find_all(Fault::NODE, 20_000, on_one_node);
 }
 
 #[test]
 #[ignore = "a nightly part"]
 fn every_replication_fault_is_found() {
     find_all(Fault::CLUSTER, 1000, |seed| {
-        let outcome = cluster::simulate(&cluster::Plan::new(seed, 3));
-        outcome.violations.first().map(ToString::to_string)
+        let plans = [cluster::Plan::new(seed, 3), cluster::Plan::basic(seed, 3)];
+        plans.iter().find_map(|it| first(&cluster::simulate(it).violations))
     });
 }
 
@@ -68,6 +73,6 @@ fn find_all(faults: &[Fault], seeds: u64, run: Run) {
 #[test]
 fn without_a_fault_nothing_is_found() {
     for seed in 0..100 {
-        assert_eq!(simulate(&Plan::new(seed)).violations, [], "seed {seed}");
+        assert_eq!(on_one_node(seed), None, "seed {seed}");
     }
 }

@@ -4,7 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use fencepost::types::Timestamp;
 use fencepost_broker::node::{ConnectionId, Position, Reply};
+
+/// The wall-clock time at which every simulation starts.
+pub(crate) const BEGIN: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 
 /// Identifies a client task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -37,6 +41,8 @@ pub(crate) enum ScheduledEvent {
     Strike(u64),
     /// Space is freed on a full disk.
     Room,
+    /// The disk stops responding for this long.
+    Freeze(Duration),
     /// The cluster's event with this number.
     Cluster(u64),
 }
@@ -72,6 +78,11 @@ impl EventQueue {
     /// The simulated time since the start of the run.
     pub(crate) fn now(&self) -> Duration {
         self.now
+    }
+
+    /// The true wall-clock time, in milliseconds.
+    pub(crate) fn millis(&self) -> i64 {
+        BEGIN.as_millis() + self.now.as_millis() as i64
     }
 
     /// Schedules an event after a delay.

@@ -1,8 +1,8 @@
-//! Deterministic simulation of the broker, or of a [`cluster`], on simulated disks, clocks and networks. One seed determines a run.
+//! Deterministic simulation of a [`single`] broker or a [`cluster`], on simulated disks, clocks and networks. One seed determines a run.
 //!
 //! [`Node`](fencepost_broker::node::Node) and [`Storage`](fencepost_storage::Storage) are the production code. The clients are
 //! transactional producers, consume-transform-produce applications and consumers. They record a [`history`], which
-//! [`history::check`] searches for anomalies.
+//! [`history::check`] searches for anomalies. [`simulate`] runs only these; the two modules add further clients and checks.
 //!
 //! ```
 //! let outcome = fencepost_simulation::simulate(&fencepost_simulation::Plan::new(1));
@@ -13,15 +13,21 @@
 mod broker;
 mod client;
 pub mod cluster;
+mod corruption;
+mod coverage;
 mod event_queue;
 pub mod history;
 mod leaders;
+mod monitor;
 mod network;
 mod observer;
 mod panics;
 mod plan;
+mod reference;
 mod report;
 mod shrink;
+pub mod single;
+mod swarm;
 mod workload;
 mod world;
 
@@ -30,6 +36,7 @@ use std::rc::Rc;
 
 use history::{Property, Violation};
 
+pub use coverage::{Coverage, CoverageItems};
 pub use observer::{Observer, SharedObserver};
 pub use plan::{Batch, End, Fault, FaultKind, Plan, Processor, Producer, Transaction};
 pub use report::Counts;
@@ -57,15 +64,20 @@ pub fn simulate_watched(plan: &Plan, observer: SharedObserver) -> Outcome {
 }
 
 fn run(plan: &Plan, observer: SharedObserver, compacts_topics: bool) -> Outcome {
-    let workload = workload::Workload::new(plan);
-    panics::caught(|| world::World::new(plan, &workload, observer).run(workload, compacts_topics))
-        .unwrap_or_else(|says| Outcome {
-            violations: vec![Violation {
-                property: Property::Panic,
-                says,
-            }],
-            ..Outcome::default()
-        })
+    let mut workload = workload::Workload::new(plan, &swarm::Swarm::default());
+    workload.shared.borrow_mut().monitor.is_off = true;
+    panics::caught(|| {
+        let mut world = world::World::new(plan, &workload, observer);
+        world.exercise(&mut workload, compacts_topics);
+        world.outcome()
+    })
+    .unwrap_or_else(|says| Outcome {
+        violations: vec![Violation {
+            property: Property::Panic,
+            says,
+        }],
+        ..Outcome::default()
+    })
 }
 
 #[cfg(test)]

@@ -45,22 +45,25 @@ pub(crate) struct Network {
     /// Whether a request may arrive after its client has closed the connection and retried on another. Before
     /// `transaction.version` 2, such a duplicate can end the wrong transaction, whatever the broker does.
     late_copies: bool,
+    /// The additional one-way delay, and the time per byte.
+    link: (Duration, Duration),
 }
 
 impl Network {
-    pub(crate) fn new(random: Random, late_copies: bool) -> Self {
+    pub(crate) fn new(random: Random, late_copies: bool, link: (Duration, Duration)) -> Self {
         Self {
             links: BTreeMap::new(),
             next: 0,
             random,
             late_copies,
+            link,
         }
     }
 
     fn way(&mut self) -> Duration {
         let slow = self.late_copies && self.random.chance(1);
         let most = if slow { SLOW_WAY } else { WAY };
-        Duration::from_micros(50 + self.random.below(most))
+        Duration::from_micros(50 + self.random.below(most)) + self.link.0
     }
 
     /// Opens a connection. The client learns later whether a broker is listening.
@@ -107,7 +110,11 @@ impl Network {
     ) {
         let way = self.way();
         if let Some(link) = self.links.get_mut(&id) {
-            link.last.0 = link.last.0.max(queue.now() + way);
+            let bytes = match &what {
+                ScheduledEvent::Request(_, frame) => frame.len(),
+                _ => 0,
+            };
+            link.last.0 = link.last.0.max(queue.now() + way) + self.link.1 * bytes as u32;
             queue.at(link.last.0, what);
         }
     }
@@ -128,7 +135,11 @@ impl Network {
     pub(crate) fn send_back(&mut self, id: ConnectionId, reply: Reply, queue: &mut EventQueue) {
         let way = self.way();
         if let Some(link) = self.links.get_mut(&id) {
-            link.last.1 = link.last.1.max(queue.now() + way);
+            let bytes = match &reply {
+                Reply::Frame(frame) => frame.len(),
+                Reply::Nothing | Reply::Close => 0,
+            };
+            link.last.1 = link.last.1.max(queue.now() + way) + self.link.1 * bytes as u32;
             queue.at(link.last.1, ScheduledEvent::Reply(id, reply));
         }
     }
@@ -142,7 +153,7 @@ impl Network {
         match reply {
             Reply::Frame(bytes) => link.answers.push_back(bytes),
             Reply::Nothing => return None,
-            Reply::Close => link.is_open = false,
+            Reply::Close => (link.is_open, link.carries.1) = (false, false),
         }
         Some(link.client)
     }

@@ -96,18 +96,21 @@ impl Counterexample {
     /// Describes the counterexample, one line per step: the clients, the faults and what was observed.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
-        let plan = &self.plan;
-        let mut lines = vec![format!(
-            "fsync={:?}, transaction.version {}, {} bytes of batches in memory",
-            plan.fsync,
-            plan.transaction_version.level(),
-            plan.held_bytes
-        )];
+        let mut lines = vec![settings(&self.plan)];
         lines.extend(describe(&self.outcome.history));
         let violations = self.outcome.violations.iter().take(5);
         lines.extend(violations.map(ToString::to_string));
         lines
     }
+}
+
+pub(crate) fn settings(plan: &Plan) -> String {
+    format!(
+        "fsync={:?}, transaction.version {}, {} bytes of batches in memory",
+        plan.fsync,
+        plan.transaction_version.level(),
+        plan.held_bytes
+    )
 }
 
 /// A line for each fault and each completed operation other than a poll.

@@ -11,8 +11,10 @@ use fencepost::types::TransactionVersion;
 
 use crate::client::{self, Context, Shared, TRANSACTION_TIMEOUT};
 use crate::event_queue::{ScheduledEvent, TaskId};
+use crate::history::{Event, Kind, What};
 use crate::network::Network;
-use crate::plan::Plan;
+use crate::plan::{Batch, End, PARTITIONS, Plan, Producer, Transaction};
+use crate::swarm::{Role, Swarm};
 
 /// How long anything may take that must eventually happen.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
@@ -35,11 +37,11 @@ pub(crate) struct Workload {
 }
 
 impl Workload {
-    pub(crate) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &Plan, swarm: &Swarm) -> Self {
         let late_copies = plan.transaction_version == TransactionVersion::V2;
-        let network = Network::new(plan.random(1), late_copies);
+        let network = Network::new(plan.random(1), late_copies, swarm.link);
         Self {
-            shared: Rc::new(RefCell::new(Shared::new(network, Duration::MAX))),
+            shared: Rc::new(RefCell::new(Shared::new(network, swarm))),
             plan: plan.clone(),
             clients: Vec::new(),
         }
@@ -72,6 +74,60 @@ impl Workload {
         for number in 0..plan.watchers {
             self.spawn(client::watch, 250 + number as u64);
         }
+        let roles = self.shared.borrow().swarm.clients.clone();
+        for (number, role) in roles {
+            self.spawn(|it| client::scratch::run(it, role), number);
+        }
+    }
+
+    /// Runs further clients, which start new work for `time`.
+    pub(crate) fn run_roles(
+        &mut self,
+        brokers: &mut impl Brokers,
+        roles: &[Role],
+        time: Duration,
+    ) -> bool {
+        self.shared.borrow_mut().until = self.now() + time;
+        for role in roles {
+            self.spawn(
+                |it| client::scratch::run(it, *role),
+                500 + self.clients.len() as u64,
+            );
+        }
+        self.finish(brokers)
+    }
+
+    /// Starts a producer that writes to every partition in each of its transactions. Returns whether one commits within `limit`.
+    pub(crate) fn commits(
+        &mut self,
+        brokers: &mut impl Brokers,
+        id: &str,
+        attempts: usize,
+        limit: Duration,
+    ) -> bool {
+        let batches = (0..PARTITIONS).map(|partition| Batch {
+            partition,
+            records: vec![0],
+        });
+        let transaction = Transaction {
+            wait: Duration::ZERO,
+            batches: batches.collect(),
+            pause: Duration::ZERO,
+            end: End::Commit,
+        };
+        let producer = Producer {
+            number: 300,
+            transactional_id: id.to_owned(),
+            transactions: vec![transaction; attempts],
+        };
+        self.shared.borrow_mut().until = Duration::MAX;
+        let from = self.shared.borrow().history.len();
+        let TaskId(task) = self.spawn(|it| client::produce(it, producer), 300);
+        self.run_until(brokers, self.now() + limit, |it, _| {
+            it.clients[task].is_none()
+        });
+        let is_commit = |it: &Event| it.kind == Kind::Ok && matches!(it.what, What::Txn(_));
+        self.shared.borrow().history[from..].iter().any(is_commit)
     }
 
     /// Runs until the plan's clients have finished or missed the deadline.
@@ -80,9 +136,22 @@ impl Workload {
         self.run_until(brokers, deadline, |it, _| it.shared.borrow().busy == 0)
     }
 
-    /// Runs until abandoned transactions have timed out.
+    /// Like [`Self::finish`], with a deadline that begins now.
+    pub(crate) fn wait_for_clients(&mut self, brokers: &mut impl Brokers) -> bool {
+        self.run_until(brokers, self.now() + DEADLINE, |it, _| {
+            it.shared.borrow().busy == 0
+        })
+    }
+
+    /// Runs until abandoned transactions have timed out, and checks that whatever else is due has expired.
     pub(crate) fn quiesce(&mut self, brokers: &mut impl Brokers) -> bool {
-        self.run_for(brokers, TRANSACTION_TIMEOUT + Duration::from_secs(2))
+        let since = self.shared.borrow().queue.millis();
+        let is_running = self.run_for(brokers, TRANSACTION_TIMEOUT + Duration::from_secs(2));
+        let shared = &mut *self.shared.borrow_mut();
+        if is_running {
+            shared.monitor.check_deadlines(since, shared.queue.millis());
+        }
+        is_running
     }
 
     pub(crate) fn run_for(&mut self, brokers: &mut impl Brokers, time: Duration) -> bool {
@@ -143,7 +212,7 @@ impl Workload {
         let task = TaskId(self.clients.len());
         let random = self.plan.random(number + 16);
         let version = self.plan.transaction_version;
-        let context = Context::new(Rc::clone(&self.shared), task, random, version);
+        let context = Context::new(Rc::clone(&self.shared), (task, number), random, version);
         let client = client::counted(context.clone(), client(context));
         self.clients.push(Some(Box::pin(client)));
         let mut shared = self.shared.borrow_mut();

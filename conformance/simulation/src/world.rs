@@ -7,14 +7,16 @@ use std::time::Duration;
 use fencepost_broker::node::Event;
 use fencepost_storage::{Fsync, Random, SimDisk};
 
-use crate::broker::{Ending, Machine, NotStarted, Step};
+use crate::broker::{Ending, Machine, NotStarted, Settings, Step};
 use crate::client::{self, Shared};
+use crate::corruption::{CORRUPTIONS, corrupt};
+use crate::coverage::Category;
 use crate::event_queue::{ScheduledEvent, Turn};
 use crate::history::{self, Kind, Property, Violation, What};
 use crate::observer;
 use crate::plan::{Fault, FaultKind, Plan};
 use crate::report::Counts;
-use crate::workload::{Brokers, Workload};
+use crate::workload::{Brokers, DEADLINE, Workload};
 
 /// The broker's maximum downtime.
 const AWAY_MICROS: u64 = 600_000;
@@ -22,6 +24,19 @@ const AWAY_MICROS: u64 = 600_000;
 const OVERDUE: Duration = Duration::from_millis(400);
 /// How long a disk stays full.
 const FULL: Duration = Duration::from_millis(1500);
+
+/// Responses can be timed if a journal group waits no longer for the disk.
+const FAST_FLUSH: Duration = Duration::from_millis(30);
+const FAULTS: [&str; 8] = [
+    "kill",
+    "power-loss",
+    "io-error",
+    "full-disk",
+    "frozen-disk",
+    "slow-disk",
+    "clock-step",
+    "cut",
+];
 
 /// The result of running a plan.
 #[derive(Clone, Debug, Default)]
@@ -43,6 +58,11 @@ pub(crate) struct World {
     refused: Option<Violation>,
     /// The workload has ended, and abandoned transactions must now time out.
     is_settling: bool,
+    /// The journal's term in the current process.
+    term: u64,
+    frozen_until: Duration,
+    /// Whether the broker has stopped for a corrupt file, as it may.
+    has_stopped: bool,
 }
 
 impl World {
@@ -51,19 +71,24 @@ impl World {
         workload: &Workload,
         observer: observer::SharedObserver,
     ) -> Self {
-        workload
-            .shared
-            .borrow_mut()
-            .queue
-            .after(Duration::ZERO, ScheduledEvent::Start);
+        let shared = &mut *workload.shared.borrow_mut();
+        shared.queue.after(Duration::ZERO, ScheduledEvent::Start);
+        shared.monitor.conditions.is_fast = plan.flush <= FAST_FLUSH;
+        if plan.flush > FAST_FLUSH {
+            shared.monitor.reach(Category::Fault, "slow-disk");
+        }
+        let settings = Settings::new(plan, &shared.swarm);
         Self {
             plan: plan.clone(),
             shared: Rc::clone(&workload.shared),
-            machine: Machine::new(plan, plan.random(2), Rc::clone(&observer)),
+            machine: Machine::new(plan, settings, plan.random(2), Rc::clone(&observer)),
             observer,
             random: plan.random(3),
             refused: None,
             is_settling: false,
+            term: 0,
+            frozen_until: Duration::ZERO,
+            has_stopped: false,
         }
     }
 
@@ -73,12 +98,55 @@ impl World {
         self.machine.disk
     }
 
-    pub(crate) fn run(mut self, mut workload: Workload, compacts_topics: bool) -> Outcome {
-        if workload.run_client(
-            &mut self,
-            |it| client::create_topics(it, compacts_topics),
-            0,
-        ) {
+    /// Schedules periods in which the disk does not respond.
+    pub(crate) fn freeze_disk(&self, freezes: &[(Duration, Duration)]) {
+        for (at, duration) in freezes {
+            self.shared
+                .borrow_mut()
+                .queue
+                .after(*at, ScheduledEvent::Freeze(*duration));
+        }
+    }
+
+    pub(crate) fn restart(&mut self) {
+        self.end(Ending::Killed);
+    }
+
+    /// Shuts the broker down cleanly, corrupts a file and schedules a start. After a crash, corruption of the last append would
+    /// be indistinguishable from a torn write. Returns whether it did.
+    pub(crate) fn corrupt(&mut self) -> bool {
+        (self.machine.in_journal, self.machine.after_start) = (None, None);
+        let is_clean = self
+            .machine
+            .process
+            .as_mut()
+            .is_some_and(|it| it.shut_down().is_ok());
+        if is_clean {
+            self.end(Ending::Killed);
+            let (fault, location) = corrupt(&self.machine.disk, &mut self.random);
+            let mut shared = self.shared.borrow_mut();
+            shared.record(
+                None,
+                Kind::Info,
+                What::Fault(format!("corruption in {location}")),
+            );
+            shared.monitor.reach(Category::Fault, fault);
+            shared.monitor.conditions.is_corrupt = true;
+        }
+        is_clean
+    }
+
+    /// Runs the clients under the plan's faults, and then reads what they have written.
+    pub(crate) fn exercise(&mut self, workload: &mut Workload, compacts_topics: bool) {
+        for faults in [FAULTS, CORRUPTIONS] {
+            self.shared
+                .borrow()
+                .monitor
+                .coverage
+                .borrow_mut()
+                .expect(Category::Fault, &faults);
+        }
+        if workload.run_client(self, |it| client::create_topics(it, compacts_topics), 0) {
             for (index, fault) in self.plan.faults.iter().enumerate() {
                 self.shared
                     .borrow_mut()
@@ -86,10 +154,13 @@ impl World {
                     .after(fault.at, ScheduledEvent::Fault(index));
             }
             workload.start();
-            if workload.finish(&mut self) {
-                self.look_back(&mut workload);
+            if workload.finish(self) {
+                self.look_back(workload);
             }
         }
+    }
+
+    pub(crate) fn outcome(mut self) -> Outcome {
         let history = std::mem::take(&mut self.shared.borrow_mut().history);
         let mut violations = history::check(&history);
         violations.extend(self.refused.take());
@@ -120,7 +191,23 @@ impl World {
         self.machine.make_room();
         self.machine.mend_clock();
         self.is_settling = true;
-        if workload.quiesce(self)
+        let is_running = workload.quiesce(self);
+        if is_running && self.shared.borrow().swarm.is_enabled {
+            // A client may have waited for a timeout that a clock step postponed.
+            workload.wait_for_clients(self);
+            // A crash may still be waiting for its disk operation.
+            let has_finished = self.shared.borrow().busy == 0;
+            let has_committed = has_finished && workload.commits(self, "last", 2, DEADLINE);
+            if !has_committed && !self.has_failed() {
+                let evidence =
+                    "a client does not finish, or nothing commits, after the faults have ended";
+                self.shared
+                    .borrow_mut()
+                    .monitor
+                    .violate("no-progress", evidence.to_owned());
+            }
+        }
+        if is_running
             && !workload.run_client(self, client::look_back, 301)
             && self.refused.is_none()
         {
@@ -139,7 +226,7 @@ impl World {
 
 impl Brokers for World {
     fn has_failed(&self) -> bool {
-        self.refused.is_some()
+        self.refused.is_some() || self.has_stopped
     }
 
     fn happen(&mut self, what: ScheduledEvent) {
@@ -166,6 +253,7 @@ impl Brokers for World {
                 let shared = self.shared.borrow();
                 if process.is_some_and(|it| shared.network.reaches(connection, it.number)) {
                     drop(shared);
+                    self.shared.borrow_mut().deliver(connection, &frame);
                     let request = frame.into();
                     self.step(Event::Request {
                         connection,
@@ -205,6 +293,14 @@ impl Brokers for World {
                 }
             }
             ScheduledEvent::Room => self.machine.make_room(),
+            ScheduledEvent::Freeze(duration) => {
+                self.record("frozen-disk");
+                self.frozen_until = self.now() + duration;
+                let shared = &mut *self.shared.borrow_mut();
+                shared
+                    .monitor
+                    .disturb(shared.queue.millis() + duration.as_millis() as i64);
+            }
         }
     }
 }
@@ -224,9 +320,15 @@ impl World {
         };
         let mut shared = self.shared.borrow_mut();
         let shared = &mut *shared;
+        let now = shared.queue.millis();
+        if let Some(position) = step.committed {
+            shared.monitor.committed(self.term, position, now);
+        }
+        if let Some(proposal) = step.proposed {
+            shared.monitor.proposed(self.term, proposal, now);
+        }
         for (connection, reply) in step.replies {
-            let network = &mut shared.network;
-            network.send_back(connection, reply, &mut shared.queue);
+            shared.reply(connection, reply);
         }
         for (wait, turn) in step.turns {
             shared
@@ -236,6 +338,12 @@ impl World {
     }
 
     fn turn(&mut self, number: u64, turn: Turn) {
+        if self.now() < self.frozen_until
+            && matches!(turn, Turn::Write | Turn::Rest | Turn::Work | Turn::Keep)
+        {
+            let later = ScheduledEvent::Inside(number, turn);
+            return self.shared.borrow_mut().queue.at(self.frozen_until, later);
+        }
         let clock = self.machine.clock(self.now());
         if turn == Turn::Write
             && let Some(fault) = self.machine.in_journal.take()
@@ -265,8 +373,11 @@ impl World {
         let now = self.now();
         match self.machine.start(now) {
             _ if self.machine.is_interrupted().is_some() => self.interrupted(),
-            Ok(leader_epoch) => {
+            Ok((leader_epoch, recovered)) => {
                 let mut shared = self.shared.borrow_mut();
+                let millis = shared.queue.millis();
+                self.term = leader_epoch as u64;
+                shared.monitor.elected(self.term, recovered, millis);
                 shared.record(None, Kind::Info, What::Start { leader_epoch });
                 if let Some(wait) = self.machine.after_start.take() {
                     let strikes = ScheduledEvent::Strike(self.machine.starts);
@@ -285,7 +396,8 @@ impl World {
 
     fn refuse(&mut self, says: String) {
         let property = Property::NoStart;
-        self.refused = Some(Violation { property, says });
+        self.has_stopped = self.shared.borrow().monitor.conditions.is_corrupt;
+        self.refused = (!self.has_stopped).then_some(Violation { property, says });
     }
 
     fn interrupted(&mut self) {
@@ -304,14 +416,19 @@ impl World {
         let away = Duration::from_micros(1000 + self.random.below(AWAY_MICROS));
         let mut shared = self.shared.borrow_mut();
         let shared = &mut *shared;
+        shared.monitor.is_off |= how == Ending::PowerLoss && self.plan.fsync == Fsync::Never;
+        shared
+            .monitor
+            .disturb(shared.queue.millis() + away.as_millis() as i64);
         if let Some(number) = ended {
             shared.network.process_ended(number, &mut shared.queue);
         }
         shared.queue.after(away, ScheduledEvent::Start);
     }
 
-    fn record(&mut self, fault: &str) {
+    fn record(&mut self, fault: &'static str) {
         let mut shared = self.shared.borrow_mut();
+        shared.monitor.reach(Category::Fault, fault);
         shared.record(None, Kind::Info, What::Fault(fault.to_owned()));
     }
 
@@ -341,6 +458,11 @@ impl World {
             FaultKind::ClockStep(..0) if self.is_settling => {}
             FaultKind::ClockStep(millis) => {
                 self.record("clock-step");
+                self.shared
+                    .borrow_mut()
+                    .monitor
+                    .conditions
+                    .has_clock_stepped = true;
                 self.machine.step_clock(millis);
             }
             FaultKind::Cut => {
@@ -348,6 +470,7 @@ impl World {
                 let shared = &mut *shared;
                 if shared.network.cut(&mut shared.queue) {
                     self.machine.counts.cuts += 1;
+                    shared.monitor.reach(Category::Fault, "cut");
                     shared.record(None, Kind::Info, What::Fault("cut".to_owned()));
                 }
             }

@@ -18,7 +18,7 @@ fn an_exported_history_and_recording_can_be_checked_again() {
     let simulated = fencepost(&[
         "simulate",
         "--seed",
-        "3",
+        "5",
         "--history",
         &history,
         "--events",

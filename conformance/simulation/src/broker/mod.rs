@@ -4,26 +4,27 @@
 //! any two turns, or at a disk operation within a turn.
 
 mod process;
+mod settings;
 
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencepost_broker::node::{Clock, Node, NodeConfig, StartError};
-use fencepost_storage::{OpenError, Options, Random, SimDisk, Storage};
+use fencepost_broker::node::{Clock, Node, Position, StartError};
+use fencepost_storage::{OpenError, Random, SimDisk, Storage};
 
-use crate::client::BEGIN;
+use crate::event_queue::BEGIN;
 use crate::observer::SharedObserver;
 use crate::plan::Plan;
 use crate::report::Counts;
-pub(crate) use process::{Process, Step, schedule, soon};
+pub(crate) use process::{Process, Step, soon};
+pub(crate) use settings::Settings;
 
 /// The machine.
 #[derive(Debug)]
 pub(crate) struct Machine {
     pub(crate) disk: SimDisk,
-    options: Options,
-    config: NodeConfig,
+    settings: Settings,
     random: Random,
     /// The number of processes started so far.
     pub(crate) starts: u64,
@@ -63,11 +64,15 @@ pub(crate) enum NotStarted {
 }
 
 impl Machine {
-    pub(crate) fn new(plan: &Plan, random: Random, observer: SharedObserver) -> Self {
+    pub(crate) fn new(
+        plan: &Plan,
+        settings: Settings,
+        random: Random,
+        observer: SharedObserver,
+    ) -> Self {
         Self {
             disk: SimDisk::new(plan.seed),
-            options: options(plan),
-            config: config(plan),
+            settings,
             random,
             starts: 0,
             process: None,
@@ -92,31 +97,33 @@ impl Machine {
         }
     }
 
-    /// Starts a process and returns its partitions' leader epoch.
-    pub(crate) fn start(&mut self, now: Duration) -> Result<i32, NotStarted> {
+    /// Starts a process and returns its partitions' leader epoch and the journal position that it has recovered.
+    pub(crate) fn start(&mut self, now: Duration) -> Result<(i32, Position), NotStarted> {
         self.starts += 1;
-        self.config.seed = self.random.number();
+        self.settings.node.seed = self.random.number();
         let clock = self.clock(now);
-        let opened = Storage::open(Arc::new(self.disk.clone()), self.options);
-        let (storage, recovered) = match opened {
+        let opened = Storage::open(Arc::new(self.disk.clone()), self.settings.storage);
+        let (mut storage, recovered) = match opened {
             Ok(opened) => opened,
             Err(error) => return Err(self.not_started(is_io(&error), error.to_string())),
         };
         self.counts.cut_off += u64::from(recovered.torn.is_some());
         let leader_epoch = recovered.leader_epoch.get();
-        let watch = self.observer.borrow_mut().begins(storage.journal.last());
+        let position = storage.journal.last();
+        let watch = self.observer.borrow_mut().begins(position);
+        self.settings.apply_to(&mut storage.background);
         let ends = (storage.journal, storage.reader);
-        let node = match Node::open(self.config.clone(), clock, watch, ends, recovered) {
+        let node = match Node::open(self.settings.node.clone(), clock, watch, ends, recovered) {
             Ok(node) => node,
             Err(error) => {
                 let is_io = matches!(error, StartError::Io(_));
                 return Err(self.not_started(is_io, error.to_string()));
             }
         };
-        let disk = (storage.writer, storage.background);
+        let disk = (storage.writer, storage.background, self.settings.schedule);
         let around = (self.flush, Rc::clone(&self.observer));
         self.process = Some(Process::new(self.starts, node, disk, around, now));
-        Ok(leader_epoch)
+        Ok((leader_epoch, position))
     }
 
     fn not_started(&mut self, is_io: bool, why: String) -> NotStarted {
@@ -204,32 +211,6 @@ impl Machine {
     /// Restores the wall clock's maximum offset, so that pending deadlines expire on time.
     pub(crate) fn mend_clock(&mut self) {
         self.offset.0 = self.offset.1;
-    }
-}
-
-pub(crate) fn config(plan: &Plan) -> NodeConfig {
-    let advertised = ("broker".to_owned(), 9092);
-    let mut config = NodeConfig::new(advertised, plan.transaction_version);
-    config.coordinator.transaction_log_partitions = 2;
-    config.coordinator.offsets_partitions = 2;
-    // Check timeouts often, so that no client waits much longer than the transaction timeout.
-    config.timeouts_every = Duration::from_millis(100);
-    config.group.initial_rebalance_delay_ms = 0;
-    config.group.min_session_timeout_ms = 100;
-    config.consumer_groups.session_timeout_ms = 1500;
-    config.consumer_groups.assignment_interval_ms = 50;
-    config.producer_id_block = 3;
-    config.held_bytes = plan.held_bytes;
-    config.tamper = plan.tamper;
-    config
-}
-
-pub(crate) fn options(plan: &Plan) -> Options {
-    Options {
-        fsync: plan.fsync,
-        journal_file_bytes: 48 << 10,
-        segment_bytes: 4000,
-        ..Options::default()
     }
 }
 

@@ -12,6 +12,7 @@ use fencepost_broker::node::{
 use fencepost_storage::{Background, Group, Random, Writer};
 
 use crate::event_queue::Turn;
+use crate::monitor::{Proposal, proposal};
 use crate::observer::SharedObserver;
 
 /// The idle time after which the journal records that its last group is durable.
@@ -44,13 +45,15 @@ pub(crate) struct Process {
 pub(crate) struct Step {
     pub(crate) replies: Vec<(ConnectionId, Reply)>,
     pub(crate) turns: Vec<(Duration, Turn)>,
+    pub(crate) committed: Option<Position>,
+    pub(crate) proposed: Option<Proposal>,
 }
 
 impl Process {
     pub(super) fn new(
         number: u64,
         node: Node,
-        (writer, background): (Writer, Background),
+        (writer, background, schedule): (Writer, Background, Schedule),
         (flush, observer): (Duration, SharedObserver),
         now: Duration,
     ) -> Self {
@@ -63,7 +66,7 @@ impl Process {
             node,
             writer,
             background,
-            scheduler: Scheduler::new(schedule(), now),
+            scheduler: Scheduler::new(schedule, now),
             written_at: Duration::ZERO,
             jobs: VecDeque::new(),
             done: VecDeque::new(),
@@ -91,12 +94,13 @@ impl Process {
             replies: replies
                 .filter_map(|it| self.gate.submit(it.connection, it.after, it.reply))
                 .collect(),
-            turns: Vec::new(),
+            ..Step::default()
         };
         if !self.gate.is_in_flight() {
             self.gate.propose(|| self.node.take_group());
             if let Some(group) = &self.gate.journal().0 {
                 self.appended = group.last();
+                step.proposed = Some(proposal(group));
                 step.turns.push((soon(random, self.flush), Turn::Write));
             }
             self.observer.borrow_mut().appended(self.appended);
@@ -115,6 +119,12 @@ impl Process {
             step.turns.push((wait, Turn::Wake));
         }
         step
+    }
+
+    /// Marks the end of the journal, as a clean shutdown does.
+    pub(crate) fn shut_down(&mut self) -> io::Result<()> {
+        self.writer.flush()?;
+        self.writer.rest()
     }
 
     /// Runs one turn of a thread.
@@ -146,6 +156,7 @@ impl Process {
                 let replies = self.gate.commit(up_to);
                 let mut step = self.after(Vec::new(), clock, random);
                 step.replies.extend(replies);
+                step.committed = Some(up_to);
                 return Ok(step);
             }
             Turn::Rest => {
@@ -211,16 +222,6 @@ impl Host for MaintenanceTurn<'_> {
     fn is_stopping(&self) -> bool {
         false
     }
-}
-
-/// Short intervals, so that a run of some seconds has many checkpoints and compactions.
-pub(crate) fn schedule() -> Schedule {
-    let mut schedule = Schedule::default();
-    schedule.checkpoint_age = Duration::from_millis(100);
-    schedule.checkpoint_bytes = 16 << 10;
-    schedule.retention = Duration::from_secs(1);
-    schedule.compaction = Some(Duration::from_millis(800));
-    schedule
 }
 
 pub(crate) fn soon(random: &mut Random, micros: u64) -> Duration {

@@ -24,6 +24,13 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// Lets a client leave a paused leader that still has its request. Only TV2 makes that safe.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(1800);
 
+/// Changes the version in a request's header.
+pub(super) fn with_version(frame: &Bytes, version: i16) -> Bytes {
+    [&frame[..2], &version.to_be_bytes(), &frame[4..]]
+        .concat()
+        .into()
+}
+
 /// A connection that its client considers open. Dropping it closes it.
 #[derive(Debug)]
 pub(crate) struct Connection {
@@ -144,7 +151,7 @@ impl Connection {
     }
 
     /// Sends Metadata to a random node of the cluster.
-    async fn refresh_metadata(&self) {
+    pub(super) async fn refresh_metadata(&self) {
         let context = &self.context;
         let Some(nodes) = context.shared.borrow().leaders.as_ref().map(|it| it.nodes) else {
             return;
@@ -169,7 +176,12 @@ impl Connection {
         decode: impl FnOnce(Bytes) -> io::Result<T>,
     ) -> Result<T, Cut> {
         self.term.set(sent.term);
-        let frame = self.next(sent.until).await?;
+        let began = self.context.now();
+        let frame = self.next(sent.until).await;
+        if self.context.now() >= began + REQUEST_TIMEOUT {
+            self.context.shared.borrow_mut().abandoned_requests += 1;
+        }
+        let frame = frame?;
         decode(frame.slice(size_of::<i32>()..)).map_err(|_| Cut)
     }
 

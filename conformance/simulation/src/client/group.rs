@@ -51,7 +51,7 @@ fn group() -> WireGroupId {
 }
 
 /// The subscription in Kafka's consumer protocol format, which the coordinator must parse in a group that mixes both protocols.
-fn subscription() -> Bytes {
+pub(super) fn subscription() -> Bytes {
     let reads = ConsumerProtocolSubscription::default().with_topics(vec![text(TOPIC)]);
     versioned(&reads)
 }
@@ -96,7 +96,9 @@ pub(super) async fn join(
             .with_member_id(text(member_id))
             .with_protocol_type(text("consumer"))
             .with_protocols(vec![protocol]);
-        let joined = connection.call(7, &request).await?;
+        let joined = connection
+            .call(context.api_version(7, 1..=9), &request)
+            .await?;
         connection.expect_leader(joined.error_code).await?;
         match joined.error_code {
             0 => {

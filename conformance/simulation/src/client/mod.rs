@@ -8,22 +8,29 @@ mod processor;
 mod producer;
 mod reader;
 mod records;
+pub(crate) mod scratch;
 mod session;
 mod setup;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::future::{Future, poll_fn};
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
+use bytes::Bytes;
 use fencepost::types::{Timestamp, TransactionVersion};
+use fencepost_broker::node::{ConnectionId, Reply};
 use fencepost_storage::Random;
 
-use crate::event_queue::{EventQueue, ScheduledEvent, TaskId};
+use crate::event_queue::{BEGIN, EventQueue, ScheduledEvent, TaskId};
 use crate::history::{Event, Kind, Value, What};
 use crate::leaders::Leaders;
+use crate::monitor::Monitor;
 use crate::network::Network;
+use crate::swarm::Swarm;
 pub(crate) use connection::Connection;
 pub(crate) use membership::Membership;
 pub(crate) use processor::process;
@@ -31,9 +38,6 @@ pub(crate) use producer::produce;
 pub(crate) use reader::{follow, watch};
 pub(crate) use session::TRANSACTION_TIMEOUT;
 pub(crate) use setup::{create_topics, look_back};
-
-/// The wall-clock time at which every simulation starts.
-pub(crate) const BEGIN: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 
 /// State shared by the clients and the broker.
 #[derive(Debug)]
@@ -43,6 +47,12 @@ pub(crate) struct Shared {
     pub(crate) history: Vec<Event>,
     /// `None` for a single broker.
     pub(crate) leaders: Option<Leaders>,
+    pub(crate) monitor: Monitor,
+    pub(crate) swarm: Swarm,
+    /// What the broker advertises, by API key.
+    api_versions: BTreeMap<i16, RangeInclusive<i16>>,
+    /// How many requests had neither a response nor a disconnect within the full request timeout.
+    pub(crate) abandoned_requests: u64,
     processes: u32,
     values: Value,
     /// The number of clients still running.
@@ -52,17 +62,33 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    pub(crate) fn new(network: Network, until: Duration) -> Self {
+    pub(crate) fn new(network: Network, swarm: &Swarm) -> Self {
         Self {
             queue: EventQueue::default(),
             network,
             history: Vec::new(),
             leaders: None,
+            monitor: Monitor::new(swarm),
+            swarm: swarm.clone(),
+            api_versions: BTreeMap::new(),
+            abandoned_requests: 0,
             processes: 0,
             values: 0,
             busy: 0,
-            until,
+            until: Duration::MAX,
         }
+    }
+
+    /// A request reaches a broker process.
+    pub(crate) fn deliver(&mut self, connection: ConnectionId, frame: &Bytes) {
+        self.monitor
+            .request(connection, frame.clone(), self.queue.millis());
+    }
+
+    /// A broker process sends a reply.
+    pub(crate) fn reply(&mut self, connection: ConnectionId, reply: Reply) {
+        self.monitor.reply(connection, &reply, self.queue.millis());
+        self.network.send_back(connection, reply, &mut self.queue);
     }
 
     /// Appends an event to the history.
@@ -81,6 +107,8 @@ impl Shared {
 pub(crate) struct Context {
     shared: Rc<RefCell<Shared>>,
     task: TaskId,
+    /// The client number.
+    number: u64,
     random: Rc<RefCell<Random>>,
     /// The leader in its latest metadata, and the one before.
     leaders: Rc<Cell<[i32; 2]>>,
@@ -91,13 +119,14 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn new(
         shared: Rc<RefCell<Shared>>,
-        task: TaskId,
+        (task, number): (TaskId, u64),
         random: Random,
         version: TransactionVersion,
     ) -> Self {
         Self {
             shared,
             task,
+            number,
             random: Rc::new(RefCell::new(random)),
             leaders: Rc::new(Cell::new([1; 2])),
             version,
@@ -121,6 +150,14 @@ impl Context {
 
     pub(crate) fn below(&self, bound: u64) -> u64 {
         self.random.borrow_mut().below(bound)
+    }
+
+    /// `usual`, or in some runs any of `alike`.
+    fn api_version(&self, usual: i16, alike: RangeInclusive<i16>) -> i16 {
+        match self.shared.borrow().swarm.varies_versions {
+            true => alike.start() + self.below(alike.len() as u64) as i16,
+            false => usual,
+        }
     }
 
     /// Allocates a new process number for the history.

@@ -12,7 +12,7 @@ use fencepost::types::{TopicPartition, TransactionResult};
 use fencepost_broker::protocol::{client, producer as wire};
 use kafka_protocol::messages::ProduceRequest;
 
-use super::connection::{CLIENT, PendingRequest, Sent};
+use super::connection::{CLIENT, PendingRequest, Sent, with_version};
 use super::records::{FILLERS, compress, written};
 use super::{Connection, Context};
 use crate::history::{Kind, Value, What};
@@ -219,8 +219,19 @@ impl Session {
         if let Request::EndTxn { result, .. } = request {
             self.may_be_committed |= result == TransactionResult::Commit;
         }
-        let frame =
+        let mut frame =
             CLIENT.encode_transactional(&self.transactional_id, TRANSACTION_TIMEOUT, &request);
+        // These versions have the same layout. The scratch producers send the others.
+        let version = match request {
+            Request::InitProducerId { .. } => Some(self.context.api_version(5, 3..=5)),
+            Request::TxnOffsetCommit { version, .. } if !version.supports_epoch_bump() => {
+                Some(self.context.api_version(4, 3..=4))
+            }
+            _ => None,
+        };
+        if let Some(version) = version {
+            frame = frame.map(|it| with_version(&it, version));
+        }
         InFlight::Request(request, self.connection().send(frame))
     }
 

@@ -35,7 +35,12 @@ pub(crate) async fn create_topics(context: Context, is_compacted: bool) {
                 },
             ),
         ];
-        let configs = configs.iter().map(|&(name, value)| {
+        // The administrator changes the broker's defaults.
+        let unlimited = [("retention.ms", "-1"), ("retention.bytes", "-1")];
+        let unlimited = unlimited
+            .iter()
+            .filter(|_| context.shared.borrow().swarm.is_enabled);
+        let configs = configs.iter().chain(unlimited).map(|&(name, value)| {
             CreatableTopicConfig::default()
                 .with_name(name.into())
                 .with_value(Some(value.into()))
@@ -49,6 +54,9 @@ pub(crate) async fn create_topics(context: Context, is_compacted: bool) {
     let request = CreateTopicsRequest::default().with_topics(topics.collect());
     while Connection::open(&context).call(7, &request).await.is_err() {
         context.pause(RETRY).await;
+    }
+    if context.shared.borrow().swarm.is_enabled {
+        super::scratch::set_up(context).await;
     }
 }
 

@@ -8,6 +8,7 @@ use super::nodes::{Event, Nodes};
 use super::plan::{Fault, FaultKind, Trigger};
 use super::process::Turn;
 use crate::broker::{Ending, soon};
+use crate::coverage::Category;
 use crate::event_queue::ScheduledEvent;
 use crate::workload::Brokers;
 
@@ -71,12 +72,31 @@ impl Injector {
         }
     }
 
-    fn inject(&mut self, Fault { kind, duration, .. }: Fault, node: i32) {
+    /// Ends the slow links and the disk faults before their time.
+    pub(super) fn lift(&mut self) {
+        let nodes = &mut self.nodes;
+        nodes.peers.slow_down(Duration::ZERO, Duration::ZERO, 1);
+        for node in 1..=nodes.plan.nodes {
+            nodes.machine(node).stall.0 = Duration::ZERO;
+            nodes.machine(node).limit_space(None);
+            nodes.schedule(nodes.now(), node, Event::Unblock);
+        }
+    }
+
+    pub(super) fn inject(&mut self, Fault { kind, duration, .. }: Fault, node: i32) {
         let nodes = &mut self.nodes;
         let (until, count) = (nodes.now() + duration, nodes.plan.nodes);
         let is_in_minority = |other: i32| (other - node).rem_euclid(count) < (count - 1) / 2;
         let can_lose_node =
             nodes.operator.has_all_voters() && !nodes.machines.iter().any(|it| it.is_corrupt);
+        let is_skipped = matches!(
+            kind,
+            FaultKind::Corruption | FaultKind::Wipe | FaultKind::Removal
+        ) && !can_lose_node;
+        if is_skipped {
+            return;
+        }
+        nodes.monitor().reach(Category::Fault, kind.name());
         match kind {
             FaultKind::Crash(how, 0) => nodes.crash(node, how, duration),
             FaultKind::Crash(how, operation) => {
@@ -100,6 +120,7 @@ impl Injector {
                 nodes.record(node, &format!("pauses for {duration:?}"));
                 nodes.machine(node).paused.get_or_insert_default();
                 nodes.schedule(until, node, Event::Resume);
+                nodes.disturb(until);
                 nodes.outcome.replication.pauses += 1;
             }
             FaultKind::Partition => {
@@ -147,6 +168,7 @@ impl Injector {
             FaultKind::ClockStep(millis) => {
                 nodes.record(node, &format!("the clock steps by {millis} ms"));
                 nodes.machine(node).clock_offset_ms += millis;
+                nodes.monitor().conditions.has_clock_stepped = true;
                 self.latest_clock_ms = self
                     .latest_clock_ms
                     .max(nodes.machine(node).clock_offset_ms);
@@ -163,11 +185,20 @@ impl Injector {
                 nodes.schedule(until, node, Event::FreeSpace);
                 nodes.outcome.counts.full_disks += 1;
             }
-            FaultKind::Corruption | FaultKind::Wipe | FaultKind::Removal if !can_lose_node => {}
+            FaultKind::FrozenDisk => {
+                nodes.record(node, &format!("the disk is frozen for {duration:?}"));
+                nodes.machine(node).stall = (until, duration);
+            }
+            FaultKind::SlowDisk(time) => {
+                nodes.record(node, &format!("an fsync takes {time:?} for {duration:?}"));
+                nodes.machine(node).stall = (until, time);
+            }
             // After a crash, corruption of the last append is indistinguishable from a torn write.
             FaultKind::Corruption => {
                 if nodes.shut_down(node, duration) {
-                    let location = nodes.machines[node as usize - 1].corrupt(&mut nodes.random);
+                    let machine = &mut nodes.machines[node as usize - 1];
+                    let location = machine.corrupt(&mut nodes.random, nodes.plan.swarm.is_enabled);
+                    nodes.monitor().conditions.is_corrupt = true;
                     nodes.record(node, &format!("corruption in {location}"));
                     nodes.outcome.replication.corruptions += 1;
                 }

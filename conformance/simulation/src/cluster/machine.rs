@@ -9,10 +9,11 @@ use fencepost_storage::replica::is_replica;
 use fencepost_storage::{Disk, Position, Random, SimDisk};
 
 use super::peers::address;
-use super::plan::{Plan, pick};
+use super::plan::Plan;
 use super::process::{Fatal, Process, Turn};
 use crate::broker::Ending;
-use crate::client::BEGIN;
+use crate::event_queue::BEGIN;
+use crate::swarm::pick;
 
 pub(super) struct Machine {
     pub node: i32,
@@ -22,6 +23,10 @@ pub(super) struct Machine {
     pub process: Option<Process>,
     /// The turns that wait while the process is paused.
     pub paused: Option<Vec<Turn>>,
+    /// Until this time, an fsync blocks for this long.
+    pub stall: (Duration, Duration),
+    /// A blocked fsync, and the turns that wait for it.
+    pub blocked: Option<Vec<Turn>>,
     pub down_until: Duration,
     pub clock_offset_ms: i64,
     /// How the process ends when the disk is cut off, and its downtime.
@@ -36,8 +41,10 @@ pub(super) struct Machine {
     pub status: Status,
     /// The term and the end of the group in flight.
     pub proposed: Option<(u64, Position)>,
-    /// The last term that it led. Its vote for that term must be durable.
-    pub led: u64,
+    /// The last term that it led or has fsynced a vote for.
+    pub durable_term: u64,
+    /// The term that the current process has reported.
+    pub reported_term: u64,
 }
 
 impl Machine {
@@ -48,6 +55,8 @@ impl Machine {
             joins,
             process: None,
             paused: None,
+            stall: (Duration::ZERO, Duration::ZERO),
+            blocked: None,
             down_until: Duration::ZERO,
             clock_offset_ms: 0,
             armed: (Ending::Killed, Duration::ZERO),
@@ -57,7 +66,8 @@ impl Machine {
             has_disk_fault: false,
             status: Status::default(),
             proposed: None,
-            led: 0,
+            durable_term: 0,
+            reported_term: 0,
         }
     }
 
@@ -97,7 +107,8 @@ impl Machine {
             Ending::Killed => self.disk.kill_instead(),
             Ending::PowerLoss => self.disk.lose_power(),
         }
-        (self.process, self.paused, self.proposed) = (None, None, None);
+        (self.process, self.paused, self.blocked, self.proposed) = (None, None, None, None);
+        self.reported_term = 0;
     }
 
     pub(super) fn crash_during(&mut self, operation: u64, how: Ending, downtime: Duration) {
@@ -120,14 +131,17 @@ impl Machine {
         self.has_disk_fault |= self.is_full;
     }
 
-    /// Changes a random byte, and returns where.
-    pub(super) fn corrupt(&mut self, random: &mut Random) -> String {
+    /// Changes a random byte, and returns where. With `by_kind`, each kind of file is equally likely.
+    pub(super) fn corrupt(&mut self, random: &mut Random, by_kind: bool) -> String {
+        self.is_corrupt = true;
+        if by_kind {
+            return crate::corruption::corrupt(&self.disk, random).1;
+        }
         let mut files = self.disk.files();
         files.retain(|(_, length)| *length > 0);
         let (path, length) = pick(random, &files);
         let offset = random.below(length);
         self.disk.corrupt(&path, offset);
-        self.is_corrupt = true;
         format!("{path} at byte {offset}")
     }
 }

@@ -36,18 +36,14 @@ pub fn explain(plan: &Plan, property: &str) -> Vec<String> {
             .iter()
             .any(|it| it.property == property)
     };
-    let outcome = simulate(&minimise(
-        plan.clone(),
-        TRIES,
-        Plan::parts,
-        Plan::without,
-        fails,
-    ));
+    let plan = minimise(plan.clone(), TRIES, Plan::parts, Plan::without, fails);
+    let outcome = simulate(&plan);
     let version = plan.workload.transaction_version.level();
     let mut lines = vec![format!(
         "{} nodes, transaction.version {version}",
         plan.nodes
     )];
+    lines.extend(plan.swarm.lines());
     lines.extend(describe(&outcome.history));
     lines.extend(outcome.violations.iter().take(5).map(ToString::to_string));
     lines
@@ -65,5 +61,30 @@ mod tests {
             assert!(first.counts.commits_acknowledged > 0, "seed {seed}");
             assert_eq!(first.history, second.history, "seed {seed}");
         }
+    }
+
+    /// API versions, journal entries and the other behaviours do not depend on replication, and a single broker's seeds cover them.
+    #[test]
+    fn the_default_seeds_reach_every_fault_and_degradation() {
+        let mut coverage = crate::Coverage::default();
+        let missed = |coverage: &crate::Coverage| {
+            let missed = coverage.missed();
+            let is_degradation = |name: &&str| plan::DEGRADATIONS.iter().any(|it| it.name == *name);
+            Vec::from_iter(
+                missed
+                    .faults
+                    .into_iter()
+                    .chain(missed.behaviours.into_iter().filter(is_degradation)),
+            )
+        };
+        for seed in 0..100 {
+            let outcome = simulate(&Plan::new(seed, 3));
+            assert_eq!(outcome.violations, [], "seed {seed}");
+            coverage += outcome.coverage;
+            if missed(&coverage).is_empty() {
+                return;
+            }
+        }
+        panic!("no seed reaches {:?}", missed(&coverage));
     }
 }

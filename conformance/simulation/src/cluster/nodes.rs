@@ -23,6 +23,7 @@ use crate::client::Shared;
 use crate::event_queue::ScheduledEvent;
 use crate::history::{Kind, What};
 use crate::leaders::Leaders;
+use crate::monitor::{Monitor, proposal};
 
 /// The interval of the operator's retries, and of restarts after an exit.
 pub(super) const RETRY: Duration = Duration::from_millis(300);
@@ -34,6 +35,8 @@ pub(super) enum Event {
     Turn(u64, Box<Turn>),
     Message(Lane, Bytes),
     Resume,
+    /// A blocked fsync returns.
+    Unblock,
     FreeSpace,
     Operate,
 }
@@ -60,6 +63,8 @@ impl Nodes {
         mut migrated: Option<SimDisk>,
     ) -> Self {
         shared.borrow_mut().leaders = Some(Leaders::new(plan.nodes));
+        shared.borrow_mut().monitor.conditions.has_stale_nodes = true;
+        shared.borrow_mut().monitor.conditions.is_fast = false;
         let mut nodes = Self {
             plan: plan.clone(),
             shared,
@@ -105,6 +110,20 @@ impl Nodes {
         })
     }
 
+    pub(super) fn monitor(&self) -> RefMut<'_, Monitor> {
+        RefMut::map(self.shared.borrow_mut(), |it| &mut it.monitor)
+    }
+
+    fn millis(&self) -> i64 {
+        self.shared.borrow().queue.millis()
+    }
+
+    /// Tells the monitor that the leader may not run before this time.
+    pub(super) fn disturb(&self, until: Duration) {
+        let until = self.millis() + until.saturating_sub(self.now()).as_millis() as i64;
+        self.monitor().disturb(until + 1);
+    }
+
     pub(super) fn record(&self, node: i32, what: &str) {
         self.shared.borrow_mut().record(
             None,
@@ -131,13 +150,21 @@ impl Nodes {
                     host: Ipv4Addr::LOCALHOST.into(),
                 },
             ),
-            ScheduledEvent::Request(connection, frame) => self.client_event(
-                connection,
-                node::Event::Request {
-                    connection,
-                    request: frame.into(),
-                },
-            ),
+            ScheduledEvent::Request(connection, frame) => {
+                let node = self.shared.borrow().network.node_of(connection);
+                let process = self.machine(node).process_number();
+                if process.is_some_and(|it| self.shared.borrow().network.reaches(connection, it)) {
+                    self.shared.borrow_mut().deliver(connection, &frame);
+                    let request = frame.into();
+                    self.turn(
+                        node,
+                        Turn::Member(Input::Client(node::Event::Request {
+                            connection,
+                            request,
+                        })),
+                    );
+                }
+            }
             ScheduledEvent::ClosedByClient(connection) => {
                 self.client_event(connection, node::Event::Closed { connection })
             }
@@ -161,8 +188,6 @@ impl Nodes {
             (node::Event::Opened { .. }, None) => shared
                 .queue
                 .after(Duration::ZERO, ScheduledEvent::ClosedByBroker(connection)),
-            (node::Event::Request { .. }, Some(process))
-                if shared.network.reaches(connection, process) => {}
             (node::Event::Closed { .. }, Some(process))
                 if shared.network.is_of(connection, process) => {}
             (_, _) => return,
@@ -187,6 +212,22 @@ impl Nodes {
             }
             Event::Resume => {
                 for turn in self.machine(node).paused.take().unwrap_or_default() {
+                    self.turn(node, turn);
+                }
+            }
+            // The blocked turns precede those that wait for the end of a pause.
+            Event::Unblock if self.machine(node).paused.is_some() => {
+                self.schedule(self.now() + RETRY / 10, node, Event::Unblock)
+            }
+            Event::Unblock => {
+                let mut turns = self.machine(node).blocked.take().into_iter().flatten();
+                let process = self.machine(node).process_number();
+                if let Some(flush) = turns.next() {
+                    self.run(node, flush);
+                }
+                while self.machine(node).process_number() == process
+                    && let Some(turn) = turns.next()
+                {
                     self.turn(node, turn);
                 }
             }
@@ -222,6 +263,9 @@ impl Nodes {
     /// Ends the node's process, if it has one, and schedules the next start.
     pub(super) fn stop(&mut self, node: i32, how: Ending, downtime: Duration) {
         self.close_connections(node);
+        if self.leaders().newest().1 == node {
+            self.disturb(self.now());
+        }
         let (until, machine) = (self.now() + downtime, self.machine(node));
         let torn = machine.disk.torn();
         machine.stop(how);
@@ -293,15 +337,33 @@ impl Nodes {
 
     pub(super) fn turn(&mut self, node: i32, turn: Turn) {
         let (now, machine) = (self.now(), self.machine(node));
+        let (stalls_until, fsync_time) = machine.stall;
+        if machine.process.is_none() {
+            return;
+        }
+        if let Some(waiting) = machine
+            .paused
+            .as_mut()
+            .or(machine.blocked.as_mut().filter(|_| turn.uses_disk()))
+        {
+            waiting.push(turn);
+        } else if now < stalls_until && matches!(turn, Turn::Engine(engine::Input::Flush)) {
+            machine.blocked = Some(vec![turn]);
+            self.schedule(stalls_until.min(now + fsync_time), node, Event::Unblock);
+        } else {
+            self.run(node, turn);
+        }
+    }
+
+    fn run(&mut self, node: i32, turn: Turn) {
+        let (now, machine) = (self.now(), self.machine(node));
         let clock = machine.clock(now);
         let Some(process) = &mut machine.process else {
             return;
         };
-        if let Some(waiting) = &mut machine.paused {
-            return waiting.push(turn);
-        }
         let result = process.turn(turn, clock);
         let (number, has_stopped) = (process.number, process.member.has_stopped());
+        let is_flushed = !process.engine.needs_flush();
         let Some(effects) = self.survive(node, result) else {
             return;
         };
@@ -320,12 +382,13 @@ impl Nodes {
                     }
                 }
                 Effect::Reply(connection, reply) => {
-                    let shared = &mut *self.shared.borrow_mut();
-                    shared
-                        .network
-                        .send_back(connection, reply, &mut shared.queue);
+                    self.shared.borrow_mut().reply(connection, reply)
                 }
             }
+        }
+        let machine = self.machine(node);
+        if is_flushed {
+            machine.durable_term = machine.durable_term.max(machine.reported_term);
         }
         if has_stopped {
             self.shut_down(node, RETRY);
@@ -337,6 +400,10 @@ impl Nodes {
         let trigger = match turn {
             Turn::Engine(engine::Input::Propose { term, group }) => {
                 self.machine(node).proposed = group.as_ref().map(|it| (*term, it.last()));
+                if let Some(group) = group {
+                    let now = self.millis();
+                    self.monitor().proposed(*term, proposal(group), now);
+                }
                 group.is_some().then_some(Trigger::Proposal)
             }
             Turn::Member(Input::Engine(event)) => self.observe_engine(node, event),
@@ -357,13 +424,17 @@ impl Nodes {
                         .record(None, Kind::Info, What::Start { leader_epoch });
                 }
                 self.leaders().elected(node, *term, state.journal.last());
-                self.machine(node).led = *term;
+                let now = self.millis();
+                self.monitor().elected(*term, state.journal.last(), now);
+                self.machine(node).durable_term = self.machine(node).durable_term.max(*term);
                 self.outcome.replication.elections += 1;
                 Some(Trigger::Elected)
             }
             engine::Event::Committed => {
                 let (term, position) = self.machine(node).proposed.take()?;
                 self.leaders().committed(term, position);
+                let now = self.millis();
+                self.monitor().committed(term, position, now);
                 Some(Trigger::Commit)
             }
             engine::Event::Installed(_) => {
@@ -385,15 +456,16 @@ impl Nodes {
 
     fn observe_status(&mut self, node: i32, status: &Status) -> Option<Trigger> {
         let machine = self.machine(node);
-        let (led, before) = (
-            machine.led,
+        machine.reported_term = status.term;
+        let (durable, before) = (
+            machine.durable_term,
             std::mem::replace(&mut machine.status, status.clone()),
         );
-        if status.term < led {
+        if status.term < durable {
             self.leaders().violate(
                 "vote-lost",
                 format!(
-                    "node {node} is in term {} after leading term {led}",
+                    "node {node} is in term {} after fsyncing its vote in term {durable}",
                     status.term
                 ),
             );

@@ -5,6 +5,7 @@ use std::ops::AddAssign;
 
 use serde::Serialize;
 
+use crate::coverage::Coverage;
 use crate::history::{self, Event};
 use crate::report::Counts;
 
@@ -18,11 +19,13 @@ pub struct Outcome {
     pub counts: Counts,
     /// The counts of replication.
     pub replication: ReplicationCounts,
+    /// What the run reached.
+    pub coverage: Coverage,
     /// Empty if every property held.
     pub violations: Vec<Violation>,
 }
 
-/// A violation of a [`history::Property`], or of a property of replication.
+/// A violation of a [`history::Property`], or of a property of responses, the journal or replication.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Violation {

@@ -6,12 +6,16 @@ use std::time::Duration;
 use fencepost_storage::{Fsync, Random};
 
 use crate::broker::Ending;
+use crate::swarm::{Swarm, pick};
 use crate::{plan, shrink};
 
 /// The choices of one run.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub(super) workload: plan::Plan,
+    pub(super) swarm: Swarm,
+    /// A lasting condition under which a transaction must still commit.
+    pub(super) degradation: Option<Degradation>,
     pub(super) nodes: i32,
     /// If set, node 1 serves alone for this long, then migrates its directory and the others join it.
     pub(super) migrates_after: Option<Duration>,
@@ -76,6 +80,10 @@ pub(super) enum FaultKind {
     ClockStep(i64),
     IoError(u64),
     FullDisk(u64),
+    /// The next fsync does not return.
+    FrozenDisk,
+    /// Each fsync blocks for this long.
+    SlowDisk(Duration),
     /// Changes one byte of one file while the node is stopped.
     Corruption,
     Wipe,
@@ -84,6 +92,94 @@ pub(super) enum FaultKind {
     TransferLeadership,
 }
 
+impl FaultKind {
+    pub(super) const NAMES: [&str; 21] = [
+        "kill",
+        "power-loss",
+        "blackout",
+        "restart",
+        "pause",
+        "partition",
+        "no-inbound-link",
+        "no-outbound-link",
+        "partial-partition",
+        "lossy-network",
+        "slow-network",
+        "cut",
+        "clock-step",
+        "io-error",
+        "full-disk",
+        "frozen-disk",
+        "slow-disk",
+        "corruption",
+        "wipe",
+        "removal",
+        "leadership-transfer",
+    ];
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Crash(Ending::Killed, _) => "kill",
+            Self::Crash(Ending::PowerLoss, _) => "power-loss",
+            Self::Blackout => "blackout",
+            Self::Restart => "restart",
+            Self::Pause => "pause",
+            Self::Partition => "partition",
+            Self::OneWay { inbound: true } => "no-inbound-link",
+            Self::OneWay { inbound: false } => "no-outbound-link",
+            Self::PartialPartition => "partial-partition",
+            Self::LossyNetwork => "lossy-network",
+            Self::SlowNetwork { .. } => "slow-network",
+            Self::DropConnection => "cut",
+            Self::ClockStep(_) => "clock-step",
+            Self::IoError(_) => "io-error",
+            Self::FullDisk(_) => "full-disk",
+            Self::FrozenDisk => "frozen-disk",
+            Self::SlowDisk(_) => "slow-disk",
+            Self::Corruption => "corruption",
+            Self::Wipe => "wipe",
+            Self::Removal => "removal",
+            Self::TransferLeadership => "leadership-transfer",
+        }
+    }
+}
+
+/// A fault that lasts until a transaction has committed in spite of it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Degradation {
+    pub name: &'static str,
+    pub kind: FaultKind,
+}
+
+pub(super) const DEGRADATIONS: [Degradation; 5] = [
+    Degradation {
+        name: "progress with 300 ms round trips",
+        kind: FaultKind::SlowNetwork {
+            delay: Duration::from_millis(150),
+            bytes_per_second: 100_000_000,
+        },
+    },
+    Degradation {
+        name: "progress with 1 MB/s links",
+        kind: FaultKind::SlowNetwork {
+            delay: Duration::from_millis(1),
+            bytes_per_second: 1_000_000,
+        },
+    },
+    Degradation {
+        name: "progress with the leader's disk full",
+        kind: FaultKind::FullDisk(20_000),
+    },
+    Degradation {
+        name: "progress with the leader's disk frozen",
+        kind: FaultKind::FrozenDisk,
+    },
+    Degradation {
+        name: "progress with the leader's disk slow",
+        kind: FaultKind::SlowDisk(Duration::from_millis(200)),
+    },
+];
+
 impl Plan {
     /// The plan of a seed.
     ///
@@ -91,6 +187,43 @@ impl Plan {
     /// With fewer than three nodes, because the faults assume that one may be lost.
     #[must_use]
     pub fn new(seed: u64, nodes: u8) -> Self {
+        let mut plan = Self::basic(seed, nodes);
+        plan.swarm = Swarm::new(&mut plan.workload);
+        if !plan.swarm.is_enabled {
+            return plan;
+        }
+        let random = &mut plan.workload.random(7);
+        if plan.swarm.expiry.is_some() {
+            plan.faults
+                .retain(|it| !matches!(it.kind, FaultKind::ClockStep(_)));
+        }
+        if plan.swarm.sizes.is_some() {
+            plan.engine.message_bytes = pick(random, &[500, 2000, 16 << 10, 1 << 20]);
+        }
+        if random.chance(40) {
+            let slow = FaultKind::SlowDisk(Duration::from_millis(pick(random, &[50, 400])));
+            let kind = pick(random, &[FaultKind::FrozenDisk, slow]);
+            plan.faults.push(Fault {
+                kind,
+                ..fault(random, plan.workload.time, nodes)
+            });
+        }
+        plan.degradation = random.chance(60).then(|| pick(random, &DEGRADATIONS));
+        if plan.degradation.is_some() {
+            // Progress is promised for the default timeout, on correct clocks.
+            plan.engine.election_timeout = fencepost_cluster::Config::ELECTION_TIMEOUT;
+            plan.clock_rates.fill(100);
+        }
+        plan
+    }
+
+    /// The plan of a seed, with only the clients of [`crate::Plan`].
+    ///
+    /// # Panics
+    /// As [`Self::new`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn basic(seed: u64, nodes: u8) -> Self {
         assert!(nodes >= 3, "a simulated cluster has at least three nodes");
         let mut workload = plan::Plan::new(seed);
         let random = &mut workload.random(4);
@@ -125,29 +258,27 @@ impl Plan {
                 .map(|_| (100 - skew + random.below(2 * skew + 1)) as u32)
                 .collect(),
             nodes: nodes.into(),
+            swarm: Swarm::default(),
+            degradation: None,
             engine,
             workload,
         }
     }
 
     pub(super) fn parts(&self) -> usize {
-        self.faults.len() + shrink::parts(&self.workload)
+        self.faults.len() + self.swarm.clients.len() + shrink::parts(&self.workload)
     }
 
     pub(super) fn without(&self, parts: Range<usize>) -> Self {
         let (mut plan, faults) = (self.clone(), self.faults.len());
         plan.faults
             .drain(parts.start.min(faults)..parts.end.min(faults));
-        plan.workload = shrink::without(
-            &self.workload,
-            parts.start.saturating_sub(faults)..parts.end.saturating_sub(faults),
-        );
+        let after =
+            |count: usize| parts.start.saturating_sub(count)..parts.end.saturating_sub(count);
+        plan.swarm = self.swarm.without(after(faults));
+        plan.workload = shrink::without(&self.workload, after(faults + self.swarm.clients.len()));
         plan
     }
-}
-
-pub(super) fn pick<T: Clone>(random: &mut Random, choices: &[T]) -> T {
-    choices[random.below(choices.len() as u64) as usize].clone()
 }
 
 fn ending(random: &mut Random) -> Ending {

@@ -14,7 +14,7 @@ use fencepost_storage::{Config, Disk, Random};
 
 use super::peers::node_at;
 use super::plan::Plan;
-use crate::broker::{config, options, schedule, soon};
+use crate::broker::{Settings, soon};
 
 /// An error on which the real process would exit.
 pub(super) type Fatal = Box<dyn Error>;
@@ -27,6 +27,13 @@ pub(super) enum Turn {
     Job(NodeTag, Job),
     Task(Task),
     Maintenance,
+}
+
+impl Turn {
+    /// Whether its thread blocks on a disk that does not respond.
+    pub(super) fn uses_disk(&self) -> bool {
+        !matches!(self, Self::Member(_))
+    }
 }
 
 pub(super) enum Effect {
@@ -84,20 +91,22 @@ impl Process {
         number: u64,
         clock: Clock,
     ) -> Result<Self, Fatal> {
-        let (mut node_config, mut engine_config) = (config(&plan.workload), plan.engine);
+        let settings = Settings::new(&plan.workload, &plan.swarm);
+        let (mut node_config, mut engine_config) = (settings.node.clone(), plan.engine);
         let mut random = Random::new(number);
         (node_config.seed, engine_config.seed) = (random.number(), random.number());
         node_config.advertised.0 = format!("node-{node}");
         let clock_rate = plan.clock_rates[node as usize - 1];
-        let (replica, store, state) =
-            engine::open(disk, options(&plan.workload), Config::new(), engine_config)?;
+        let (replica, mut store, state) =
+            engine::open(disk, settings.storage, Config::new(), engine_config)?;
+        settings.apply_to(store.background());
         Ok(Self {
             number,
             id: replica.identity.id,
             member: Member::new(node_config, &replica.identity, engine_config, state, clock)?,
             engine: Engine::new(replica, clock.elapsed * clock_rate / 100)?,
             store,
-            scheduler: Scheduler::new(schedule(), clock.elapsed),
+            scheduler: Scheduler::new(settings.schedule, clock.elapsed),
             engine_thread: Thread::default(),
             member_thread: Thread::default(),
             maintenance_thread: Thread::default(),

@@ -8,18 +8,27 @@ use std::time::Duration;
 use super::injector::Injector;
 use super::nodes::Nodes;
 use super::outcome::{Outcome, Violation};
-use super::plan::Plan;
-use crate::history::{self, Event, Kind, Property, What};
+use super::plan::{DEGRADATIONS, Degradation, Fault, FaultKind, Plan, Trigger};
+use crate::coverage::Category;
+use crate::history::{self, Event, Property, What};
 use crate::observer::NoObserver;
-use crate::plan::{Batch, End, PARTITIONS, Producer, Transaction};
 use crate::workload::{DEADLINE, Workload};
 use crate::world::World;
 use crate::{client, panics};
 
+/// How long a commit may take in a degraded cluster.
+const DEGRADED_DEADLINE: Duration = Duration::from_secs(20);
+
 /// Runs a plan. A panic in a node is reported as a violation.
 #[must_use]
 pub fn simulate(plan: &Plan) -> Outcome {
-    let mut workload = Workload::new(&plan.workload);
+    let mut workload = Workload::new(&plan.workload, &plan.swarm);
+    {
+        let shared = workload.shared.borrow();
+        let mut coverage = shared.monitor.coverage.borrow_mut();
+        coverage.expect(Category::Fault, &FaultKind::NAMES);
+        coverage.expect(Category::Behaviour, &DEGRADATIONS.map(|it| it.name));
+    }
     let mut outcome = Outcome::default();
     let result = panics::caught(|| {
         let mut cluster = found(plan, &mut workload)?;
@@ -42,6 +51,7 @@ pub fn simulate(plan: &Plan) -> Outcome {
             .map(|(property, evidence)| Violation { property, evidence })
             .or(result.err()),
     );
+    outcome.coverage = shared.monitor.coverage.take();
     outcome.history = std::mem::take(&mut shared.history);
     // The history checker needs the final reads.
     let anomalies = if outcome.violations.is_empty() {
@@ -53,6 +63,11 @@ pub fn simulate(plan: &Plan) -> Outcome {
     outcome
         .violations
         .extend(anomalies.into_iter().map(Violation::from));
+    if let Some((property, evidence)) = shared.monitor.violation.take() {
+        outcome
+            .violations
+            .insert(0, Violation { property, evidence });
+    }
     outcome
 }
 
@@ -97,40 +112,62 @@ fn exercise(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Viola
         "a client does not finish after the faults have ended",
     )?;
     workload.quiesce(cluster);
-    workload.shared.borrow_mut().until = Duration::MAX;
-    let from = workload.shared.borrow().history.len();
-    workload.run_client(cluster, |it| client::produce(it, last_producer()), 300);
-    let is_commit = |it: &Event| it.kind == Kind::Ok && matches!(it.what, What::Txn(_));
+    // A crash may still be waiting for its disk operation.
     progress(
-        workload.shared.borrow().history[from..]
-            .iter()
-            .any(is_commit),
+        workload.commits(cluster, "last", 2, DEADLINE),
         "no transaction commits after the faults have ended",
-    )
+    )?;
+    let degradation = cluster.nodes.plan.degradation;
+    degradation.map_or(Ok(()), |it| degrade(workload, cluster, it))
 }
 
-/// Writes to every partition. It has two attempts, because a crash may still be waiting for its disk operation.
-fn last_producer() -> Producer {
-    let batches = (0..PARTITIONS).map(|partition| Batch {
-        partition,
-        records: vec![0],
+/// Requires a commit while the links or the leader's disk are impaired.
+fn degrade(
+    workload: &mut Workload,
+    cluster: &mut Injector,
+    Degradation { name, kind }: Degradation,
+) -> Result<(), Violation> {
+    // With a second impaired node there may be no quorum.
+    workload.run_until(cluster, workload.now() + DEADLINE, |_, it| {
+        it.nodes.operator.has_all_voters()
     });
-    let transaction = Transaction {
-        wait: Duration::ZERO,
-        batches: batches.collect(),
-        pause: Duration::ZERO,
-        end: End::Commit,
-    };
-    Producer {
-        number: 300,
-        transactional_id: "last".to_owned(),
-        transactions: vec![transaction; 2],
+    if cluster.nodes.machines.iter().any(|it| it.is_corrupt) {
+        return Ok(());
     }
+    let (_, leader) = cluster.nodes.leaders().newest();
+    let fault = Fault {
+        at: Duration::ZERO,
+        trigger: Trigger::Leader,
+        kind,
+        duration: DEGRADED_DEADLINE,
+    };
+    cluster.inject(fault, leader);
+    // The leader must notice a full disk, which it checks periodically.
+    workload.run_for(cluster, Duration::from_secs(1));
+    let abandoned = workload.shared.borrow().abandoned_requests;
+    let has_committed = workload.commits(
+        cluster,
+        "degraded",
+        3,
+        DEGRADED_DEADLINE - Duration::from_secs(1),
+    );
+    progress(has_committed, &format!("no {name}"))?;
+    let is_released = workload.shared.borrow().abandoned_requests == abandoned;
+    progress(
+        is_released,
+        &format!("{name} takes a client's request timeout"),
+    )?;
+    cluster.nodes.monitor().reach(Category::Behaviour, name);
+    cluster.lift();
+    workload.wait_for_clients(cluster);
+    Ok(())
 }
 
 /// Makes each node the leader in turn. Compaction makes their files differ, so what counts is what a consumer reads.
 fn compare_replicas(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
     let mut first = None;
+    // No topic has changed for several seconds.
+    cluster.nodes.monitor().conditions.has_stale_nodes = false;
     for node in 1..=cluster.nodes.plan.nodes {
         cluster.nodes.operator.preferred_leader = Some(node);
         let leads = |it: &Injector| {
@@ -153,6 +190,13 @@ fn compare_replicas(workload: &mut Workload, cluster: &mut Injector) -> Result<(
                 "a consumer of node {node} does not reach the high watermark or stable offsets"
             ),
         )?;
+        if cluster.nodes.plan.swarm.is_enabled {
+            let has_read = workload.run_client(cluster, client::scratch::audit, 310 + node as u64);
+            progress(
+                has_read,
+                &format!("the scratch topics of node {node} cannot be read"),
+            )?;
+        }
         let contents = contents(&workload.shared.borrow().history[from..]);
         if let Some(item) = first
             .get_or_insert_with(|| contents.clone())

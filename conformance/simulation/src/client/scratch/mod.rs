@@ -1,0 +1,58 @@
+//! The clients that a [`Swarm`](crate::swarm::Swarm) adds. They use scratch topics and groups, which an administrator changes
+//! and deletes under them, and vary each request's version and shape. The [monitor](crate::monitor) checks the responses.
+
+mod administrator;
+mod caller;
+mod committer;
+mod consumer;
+mod inspector;
+mod member;
+mod probe;
+mod transactional;
+mod writer;
+
+use super::Context;
+use crate::swarm::{Guarantee, Role};
+use caller::Caller;
+
+pub(crate) async fn run(context: Context, role: Role) {
+    let caller = Caller::new(context);
+    match role {
+        Role::Writer(Guarantee::None) => writer::run(caller, false).await,
+        Role::Writer(Guarantee::Idempotent) => writer::run(caller, true).await,
+        Role::Writer(Guarantee::Transactional) => transactional::run(caller, false).await,
+        Role::Writer(Guarantee::TwoPhase) => transactional::run(caller, true).await,
+        Role::Administrator => administrator::run(caller).await,
+        Role::Consumer => consumer::run(caller).await,
+        Role::Inspector => inspector::run(caller).await,
+        Role::Committer => committer::run(caller).await,
+        Role::Member => member::run(caller).await,
+        Role::Probe => probe::run(caller).await,
+    }
+}
+
+/// Learns the broker's API versions and creates the first scratch topics.
+pub(crate) async fn set_up(context: Context) {
+    let mut caller = Caller::new(context);
+    probe::learn_versions(&mut caller).await;
+    administrator::create_first_topics(&mut caller).await;
+}
+
+/// Reads all scratch partitions, offsets and descriptions, so that the monitor compares them with the journal.
+pub(crate) async fn audit(context: Context) {
+    // A follower responds to Metadata itself.
+    let nodes = context
+        .shared
+        .borrow()
+        .leaders
+        .as_ref()
+        .map_or(1, |it| it.nodes);
+    context
+        .leaders
+        .set([1 + context.below(nodes as u64) as i32; 2]);
+    let mut caller = Caller::new(context);
+    inspector::list_topics(&mut caller).await;
+    consumer::read_everything(&mut caller).await;
+    inspector::inspect_everything(&mut caller).await;
+    committer::fetch_everything(&mut caller).await;
+}

@@ -1,0 +1,371 @@
+//! Transactions as their clients requested them. Markers, timeouts and descriptions are checked against these, never against
+//! the coordinator's state.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencepost::records::transaction_log::TransactionLogKey;
+use kafka_protocol::messages::{
+    DescribeTransactionsResponse, EndTxnRequest, EndTxnResponse, InitProducerIdRequest,
+    InitProducerIdResponse,
+};
+
+use super::request::{Body, Request};
+use super::view::{EARLY, LATE, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure};
+use crate::reference::{Appended, Batch, Log, Producer};
+
+const WRONG_OUTCOME: &str = "wrong-outcome";
+/// No simulated client requests more.
+const LONGEST_TIMEOUT_MS: i64 = 4000;
+
+/// What InitProducerId requested.
+#[derive(Clone, Debug)]
+struct Session {
+    id: String,
+    /// `None` for two-phase commit.
+    timeout_ms: Option<i64>,
+}
+
+#[derive(Debug)]
+struct Transaction {
+    session: Session,
+    /// Its first request arrived before the coordinator started it, and its first batch was proposed afterwards.
+    began: i64,
+    first_append: Option<i64>,
+    added: BTreeSet<(String, i32)>,
+    /// The results of the EndTxn requests.
+    requested: BTreeSet<bool>,
+    /// The result of its first marker or successful EndTxn.
+    result: Option<bool>,
+}
+
+impl Transaction {
+    fn decide(&mut self, commits: bool) -> Verdict {
+        ensure!(
+            *self.result.get_or_insert(commits) == commits,
+            WRONG_OUTCOME,
+            "a transaction of {} is both committed and aborted",
+            self.session.id
+        );
+        Ok(())
+    }
+
+    fn deadline(&self) -> Option<i64> {
+        Some(self.first_append? + self.session.timeout_ms?)
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Transactions {
+    sessions: BTreeMap<Producer, Session>,
+    current: BTreeMap<Producer, usize>,
+    all: Vec<Transaction>,
+    idempotent_ids: BTreeSet<i64>,
+    /// When each unexpired transactional ID was last logged.
+    logged: BTreeMap<String, i64>,
+    two_phase_ids: BTreeSet<String>,
+}
+
+impl Transactions {
+    /// Returns the number of the request's transaction.
+    pub(super) fn requested(&mut self, request: &Request) -> Option<usize> {
+        if let Body::Init(init) = &request.body {
+            self.two_phase_ids.extend(
+                init.transactional_id
+                    .iter()
+                    .filter(|_| init.enable_2_pc)
+                    .map(|it| it.to_string()),
+            );
+        }
+        let producer = request.body.transactional_producer()?;
+        let session = self.sessions.get(&producer)?;
+        let number = *self.current.entry(producer).or_insert_with(|| {
+            self.all.push(Transaction {
+                session: session.clone(),
+                began: request.arrived,
+                first_append: None,
+                added: BTreeSet::new(),
+                requested: BTreeSet::new(),
+                result: None,
+            });
+            self.all.len() - 1
+        });
+        match &request.body {
+            Body::Add(_, partitions) => self.all[number].added.extend(partitions.iter().cloned()),
+            Body::EndTxn(end) => _ = self.all[number].requested.insert(end.committed),
+            _ => {}
+        }
+        Some(number)
+    }
+
+    pub(super) fn initialized(
+        &mut self,
+        view: &View<'_>,
+        request: &InitProducerIdRequest,
+        response: &InitProducerIdResponse,
+    ) -> Verdict {
+        let producer = (response.producer_id.0, response.producer_epoch);
+        if response.error_code != 0 {
+            return Ok(());
+        }
+        ensure!(
+            producer.0 < view.reference.next_producer_id,
+            UNWRITTEN,
+            "producer ID {} is not allocated",
+            producer.0
+        );
+        let Some(id) = &request.transactional_id else {
+            let is_new = self.idempotent_ids.insert(producer.0)
+                && !self.sessions.keys().any(|it| it.0 == producer.0);
+            ensure!(
+                is_new,
+                WRONG_RESPONSE,
+                "producer ID {} is issued twice",
+                producer.0
+            );
+            return Ok(());
+        };
+        let timeout_ms = (!request.enable_2_pc).then_some(request.transaction_timeout_ms.into());
+        self.sessions.insert(
+            producer,
+            Session {
+                id: id.to_string(),
+                timeout_ms,
+            },
+        );
+        if let Some(kept) = self.current.get(&(
+            response.ongoing_txn_producer_id.0,
+            response.ongoing_txn_producer_epoch,
+        )) {
+            view.reach("prepared transaction kept");
+            self.current.insert(producer, *kept);
+        }
+        Ok(())
+    }
+
+    pub(super) fn ended(
+        &mut self,
+        view: &View<'_>,
+        request: &Request,
+        end: &EndTxnRequest,
+        response: &EndTxnResponse,
+    ) -> Verdict {
+        let Some(number) = request.transaction.filter(|_| response.error_code == 0) else {
+            return Ok(());
+        };
+        let producer = (end.producer_id.0, end.producer_epoch);
+        if request.version >= 5 {
+            let session = self.sessions[&producer].clone();
+            self.sessions
+                .entry((response.producer_id.0, response.producer_epoch))
+                .or_insert(session);
+        } else if self.current.get(&producer) == Some(&number) {
+            self.current.remove(&producer);
+        }
+        // The broker writes all markers in the step that decides.
+        let is_open = open_batches(view).any(|it| it.transaction == Some(number));
+        ensure!(
+            !is_open,
+            UNWRITTEN,
+            "a transaction of {} has ended, but a partition lacks its marker",
+            end.transactional_id.as_str()
+        );
+        self.all[number].decide(end.committed)
+    }
+
+    /// A batch of this request is appended. `partition` is given if the client had to add it to the transaction.
+    pub(super) fn appended(
+        &mut self,
+        view: &View<'_>,
+        request: &Request,
+        partition: Option<(String, i32)>,
+    ) -> Verdict {
+        let Some(number) = request.transaction else {
+            return Ok(());
+        };
+        let transaction = &mut self.all[number];
+        let is_open = transaction.result.is_none()
+            && partition.is_none_or(|it| transaction.added.contains(&it));
+        ensure!(
+            is_open,
+            UNREQUESTED,
+            "a batch of {} is appended outside its transaction",
+            transaction.session.id
+        );
+        transaction.first_append.get_or_insert(view.now);
+        Ok(())
+    }
+
+    pub(super) fn marked(
+        &mut self,
+        view: &View<'_>,
+        log: &Log,
+        marker: &Batch,
+        commits: bool,
+    ) -> Verdict {
+        let state = marker.producer().and_then(|it| log.producers.get(&it.0));
+        let time = marker.max_timestamp();
+        for number in state
+            .iter()
+            .flat_map(|it| &it.open)
+            .filter_map(|it| log.batches[*it].transaction)
+        {
+            let transaction = &mut self.all[number];
+            let is_first = transaction.result.is_none();
+            transaction.decide(commits)?;
+            let Session { id, timeout_ms } = &transaction.session;
+            let age = time - transaction.began;
+            ensure!(
+                !transaction
+                    .deadline()
+                    .is_some_and(|it| view.is_overdue(it, time)),
+                LATE,
+                "a transaction of {id} with a timeout of {timeout_ms:?} ms ends after {age} ms"
+            );
+            let fences = |it: &Body| matches!(it, Body::Init(it) if !it.keep_prepared_txn && it.transactional_id.as_ref().is_some_and(|it| it.as_str() == id));
+            if !is_first
+                || transaction.requested.contains(&commits)
+                || !commits && view.is_requested(fences)
+            {
+                continue;
+            }
+            ensure!(
+                !commits,
+                WRONG_OUTCOME,
+                "a transaction of {id} is committed without a request"
+            );
+            let has_timed_out =
+                timeout_ms.is_some_and(|it| age >= it || view.conditions.has_clock_stepped);
+            ensure!(
+                has_timed_out,
+                EARLY,
+                "a transaction of {id} with a timeout of {timeout_ms:?} ms is aborted after {age} ms, without a request"
+            );
+            view.reach("transaction timeout");
+        }
+        Ok(())
+    }
+
+    /// A batch is appended to the transaction log.
+    pub(super) fn logged(&mut self, view: &View<'_>, batch: &Batch) -> Verdict {
+        let (time, limit) = (
+            batch.max_timestamp(),
+            view.conditions.expiry.transactional_id_ms,
+        );
+        for record in batch.records() {
+            let key = TransactionLogKey::decode(record.key.as_deref().unwrap_or_default());
+            let id = key
+                .expect("a key can be decoded")
+                .transactional_id
+                .as_str()
+                .to_owned();
+            if record.value.is_some() {
+                self.logged.insert(id, time);
+            } else if let Some(last) = self.logged.remove(&id) {
+                let idle = time - last;
+                ensure!(
+                    !self.open(view).any(|it| it.session.id == id),
+                    EARLY,
+                    "{id} expires with an open transaction"
+                );
+                ensure!(
+                    idle >= limit,
+                    EARLY,
+                    "{id} expires after {idle} of {limit} ms"
+                );
+                ensure!(
+                    !view.is_overdue(last + limit, time),
+                    LATE,
+                    "{id} expires after {idle} instead of {limit} ms"
+                );
+                view.reach("transactional ID expiry");
+            }
+        }
+        Ok(())
+    }
+
+    fn open<'a>(&'a self, view: &View<'a>) -> impl Iterator<Item = &'a Transaction> {
+        open_batches(view).filter_map(|it| self.all.get(it.transaction?))
+    }
+
+    pub(super) fn described(
+        &self,
+        view: &View<'_>,
+        request: &Request,
+        response: &DescribeTransactionsResponse,
+    ) -> Verdict {
+        let not_found = kafka_protocol::ResponseError::TransactionalIdNotFound.code();
+        for topic in view.reference.live().filter(|it| !it.is_internal()) {
+            for (partition, log) in (0..).zip(&topic.logs) {
+                let open = log
+                    .open_transactions()
+                    .filter(|it| it.position <= request.since);
+                for transaction in open.filter_map(|it| self.all.get(it.transaction?)) {
+                    let Session { id, timeout_ms } = &transaction.session;
+                    let mut states = response.transaction_states.iter();
+                    let Some(state) = states.find(|it| {
+                        it.transactional_id.as_str() == id
+                            && [0, not_found].contains(&it.error_code)
+                    }) else {
+                        continue;
+                    };
+                    let starts = transaction.began..=transaction.first_append.unwrap_or(i64::MAX);
+                    let is_right = state.transaction_state.as_str() == "Ongoing"
+                        && timeout_ms
+                            .is_none_or(|it| it == i64::from(state.transaction_timeout_ms))
+                        && (starts.contains(&state.transaction_start_time_ms)
+                            || view.conditions.has_clock_stepped)
+                        && state.topics.iter().any(|it| {
+                            it.topic.as_str() == topic.name && it.partitions.contains(&partition)
+                        });
+                    ensure!(
+                        is_right,
+                        WRONG_RESPONSE,
+                        "{transaction:?} is open in {}-{partition}, but is described as {state:?}",
+                        topic.name
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that nothing is left that should have expired.
+    pub(super) fn check_deadlines(&self, view: &View<'_>) -> Verdict {
+        for transaction in self.open(view) {
+            ensure!(
+                !transaction
+                    .deadline()
+                    .is_some_and(|it| view.is_overdue(it, view.now)),
+                LATE,
+                "a transaction of {} never times out",
+                transaction.session.id
+            );
+        }
+        let limit = view
+            .conditions
+            .expiry
+            .transactional_id_ms
+            .max(LONGEST_TIMEOUT_MS);
+        for (id, last) in self
+            .logged
+            .iter()
+            .filter(|it| !self.two_phase_ids.contains(it.0))
+        {
+            ensure!(
+                !view.is_overdue(last + limit, view.now),
+                LATE,
+                "{id} has not expired after {} ms",
+                view.now - last
+            );
+        }
+        Ok(())
+    }
+}
+
+/// The first batch of each open transaction in each partition.
+fn open_batches<'a>(view: &View<'a>) -> impl Iterator<Item = &'a Appended> + use<'a> {
+    view.reference
+        .live()
+        .flat_map(|it| &it.logs)
+        .flat_map(Log::open_transactions)
+}

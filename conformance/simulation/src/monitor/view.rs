@@ -1,0 +1,164 @@
+//! What every check of the monitor can see.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use fencepost_broker::protocol::ErrorCode;
+use fencepost_storage::Position;
+use kafka_protocol::ResponseError;
+
+use super::request::{Body, Request};
+use crate::coverage::{Category, Coverage};
+use crate::reference::{Log, Partition, Reference, Topic, TopicRef};
+use crate::swarm::Expiry;
+
+/// A property's name and the evidence.
+pub(crate) type Failure = (&'static str, String);
+pub(super) type Verdict<T = ()> = Result<T, Failure>;
+
+/// The journal has an entry that no request, timeout or retention accounts for.
+pub(super) const UNREQUESTED: &str = "unrequested-write";
+/// A request succeeded, but the committed journal lacks its effect.
+pub(super) const UNWRITTEN: &str = "unwritten-acknowledgement";
+/// No state that the journal had during a request gives its response.
+pub(crate) const WRONG_RESPONSE: &str = "wrong-response";
+pub(crate) const EARLY: &str = "expired-early";
+pub(crate) const LATE: &str = "expired-late";
+
+/// How long after its deadline a periodic check may act, in milliseconds.
+pub(crate) const SLACK: i64 = 400;
+
+/// Returns a violation of a property unless the condition holds.
+macro_rules! ensure {
+    ($condition:expr, $property:expr, $($evidence:tt)+) => {
+        let holds: bool = $condition;
+        if !holds {
+            return Err(($property, format!($($evidence)+)));
+        }
+    };
+}
+pub(super) use ensure;
+
+/// The settings and faults that decide which bounds apply.
+#[derive(Clone, Debug)]
+pub(crate) struct Conditions {
+    pub expiry: Expiry,
+    pub fetch_max_bytes: usize,
+    /// Whether a node may respond from outdated metadata.
+    pub has_stale_nodes: bool,
+    /// Whether responses wait for nothing but a fast disk.
+    pub is_fast: bool,
+    pub has_clock_stepped: bool,
+    pub is_corrupt: bool,
+    pub leader_epoch: i32,
+    /// Since when the leader has run without a pause.
+    pub stable_since: i64,
+}
+
+pub(super) struct View<'a> {
+    pub reference: &'a Reference,
+    pub conditions: Conditions,
+    /// The requests that have reached a broker and have no response. Only they can cause a journal entry.
+    pub unresolved: &'a BTreeMap<u64, Request>,
+    pub coverage: &'a RefCell<Coverage>,
+    /// When the response was sent, or the entry was proposed.
+    pub now: i64,
+}
+
+impl<'a> View<'a> {
+    pub(super) fn reach(&self, behaviour: &'static str) {
+        self.coverage
+            .borrow_mut()
+            .reach(Category::Behaviour, behaviour);
+    }
+
+    /// The newest first.
+    pub(super) fn requests(&self) -> impl Iterator<Item = &'a Request> + use<'a> {
+        self.unresolved.values().rev()
+    }
+
+    pub(super) fn is_requested(&self, matches: impl Fn(&Body) -> bool) -> bool {
+        self.requests().any(|it| matches(&it.body))
+    }
+
+    /// Whether a leader that acts only at `time` has missed this deadline.
+    pub(super) fn is_overdue(&self, deadline: i64, time: i64) -> bool {
+        !self.conditions.has_clock_stepped
+            && time > deadline.max(self.conditions.stable_since) + SLACK
+    }
+
+    /// Checks that a partition's error code agrees with its existence. Returns it if it has existed throughout the request.
+    pub(super) fn partition(
+        &self,
+        topic: &TopicRef,
+        index: i32,
+        since: Position,
+        code: i16,
+    ) -> Verdict<Option<(&'a Topic, &'a Log)>> {
+        use ResponseError::{
+            InconsistentTopicId, UnknownServerError, UnknownTopicId, UnknownTopicOrPartition,
+        };
+        let error = ResponseError::try_from_code(code);
+        let is_unknown = matches!(
+            error,
+            Some(UnknownTopicOrPartition | UnknownTopicId | InconsistentTopicId)
+        );
+        let partition = self.reference.partition(topic, index, since);
+        let (is_right, found) = match partition {
+            Partition::Present(topic, log) => (
+                !is_unknown || self.conditions.has_stale_nodes,
+                Some((topic, log)),
+            ),
+            Partition::Absent => (code != 0, None),
+            Partition::Changed => (true, None),
+        };
+        let state = if found.is_some() {
+            "exists"
+        } else {
+            "does not exist"
+        };
+        ensure!(
+            is_right && error != Some(UnknownServerError),
+            WRONG_RESPONSE,
+            "{} for partition {index} of {topic:?}, which {state}",
+            ErrorCode(code)
+        );
+        Ok(found)
+    }
+
+    /// KIP-320: checks the error code for a request's `current_leader_epoch`.
+    pub(super) fn check_leader_epoch(&self, request: &Request, epoch: i32, code: i16) -> Verdict {
+        let current = self.conditions.leader_epoch;
+        let is_current = epoch < 0 || epoch == current;
+        let is_right = match ResponseError::try_from_code(code) {
+            None => is_current,
+            Some(ResponseError::FencedLeaderEpoch | ResponseError::UnknownLeaderEpoch) => {
+                !is_current || self.conditions.has_stale_nodes
+            }
+            Some(_) => true,
+        };
+        ensure!(
+            is_right || self.conditions.stable_since >= request.arrived,
+            WRONG_RESPONSE,
+            "{} for leader epoch {epoch} in epoch {current}",
+            ErrorCode(code)
+        );
+        Ok(())
+    }
+}
+
+/// Checks that a response has exactly the parts of its request, in any order.
+pub(super) fn same_parts<T: Ord + std::fmt::Debug>(
+    requested: impl Iterator<Item = T>,
+    returned: impl Iterator<Item = T>,
+) -> Verdict {
+    let (mut requested, mut returned) = (Vec::from_iter(requested), Vec::from_iter(returned));
+    requested.sort();
+    returned.sort();
+    ensure!(
+        requested == returned,
+        WRONG_RESPONSE,
+        "the request has {requested:?}, and the response {returned:?}"
+    );
+    Ok(())
+}

@@ -1,0 +1,222 @@
+//! The reference model: the state that the committed journal entries define. It forgets nothing and shares no logic with the
+//! broker, so it can tell what a response may contain.
+
+mod batch;
+mod log;
+mod offsets;
+mod timeline;
+
+use fencepost_storage::{
+    Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId, Position,
+};
+use uuid::Uuid;
+
+pub(crate) use batch::{Batch, Producer, Record};
+pub(crate) use log::{Appended, Bounds, Log, ProducerState};
+pub(crate) use offsets::{Committed, OffsetKey, Offsets, decode_offset};
+use timeline::Timeline;
+
+pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+pub(crate) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+/// A topic as a request identifies it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TopicRef {
+    Name(String),
+    Id(Uuid),
+}
+
+impl TopicRef {
+    pub(crate) fn new(name: &str, id: Uuid) -> Self {
+        if id.is_nil() {
+            Self::Name(name.to_owned())
+        } else {
+            Self::Id(id)
+        }
+    }
+
+    pub(crate) fn named(name: &str) -> Self {
+        Self::Name(name.to_owned())
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Topic {
+    pub id: Uuid,
+    pub name: String,
+    pub created: Position,
+    pub deleted: Option<Position>,
+    pub configs: Timeline<Config>,
+    pub logs: Vec<Log>,
+}
+
+impl Topic {
+    pub(crate) fn is_internal(&self) -> bool {
+        self.name.starts_with("__")
+    }
+
+    pub(crate) fn matches(&self, topic: &TopicRef) -> bool {
+        match topic {
+            TopicRef::Name(name) => *name == self.name,
+            TopicRef::Id(id) => *id == self.id,
+        }
+    }
+
+    /// Each value that a config has had while the topic was compacted.
+    pub(crate) fn while_compacted(&self, name: &str, default: i64) -> impl Iterator<Item = i64> {
+        let configs = self.configs.since(Position(0));
+        let compacted = configs.filter(|it| {
+            it.get("cleanup.policy")
+                .is_some_and(|it| it.contains("compact"))
+        });
+        compacted.map(move |it| number(it, name).unwrap_or(default))
+    }
+
+    pub(crate) fn was_compacted(&self) -> bool {
+        self.while_compacted("", 0).next().is_some()
+    }
+}
+
+pub(crate) fn number(config: &Config, name: &str) -> Option<i64> {
+    config.get(name)?.parse().ok()
+}
+
+/// What a partition has been since some journal position.
+#[derive(Clone, Copy)]
+pub(crate) enum Partition<'a> {
+    Present(&'a Topic, &'a Log),
+    Absent,
+    /// It was created or deleted meanwhile.
+    Changed,
+}
+
+#[derive(Debug)]
+pub(crate) struct Reference {
+    /// Including the deleted ones.
+    pub topics: Vec<Topic>,
+    /// The broker's dynamic defaults of topic configs.
+    pub defaults: Timeline<Config>,
+    pub offsets: Offsets,
+    pub next_producer_id: i64,
+}
+
+/// The defaults among the configs of the metadata topic.
+pub(crate) fn defaults_in(config: &Config) -> Config {
+    let strip = |(name, value): (&String, &String)| {
+        Some((
+            name.strip_prefix(DYNAMIC_DEFAULT_PREFIX)?.to_owned(),
+            value.clone(),
+        ))
+    };
+    config.iter().filter_map(strip).collect()
+}
+
+impl Reference {
+    pub(crate) fn new() -> Self {
+        Self {
+            topics: Vec::new(),
+            defaults: Timeline::new(Config::new()),
+            offsets: Offsets::default(),
+            next_producer_id: 0,
+        }
+    }
+
+    pub(crate) fn live(&self) -> impl Iterator<Item = &Topic> {
+        self.topics.iter().filter(|it| it.deleted.is_none())
+    }
+
+    pub(crate) fn log(&self, at: PartitionId) -> Option<(&Topic, &Log)> {
+        let topic = self.live().find(|it| it.id == at.topic)?;
+        Some((topic, topic.logs.get(at.partition as usize)?))
+    }
+
+    /// The matching topics that have existed at or after `since`.
+    pub(crate) fn incarnations(
+        &self,
+        topic: &TopicRef,
+        since: Position,
+    ) -> impl Iterator<Item = &Topic> {
+        self.topics
+            .iter()
+            .filter(move |it| it.matches(topic) && it.deleted.is_none_or(|at| at > since))
+    }
+
+    pub(crate) fn partition(&self, topic: &TopicRef, index: i32, since: Position) -> Partition<'_> {
+        let mut logs = self
+            .incarnations(topic, since)
+            .filter_map(|it| Some((it, it.logs.get(index as usize)?)));
+        match logs.next() {
+            Some((topic, log)) if topic.deleted.is_none() && log.created <= since => {
+                Partition::Present(topic, log)
+            }
+            Some(_) => Partition::Changed,
+            None => Partition::Absent,
+        }
+    }
+
+    fn topic_mut(&mut self, id: Uuid) -> &mut Topic {
+        let topic = self.topics.iter_mut().rfind(|it| it.id == id);
+        topic.unwrap_or_else(|| panic!("the journal refers to the unknown topic {id}"))
+    }
+
+    pub(crate) fn append(
+        &mut self,
+        at: PartitionId,
+        batch: Batch,
+        transaction: Option<usize>,
+        position: Position,
+        time: i64,
+    ) {
+        if self.topic_mut(at.topic).name == OFFSETS_TOPIC {
+            self.offsets.apply(at.partition, &batch, position);
+        }
+        self.topic_mut(at.topic).logs[at.partition as usize].append(
+            batch,
+            transaction,
+            position,
+            time,
+        );
+    }
+
+    pub(crate) fn change(&mut self, change: Metadata, position: Position, time: i64) {
+        match change {
+            Metadata::TopicCreated {
+                id,
+                name,
+                partitions,
+                config,
+            } => self.topics.push(Topic {
+                id,
+                name,
+                created: position,
+                deleted: None,
+                configs: Timeline::new(config),
+                logs: (0..partitions).map(|_| Log::new(position)).collect(),
+            }),
+            Metadata::PartitionsAdded { id, partitions } => {
+                self.topic_mut(id)
+                    .logs
+                    .resize_with(partitions as usize, || Log::new(position));
+            }
+            Metadata::TopicDeleted { id } => self.topic_mut(id).deleted = Some(position),
+            Metadata::TopicConfigured {
+                id: METADATA_TOPIC_ID,
+                config,
+            } => self.defaults.push(position, defaults_in(&config)),
+            Metadata::TopicConfigured { id, config } => {
+                self.topic_mut(id).configs.push(position, config)
+            }
+            Metadata::LogStart { at, offset } => {
+                self.topic_mut(at.topic).logs[at.partition as usize].delete_below(
+                    offset.get(),
+                    position,
+                    time,
+                );
+            }
+            Metadata::NextProducerId(next) => self.next_producer_id = next,
+            Metadata::Cluster { .. }
+            | Metadata::TransactionVersion(_)
+            | Metadata::Truncated { .. } => {}
+        }
+    }
+}
