@@ -140,7 +140,13 @@ impl Member {
                 }
             }
             Input::Client(Event::Closed { connection }) => self.forget(connection),
-            Input::Client(Event::Wake) => self.step_nodes(|| Event::Wake),
+            Input::Client(Event::Wake) => {
+                self.step_nodes(|| Event::Wake);
+                // A stalled engine sends no status, on which waiting requests would time out.
+                if self.watchdog.has_expired(clock.elapsed) {
+                    self.dispatch_all();
+                }
+            }
             Input::Client(Event::Done(done)) | Input::Done(NodeTag(None), done) => {
                 self.step_follower(Event::Done(done));
                 self.dispatch_all();
