@@ -65,7 +65,9 @@ pub(crate) fn epoch_of_term(term: i32) -> LeaderEpoch {
 pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(), StartError> {
     let epoch = epoch_of_term(recovered.leader_epoch.get()).get();
     state.replicas.topics.leader_epoch = LeaderEpoch::new(epoch);
-    state.replicas.txn_log.coordinator_epoch = epoch;
+    // A new directory keeps these empty partitions.
+    let empty = state.replicas.txn_log.partitions().to_vec();
+    state.replicas.txn_log = TxnLog::new(empty, epoch);
     state.controller.recover(&recovered.metadata);
     // The metadata log stays out of the topic catalogue.
     recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
