@@ -61,10 +61,10 @@ pub(crate) fn corrupt(disk: &SimDisk, random: &mut Random) -> (&'static str, Str
     };
     // A journal file is mostly unused.
     let front = pick(random, &[length, length.min(3000)]);
-    let (offset, bit) = (
-        offset.unwrap_or_else(|| random.below(front)),
-        random.below(8),
-    );
+    let offset = offset.unwrap_or_else(|| random.below(front));
+    // A small change is the hardest to detect.
+    let bits = pick(random, &[2, 8]);
+    let bit = random.below(bits);
     disk.flip_bits(&path, offset, 1 << bit);
     (fault, format!("{path} at bit {bit} of byte {offset}"))
 }

@@ -10,7 +10,8 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, Forgot
 use kafka_protocol::messages::{FetchRequest, FetchResponse, TopicName};
 use uuid::Uuid;
 
-use super::caller::{Attempts, Caller, topic_name, worst};
+use super::caller::{Attempts, Caller, TOPICS, topic_name, worst};
+use crate::reference::Topic;
 
 const SESSION_VERSION: i16 = 7;
 const TOPIC_ID_VERSION: i16 = 13;
@@ -180,17 +181,20 @@ pub(super) async fn run(mut caller: Caller) {
     }
 }
 
-/// Reads every scratch partition from its start until a fetch returns nothing.
+/// Reads every scratch partition from its start until a fetch returns nothing. After corruption, it reads the other topics too.
 pub(super) async fn read_everything(caller: &mut Caller) {
     let mut consumer = Consumer::new(caller);
     let context = caller.context.clone();
+    let is_corrupt = context.shared.borrow().monitor.conditions.is_corrupt;
+    let is_read =
+        |it: &&Topic| TOPICS.contains(&it.name.as_str()) || is_corrupt && !it.is_internal();
     for topic in context
         .shared
         .borrow()
         .monitor
         .reference
         .live()
-        .filter(|it| super::caller::TOPICS.contains(&it.name.as_str()))
+        .filter(is_read)
     {
         for (index, log) in (0..).zip(&topic.logs) {
             consumer.seek(
