@@ -57,7 +57,8 @@ fn members_of_both_protocols_share_the_partitions() {
 fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
     let mut party = Party::new(1);
     party.send(&joining("new", "a")).expect("joins");
-    party.send(&beating("new", -1)).expect("leaves");
+    // A tick would expire the empty group.
+    party.host.send(&beating("new", -1)).expect("leaves");
     let before = party.host.group.partition().log().end_offset();
     let stale = Classic {
         id: "stale".to_owned(),
