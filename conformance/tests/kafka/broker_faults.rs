@@ -107,7 +107,7 @@ fn walks_then_restarts_at_transaction_version_1() {
 }
 
 /// The Fencepost-specific cases that run on any broker: multi-member groups, limits, malformed batches and consumer groups.
-const ASKED_OF_KAFKA_TOO: [&str; 54] = [
+const ASKED_OF_KAFKA_TOO: [&str; 55] = [
     "load/03",
     "load/04",
     "size/01",
@@ -155,6 +155,7 @@ const ASKED_OF_KAFKA_TOO: [&str; 54] = [
     "consumer/31",
     "consumer/32",
     "consumer/33",
+    "consumer/34",
     "consumer/40",
     "consumer/41",
     "consumer/42",

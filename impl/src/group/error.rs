@@ -1,4 +1,4 @@
-//! The errors of administrative group requests.
+//! The errors of group requests that [`ErrorCode`] lacks.
 
 use thiserror::Error;
 
@@ -35,6 +35,52 @@ impl GroupError {
 }
 
 impl From<ErrorCode> for GroupError {
+    fn from(code: ErrorCode) -> Self {
+        Self::Refused(code)
+    }
+}
+
+/// Why TxnOffsetCommit version 6 rejects a partition (KIP-1319).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
+#[non_exhaustive]
+pub enum TxnOffsetCommitError {
+    /// An error shared with earlier versions.
+    #[error("{0:?}")]
+    Refused(ErrorCode),
+    /// The request has a generation or member epoch, but there is no such group.
+    #[error("GROUP_ID_NOT_FOUND")]
+    GroupIdNotFound,
+    /// No topic has this ID.
+    #[error("UNKNOWN_TOPIC_ID")]
+    UnknownTopicId,
+    /// The member epoch is not valid for one of the request's partitions.
+    #[error("STALE_MEMBER_EPOCH")]
+    StaleMemberEpoch,
+}
+
+impl TxnOffsetCommitError {
+    /// The number on the wire.
+    #[must_use]
+    pub const fn code(self) -> i16 {
+        match self {
+            Self::Refused(code) => code.code(),
+            Self::GroupIdNotFound => 69,
+            Self::UnknownTopicId => 100,
+            Self::StaleMemberEpoch => 113,
+        }
+    }
+
+    /// The error that earlier versions return instead.
+    pub(super) const fn before_v6(self) -> ErrorCode {
+        match self {
+            Self::Refused(code) => code,
+            Self::GroupIdNotFound | Self::StaleMemberEpoch => ErrorCode::IllegalGeneration,
+            Self::UnknownTopicId => ErrorCode::UnknownTopicOrPartition,
+        }
+    }
+}
+
+impl From<ErrorCode> for TxnOffsetCommitError {
     fn from(code: ErrorCode) -> Self {
         Self::Refused(code)
     }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use super::consumer::{ConsumerHeartbeat, ResolvedRegexes};
 use super::{
-    Heartbeat, JoinGroup, LeaveGroup, OffsetCommit, OffsetFetch, SyncGroup, Topics, TxnOffsetCommit,
+    Heartbeat, JoinGroup, LeaveGroup, OffsetCommit, OffsetFetch, SyncGroup, TopicIds, Topics,
+    TxnOffsetCommit,
 };
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
@@ -129,6 +130,13 @@ pub enum Event {
     },
     /// [`Self::TopicDeleted`] for several names and IDs, with one scan of the offsets.
     TopicsDeleted(Arc<BTreeMap<TopicName, Option<[u8; 16]>>>),
+    /// A TxnOffsetCommit request of version 6 or later, which identifies topics by ID (KIP-1319).
+    TxnOffsetCommitById {
+        /// The request, with the names that its topic IDs had when it arrived.
+        commit: TxnOffsetCommit,
+        /// The IDs.
+        topic_ids: TopicIds,
+    },
 }
 
 impl Event {
@@ -143,6 +151,7 @@ impl Event {
             Self::ConsumerHeartbeat { heartbeat, .. } => Some(&heartbeat.group),
             Self::DeleteGroup { group, .. } => Some(group),
             Self::TxnOffsetCommit(_)
+            | Self::TxnOffsetCommitById { .. }
             | Self::CoordinatorAnswered { .. }
             | Self::OffsetFetch(_)
             | Self::WriteTxnMarker(_)

@@ -48,7 +48,9 @@ impl GroupCoordinator {
                 .iter()
                 .map(|it| self.offset_growth(&commit.group, it))
                 .sum()
-        } else if let Event::TxnOffsetCommit(commit) = event {
+        } else if let Event::TxnOffsetCommit(commit) | Event::TxnOffsetCommitById { commit, .. } =
+            event
+        {
             let offsets = commit.offsets.iter().map(|it| {
                 PENDING_OFFSET + offset_bytes(&commit.group, &it.partition, &it.metadata)
             });

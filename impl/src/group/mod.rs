@@ -44,7 +44,7 @@ use im::OrdMap;
 
 pub use compat::{DeletedOffsets, Effect, Input};
 pub use describe::{GroupDescription, GroupListing, MemberDescription};
-pub use error::GroupError;
+pub use error::{GroupError, TxnOffsetCommitError};
 pub use event::Event;
 pub use generation::{Group, GroupPhase, Member, MemberIdentity, may_commit};
 pub use load::LoadError;
@@ -55,7 +55,7 @@ pub use requests::{
     TxnOffsetCommit,
 };
 pub use responses::{Answer, Joined, JoinedMember, NotJoined, PartitionResult};
-pub use topics::{Topic, Topics};
+pub use topics::{Topic, TopicIds, Topics};
 pub use txn_offset_commit::ParkedCommit;
 
 use crate::batch::{RecordBatch, no_codecs};
@@ -129,7 +129,7 @@ pub struct GroupCoordinator {
     consumers: ConsumerGroups,
     /// Groups whose tombstones are not replicated yet, in the order of the log.
     removed: VecDeque<Removed>,
-    parked: OrdMap<RequestId, ParkedCommit>,
+    parked: OrdMap<RequestId, (ParkedCommit, Option<TopicIds>)>,
     waiting: Waiting<Response>,
     deadlines: Deadlines,
 }
@@ -180,7 +180,10 @@ impl GroupCoordinator {
 
     fn dispatch(&mut self, event: Event, now: Timestamp) -> Vec<Output> {
         match event {
-            Event::TxnOffsetCommit(commit) => self.txn_offset_commit(commit, now),
+            Event::TxnOffsetCommit(commit) => self.txn_offset_commit(commit, None, now),
+            Event::TxnOffsetCommitById { commit, topic_ids } => {
+                self.txn_offset_commit(commit, Some(topic_ids), now)
+            }
             Event::CoordinatorAnswered { request, answer } => {
                 self.coordinator_answered(request, answer, now)
             }
@@ -320,7 +323,7 @@ impl GroupCoordinator {
 
     /// The transactional commits that await verification.
     pub fn parked(&self) -> impl Iterator<Item = (RequestId, &ParkedCommit)> {
-        self.parked.iter().map(|(request, it)| (*request, it))
+        self.parked.iter().map(|(request, (it, _))| (*request, it))
     }
 
     /// The responses that wait for the high watermark, with the offset that it must reach.
@@ -348,7 +351,7 @@ impl GroupCoordinator {
         &mut self,
         batch: RecordBatch,
         request: RequestId,
-        answer: Answer,
+        answer: impl Into<Response>,
     ) -> Vec<Output> {
         self.follow(&batch);
         let reached = batch.next_offset();

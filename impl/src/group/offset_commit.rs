@@ -47,11 +47,11 @@ impl GroupCoordinator {
     ) -> Result<Vec<Output>, ErrorCode> {
         // Unlike TxnOffsetCommit, this accepts the empty group ID, the default of clients before KIP-289.
         self.serving()?;
-        self.may_commit_plainly(commit)?;
+        let (kept, results) = self.checked(&commit.offsets);
+        self.may_commit_plainly(commit, &kept)?;
         if let Some(group) = self.groups.get_mut(&commit.group) {
             group.heard_from(&commit.member.member_id, now);
         }
-        let (kept, results) = self.checked(&commit.offsets);
         let answer = Answer::OffsetCommit(results);
         if kept.is_empty() {
             return Ok(vec![Output::reply(commit.request, answer)]);
@@ -69,7 +69,7 @@ impl GroupCoordinator {
     }
 
     /// Validates an offset, independently of the committer.
-    fn check_offset(&self, offset: &OffsetToCommit) -> Result<(), ErrorCode> {
+    pub(super) fn check_offset(&self, offset: &OffsetToCommit) -> Result<(), ErrorCode> {
         if !self.exists(&offset.partition) {
             return Err(ErrorCode::UnknownTopicOrPartition);
         }
@@ -80,7 +80,7 @@ impl GroupCoordinator {
     }
 
     /// Separates valid offsets from invalid ones. Results are in request order.
-    pub(super) fn checked<'a>(
+    fn checked<'a>(
         &self,
         offsets: &'a [OffsetToCommit],
     ) -> (Vec<&'a OffsetToCommit>, Vec<PartitionResult<()>>) {
@@ -92,11 +92,7 @@ impl GroupCoordinator {
     }
 
     /// The response to a rejected request. Unknown partitions keep their own error.
-    pub(super) fn refused(
-        &self,
-        offsets: &[OffsetToCommit],
-        code: ErrorCode,
-    ) -> Vec<PartitionResult<()>> {
+    fn refused(&self, offsets: &[OffsetToCommit], code: ErrorCode) -> Vec<PartitionResult<()>> {
         let each = |offset: &OffsetToCommit| {
             let code = if self.exists(&offset.partition) {
                 code
@@ -139,10 +135,14 @@ impl GroupCoordinator {
         Ok(new_batch(records?, about.producer))
     }
 
-    fn may_commit_plainly(&self, commit: &OffsetCommit) -> Result<(), ErrorCode> {
+    fn may_commit_plainly(
+        &self,
+        commit: &OffsetCommit,
+        offsets: &[&OffsetToCommit],
+    ) -> Result<(), ErrorCode> {
         let member = &commit.member;
         if let Some(group) = self.consumers.get(&commit.group) {
-            return group.may_commit(member, &commit.offsets, self.topics.as_ref());
+            return group.may_commit(member, offsets, self.topics.as_ref());
         }
         match self.groups.get(&commit.group) {
             Some(group) => {

@@ -1,7 +1,7 @@
 //! The outputs of a group coordinator.
 
 use super::consumer::{ConsumerGroupError, HeartbeatAnswer};
-use super::{Answer, GroupError};
+use super::{Answer, GroupError, TxnOffsetCommitError};
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::types::{Offset, ProducerIdAndEpoch, RequestId, TopicPartition, TransactionalId};
@@ -60,6 +60,8 @@ pub enum Response {
     DeleteGroup(Result<(), GroupError>),
     /// To OffsetDelete, by partition in request order.
     DeleteOffsets(Result<OffsetDeletions, GroupError>),
+    /// To [`Event::TxnOffsetCommitById`](super::Event::TxnOffsetCommitById), by partition in request order.
+    TxnOffsetCommitById(Vec<(TopicPartition, Result<(), TxnOffsetCommitError>)>),
 }
 
 impl Response {
@@ -70,6 +72,12 @@ impl Response {
             Self::ConsumerHeartbeat(_) => Self::ConsumerHeartbeat(Err(code.into())),
             Self::DeleteGroup(_) => Self::DeleteGroup(Err(code.into())),
             Self::DeleteOffsets(_) => Self::DeleteOffsets(Err(code.into())),
+            Self::TxnOffsetCommitById(mut results) => {
+                for (_, result) in &mut results {
+                    *result = result.and(Err(code.into()));
+                }
+                Self::TxnOffsetCommitById(results)
+            }
         }
     }
 }

@@ -7,7 +7,8 @@ use super::offsets::Offsets;
 use super::rebalance::Cause;
 use super::timeline::Timeline;
 use super::turn::Turn;
-use super::{Answer, GroupCoordinator, Output, Status, reply, storage};
+use super::txn_offset_commit::Request;
+use super::{GroupCoordinator, Output, Status, reply, storage};
 use crate::batch::{Decompress, RecordBatch, no_codecs};
 use crate::error_code::ErrorCode;
 use crate::partition::{self, Role};
@@ -185,9 +186,12 @@ impl GroupCoordinator {
         self.removed.clear();
         self.consumers = ConsumerGroups::default();
         let code = ErrorCode::NotCoordinator;
-        for (request, parked) in std::mem::take(&mut self.parked) {
-            let results = self.refused(&parked.commit.offsets, code);
-            effects.push(reply((request, Answer::TxnOffsetCommit(results))));
+        for (_, (parked, topic_ids)) in std::mem::take(&mut self.parked) {
+            let request = Request {
+                commit: &parked.commit,
+                topic_ids: topic_ids.as_ref(),
+            };
+            effects.push(self.refusal(request, code));
         }
         for (request, answer) in self.waiting.take_all() {
             effects.push(reply((request, answer.rejected(code))));

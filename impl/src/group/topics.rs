@@ -1,6 +1,8 @@
 //! The group coordinator's topic metadata, used to reject offsets of unknown partitions and to distinguish a recreated
 //! topic from the original.
 
+use std::collections::BTreeMap;
+
 use im::ordmap::DiffItem;
 use im::{OrdMap, OrdSet};
 
@@ -16,6 +18,9 @@ pub struct Topic {
     /// How many partitions it has.
     pub partitions: i32,
 }
+
+/// The IDs by which a request identified its topics.
+pub type TopicIds = BTreeMap<TopicName, [u8; 16]>;
 
 /// The topics of the cluster. A persistent map: keep one, update it in O(log n) per topic, and pass O(1) clones to the
 /// coordinators.

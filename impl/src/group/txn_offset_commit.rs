@@ -5,7 +5,10 @@
 
 use super::generation::{Group, MemberIdentity, may_commit};
 use super::offset_commit::Commit;
-use super::{Answer, GroupCoordinator, Output, PartitionResult, TxnOffsetCommit};
+use super::{
+    Answer, GroupCoordinator, OffsetToCommit, Output, Response, TopicIds, TxnOffsetCommit,
+    TxnOffsetCommitError as Error,
+};
 use crate::batch::BatchProducer;
 use crate::error_code::ErrorCode;
 use crate::partition::{
@@ -22,19 +25,31 @@ pub struct ParkedCommit {
     pub guard: VerificationGuard,
 }
 
+/// A commit, with its topic IDs if it has them.
+#[derive(Clone, Copy)]
+pub(super) struct Request<'a> {
+    pub(super) commit: &'a TxnOffsetCommit,
+    pub(super) topic_ids: Option<&'a TopicIds>,
+}
+
 impl GroupCoordinator {
     pub(super) fn txn_offset_commit(
         &mut self,
         commit: TxnOffsetCommit,
+        topic_ids: Option<TopicIds>,
         now: Timestamp,
     ) -> Vec<Output> {
+        let request = Request {
+            commit: &commit,
+            topic_ids: topic_ids.as_ref(),
+        };
         if let Err(code) = self.admit(&commit) {
-            return vec![self.refusal(&commit, code)];
+            return vec![self.refusal(request, code)];
         }
         // An empty commit is not verified, because that would begin a transaction.
-        if !commit.offsets.iter().any(|it| self.exists(&it.partition)) {
-            let (_, results) = self.checked(&commit.offsets);
-            return vec![reply(commit.request, results)];
+        let exists = |it| self.check_topic(request, it).is_ok();
+        if !commit.offsets.iter().any(exists) {
+            return vec![self.reply(request, Ok(()))];
         }
         let support = TransactionSupport::of_txn_offset_commit(commit.version);
         let producer = commit.producer;
@@ -45,8 +60,8 @@ impl GroupCoordinator {
             now,
         );
         let guard = match guard {
-            Err(code) => return vec![self.refusal(&commit, code)],
-            Ok(None) => return self.stage(&commit, None, now),
+            Err(code) => return vec![self.refusal(request, code)],
+            Ok(None) => return self.stage(request, None, now),
             Ok(Some(guard)) => guard,
         };
         let effect = Output::AskCoordinator {
@@ -56,7 +71,7 @@ impl GroupCoordinator {
             verify_only: !support.supports_epoch_bump(),
         };
         self.parked
-            .insert(commit.request, ParkedCommit { commit, guard });
+            .insert(commit.request, (ParkedCommit { commit, guard }, topic_ids));
         vec![effect]
     }
 
@@ -77,13 +92,17 @@ impl GroupCoordinator {
         answer: Result<(), ErrorCode>,
         now: Timestamp,
     ) -> Vec<Output> {
-        let Some(ParkedCommit { commit, guard }) = self.parked.remove(&request) else {
+        let Some((ParkedCommit { commit, guard }, topic_ids)) = self.parked.remove(&request) else {
             return Vec::new();
+        };
+        let request = Request {
+            commit: &commit,
+            topic_ids: topic_ids.as_ref(),
         };
         let support = TransactionSupport::of_txn_offset_commit(commit.version);
         let effects = match answer {
-            Err(code) => vec![self.refusal(&commit, verification_answer(code, support))],
-            Ok(()) => self.stage(&commit, Some(guard), now),
+            Err(code) => vec![self.refusal(request, verification_answer(code, support))],
+            Ok(()) => self.stage(request, Some(guard), now),
         };
         self.partition.release_verification(guard);
         effects
@@ -91,16 +110,18 @@ impl GroupCoordinator {
 
     fn stage(
         &mut self,
-        commit: &TxnOffsetCommit,
+        request: Request<'_>,
         guard: Option<VerificationGuard>,
         now: Timestamp,
     ) -> Vec<Output> {
-        if let Err(code) = self.may_stage(commit) {
-            return vec![self.refusal(commit, code)];
-        }
-        let (kept, results) = self.checked(&commit.offsets);
-        if kept.is_empty() {
-            return vec![reply(commit.request, results)];
+        let commit = request.commit;
+        let is_valid = |it: &&OffsetToCommit| {
+            self.check_topic(request, it).is_ok() && self.check_offset(it).is_ok()
+        };
+        let valid: Vec<_> = commit.offsets.iter().filter(is_valid).collect();
+        let validated = self.may_stage(commit, &valid);
+        if validated.is_err() || valid.is_empty() {
+            return vec![self.reply(request, validated)];
         }
         let producer = BatchProducer {
             producer_id: commit.producer.producer_id,
@@ -114,40 +135,79 @@ impl GroupCoordinator {
         };
         let support = TransactionSupport::of_txn_offset_commit(commit.version);
         let guard = guard.map(|guard| Verified { guard, support });
-        let appended = self.commit_batch(&about, &kept, now).and_then(|batch| {
+        let appended = self.commit_batch(&about, &valid, now).and_then(|batch| {
             self.partition
                 .append_records(CoordinatorAppend { batch, guard })
         });
         match appended {
-            Err(code) => vec![self.refusal(commit, code)],
+            Err(code) => vec![self.refusal(request, code)],
             Ok(batch) => {
-                self.follow_and_reply(batch, commit.request, Answer::TxnOffsetCommit(results))
+                self.follow_and_reply(batch, commit.request, self.response(request, Ok(())))
             }
         }
     }
 
-    fn refusal(&self, commit: &TxnOffsetCommit, code: ErrorCode) -> Output {
-        let code = txn_offset_commit_answer(code, commit.version);
-        reply(commit.request, self.refused(&commit.offsets, code))
+    /// Checks that the partition exists, in the topic that the client read. The topic may have been recreated while the
+    /// request awaited verification.
+    fn check_topic(&self, request: Request<'_>, offset: &OffsetToCommit) -> Result<(), Error> {
+        let name = &offset.partition.topic;
+        let id = request.topic_ids.and_then(|it| it.get(name));
+        if id.is_some() && self.topics.is_some() && id != self.topic_id(name).as_ref() {
+            Err(Error::UnknownTopicId)
+        } else if self.exists(&offset.partition) {
+            Ok(())
+        } else {
+            Err(ErrorCode::UnknownTopicOrPartition.into())
+        }
+    }
+
+    /// `outcome` applies to every partition that exists.
+    fn response(&self, request: Request<'_>, outcome: Result<(), Error>) -> Response {
+        let results = request.commit.offsets.iter().map(|offset| {
+            let result = self.check_topic(request, offset).and(outcome);
+            let result = result.and_then(|()| Ok(self.check_offset(offset)?));
+            (offset.partition.clone(), result)
+        });
+        if request.topic_ids.is_some() {
+            return Response::TxnOffsetCommitById(results.collect());
+        }
+        let results = results.map(|(partition, it)| (partition, it.map_err(Error::before_v6)));
+        Answer::TxnOffsetCommit(results.collect()).into()
+    }
+
+    fn reply(&self, request: Request<'_>, outcome: Result<(), Error>) -> Output {
+        Output::reply(request.commit.request, self.response(request, outcome))
+    }
+
+    pub(super) fn refusal(&self, request: Request<'_>, code: ErrorCode) -> Output {
+        let code = txn_offset_commit_answer(code, request.commit.version);
+        self.reply(request, Err(code.into()))
     }
 
     /// Validates the member. One of an earlier generation has lost its partitions and must not commit their offsets (KIP-447).
-    fn may_stage(&self, commit: &TxnOffsetCommit) -> Result<(), ErrorCode> {
+    fn may_stage(
+        &self,
+        commit: &TxnOffsetCommit,
+        offsets: &[&OffsetToCommit],
+    ) -> Result<(), Error> {
+        let member = &commit.member;
         if let Some(group) = self.consumers.get(&commit.group) {
-            return if commit.member.is_anonymous() {
-                Ok(())
-            } else {
-                group.may_commit(&commit.member, &commit.offsets, self.topics.as_ref())
+            let known = group.member(&member.member_id);
+            let has_epoch = known.is_some_and(|it| !it.speaks_classic());
+            return match group.may_commit(member, offsets, self.topics.as_ref()) {
+                _ if member.is_anonymous() => Ok(()),
+                Err(ErrorCode::IllegalGeneration) if has_epoch => Err(Error::StaleMemberEpoch),
+                result => Ok(result?),
             };
         }
         match self.groups.get(&commit.group) {
-            Some(group) => may_stage_in(group, &commit.member),
+            Some(group) => Ok(may_stage_in(group, member)?),
             None if self.offsets.latest().has_group(&commit.group) => {
-                may_stage_in(&Group::default(), &commit.member)
+                Ok(may_stage_in(&Group::default(), member)?)
             }
             // The commit creates an empty group.
-            None if commit.member.generation.is_none() => Ok(()),
-            None => Err(ErrorCode::IllegalGeneration),
+            None if member.generation.is_none() => Ok(()),
+            None => Err(Error::GroupIdNotFound),
         }
     }
 }
@@ -160,10 +220,6 @@ fn may_stage_in(group: &Group, member: &MemberIdentity) -> Result<(), ErrorCode>
     } else {
         may_commit(group, member)
     }
-}
-
-fn reply(request: RequestId, results: Vec<PartitionResult<()>>) -> Output {
-    Output::reply(request, Answer::TxnOffsetCommit(results))
 }
 
 /// Maps a verification error for this request version. A lost verification response does not mean that the group

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use fencepost_broker::protocol::Reader;
 use fencepost_broker::protocol::markers::read_markers;
+use fencepost_broker::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode};
 use fencepost_wire::read_batch_headers;
 use kafka_protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
@@ -92,7 +93,7 @@ pub(crate) fn request(key: i16, version: i16, frame: Bytes) -> Option<RecordedRe
         }
         27 => markers(version, frame),
         28 => {
-            let request: TxnOffsetCommitRequest = body(version, frame)?;
+            let request = txn_offset_commit(version, frame)?;
             let offsets = request.topics.iter().flat_map(|topic| {
                 let name = topic.name.to_string();
                 let lines = topic.partitions.iter();
@@ -127,6 +128,19 @@ pub(crate) fn request(key: i16, version: i16, frame: Bytes) -> Option<RecordedRe
         }
         _ => None,
     }
+}
+
+/// Version 6 has no topic names, so each topic is recorded under its ID. A proxy does not offer that version.
+fn txn_offset_commit(version: i16, mut frame: Bytes) -> Option<TxnOffsetCommitRequest> {
+    if version < TOPIC_ID_VERSION {
+        return body(version, frame);
+    }
+    RequestHeader::decode(&mut frame, TxnOffsetCommitRequest::header_version(version)).ok()?;
+    let (mut request, ids): (TxnOffsetCommitRequest, _) = decode(frame).ok()?;
+    for (topic, id) in request.topics.iter_mut().zip(ids) {
+        topic.name.0 = id.to_string().into();
+    }
+    Some(request)
 }
 
 /// KIP-939's InitProducerId, which the protocol crate lacks.

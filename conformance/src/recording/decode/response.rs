@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use fencepost_broker::protocol::Reader;
+use fencepost_broker::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode};
 use fencepost_wire::{BatchView, read_batch_headers};
 use kafka_protocol::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse,
@@ -87,7 +88,7 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
         // The response of version 2 is that of version 1.
         27 => Some(marked(&answer_body(1, frame)?)),
         28 => {
-            let answer: TxnOffsetCommitResponse = answer_body(version, frame)?;
+            let answer = txn_offset_commit(version, frame)?;
             let errors = answer
                 .topics
                 .iter()
@@ -109,6 +110,14 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
         }
         _ => None,
     }
+}
+
+fn txn_offset_commit(version: i16, mut frame: Bytes) -> Option<TxnOffsetCommitResponse> {
+    if version < TOPIC_ID_VERSION {
+        return answer_body(version, frame);
+    }
+    ResponseHeader::decode(&mut frame, TxnOffsetCommitResponse::header_version(version)).ok()?;
+    Some(decode(frame).ok()?.0)
 }
 
 /// KIP-939, which the protocol crate lacks.

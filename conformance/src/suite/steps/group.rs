@@ -3,6 +3,7 @@
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
 use fencepost_wire::{CoordinatorKey, ErrorCode, GroupMember, TxnOffsetCommit, timed_out};
+use uuid::Uuid;
 
 use super::partition::abortable_since;
 use crate::suite::context::format::pair;
@@ -164,6 +165,34 @@ pub(crate) fn txn_offset_commit_rejected(
     allowed: &[&str],
     source: &'static str,
 ) -> Outcome {
+    unmodelled_commit(s, (version, None), member, allowed, source)
+}
+
+/// The same in version 6, for a topic ID.
+pub(crate) fn txn_offset_commit_by_id(
+    s: &mut TestContext,
+    topic_id: Uuid,
+    member: GroupMember,
+    expected: &str,
+) -> Outcome {
+    unmodelled_commit(s, (6, Some(topic_id)), member, &[expected], "KIP-1319")
+}
+
+/// The ID of the case's topic.
+pub(crate) fn topic_id(s: &mut TestContext) -> Result<Uuid, Stop> {
+    let topic = s.topics.partition().topic;
+    let ids = s.router.any()?.topic_ids()?;
+    let found = ids.into_iter().find(|(_, name)| *name == topic);
+    Ok(found.map_or(Uuid::nil(), |(id, _)| id))
+}
+
+fn unmodelled_commit(
+    s: &mut TestContext,
+    (version, topic_id): (i16, Option<Uuid>),
+    member: GroupMember,
+    allowed: &[&str],
+    source: &'static str,
+) -> Outcome {
     s.features.require(28, "TxnOffsetCommit", version)?;
     let (id, group, producer) = (s.producers.id(), s.group.id(), s.wire(s.me()));
     let words = format!(
@@ -183,7 +212,10 @@ pub(crate) fn txn_offset_commit_rejected(
     };
     let error = loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let error = coordinator.txn_offset_commit(version, &commit)?;
+        let error = match topic_id {
+            Some(id) => coordinator.txn_offset_commit_by_id(&commit, id)?,
+            None => coordinator.txn_offset_commit(version, &commit)?,
+        };
         let transient = TRANSIENT.contains(&error.0);
         if !transient || !s.router.pause(std::time::Duration::from_millis(10)) {
             break error;

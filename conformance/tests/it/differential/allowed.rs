@@ -41,12 +41,12 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: newest versions",
-        kafka: "ListOffsets 11, OffsetCommit 10, OffsetFetch 10, ApiVersions 5, TxnOffsetCommit 6, DescribeLogDirs 5, DeleteGroups 3, AddRaftVoter 1",
+        kafka: "ListOffsets 11, OffsetCommit 10, OffsetFetch 10, ApiVersions 5, DescribeLogDirs 5, DeleteGroups 3, AddRaftVoter 1",
         fencepost: "one version less",
-        reason: "Clients negotiate the version. Offsets are then committed by topic name instead of topic ID.",
+        reason: "Clients negotiate the version. OffsetCommit and OffsetFetch then use topic names instead of topic IDs.",
         covers: |it| {
             it.is("ApiVersions", "ApiKeys.MaxVersion")
-                && it.has_key(&["2", "8", "9", "18", "28", "35", "42", "80"])
+                && it.has_key(&["2", "8", "9", "18", "35", "42", "80"])
                 && int(&it.kafka) == int(&it.fencepost) + 1
         },
     },

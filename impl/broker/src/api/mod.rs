@@ -224,7 +224,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::AddOffsetsToTxn => add_offsets_to_txn::handle(cx),
         ApiKey::EndTxn => end_txn::handle(cx),
         ApiKey::WriteTxnMarkers => write_txn_markers::handle(cx, replicas),
-        ApiKey::TxnOffsetCommit => txn_offset_commit::handle(cx),
+        ApiKey::TxnOffsetCommit => txn_offset_commit::handle(cx, &replicas.topics),
         ApiKey::CreateAcls => create_acls::handle(cx, log(image, store)),
         ApiKey::DeleteAcls => delete_acls::handle(cx, log(image, store)),
         ApiKey::DescribeAcls => describe_acls::handle(cx),

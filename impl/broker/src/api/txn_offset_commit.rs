@@ -1,21 +1,26 @@
-//! TxnOffsetCommit (KIP-98, KIP-447).
+//! TxnOffsetCommit (KIP-98, KIP-447, KIP-1319).
 
 use fencepost::group::{Event, TxnOffsetCommit};
-use fencepost::types::{ProducerIdAndEpoch, TopicPartition, TransactionalId};
+use fencepost::types::{ProducerIdAndEpoch, TopicName, TopicPartition, TransactionalId};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
-use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+use kafka_protocol::messages::{self, TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+use uuid::Uuid;
 
 use super::context::{Handled, RequestContext};
-use super::convert::{by_topic, claim, member_identity, offset_to_commit};
+use super::convert::{TopicIndexes, by_topic, claim, member_identity, offset_to_commit};
 use super::verdicts::Verdicts;
+use crate::protocol::rejection::RequestError;
+use crate::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode, encode};
 use crate::security::authorization::acl::Resource;
+use crate::state::pending::Outcome;
+use crate::state::topics::Topics;
 
-pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
-    let (request, version): (TxnOffsetCommitRequest, _) = (cx.decode()?, cx.version());
-    let (mut topics, mut offsets) = (Vec::new(), Vec::new());
+pub(super) fn handle(mut cx: RequestContext<'_>, catalogue: &Topics) -> Handled {
+    let (request, ids) = decode_with_names(&cx, catalogue)?;
+    let (mut topics, mut offsets) = (TopicIndexes::new(), Vec::new());
     for topic in request.topics {
         offsets.extend(topic.partitions.iter().map(|it| {
             offset_to_commit(
@@ -25,23 +30,27 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
                 it.committed_metadata.as_deref(),
             )
         }));
-        topics.push((
-            topic.name,
-            topic
-                .partitions
-                .iter()
-                .map(|it| it.partition_index)
-                .collect(),
-        ));
+        let indexes = topic.partitions.iter().map(|it| it.partition_index);
+        topics.push((topic.name, indexes.collect()));
     }
     let verdict = cx
         .access
         .require(Resource::TransactionalId(&request.transactional_id))
         .and_then(|()| cx.access.require(Resource::Group(&request.group_id)));
-    let verdicts = Verdicts::new(&cx.access, verdict, &topics);
+    let verdicts = Verdicts::of_topics(verdict, &topics, |name| match ids {
+        Some(_) if name.is_empty() => Err(ResponseError::UnknownTopicId),
+        _ => cx.access.require(Resource::Topic(name)),
+    });
     let offsets = verdicts.authorized(offsets);
     let count = offsets.len();
-    let producer = claim(request.producer_id.0, request.producer_epoch);
+    let (producer, version) = (
+        claim(request.producer_id.0, request.producer_epoch),
+        cx.version(),
+    );
+    let topic_ids = ids.as_ref().map(|ids| {
+        let names = topics.iter().map(|(name, _)| TopicName::new(name));
+        names.zip(ids.iter().map(|it| it.into_bytes())).collect()
+    });
     match (
         verdicts.any(),
         producer.producer_id,
@@ -52,7 +61,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
         (_, _, None) => cx.reject(ResponseError::InvalidProducerEpoch),
         (Ok(()), Some(producer_id), Some(producer_epoch)) => {
             cx.submit_to_group(&request.group_id, |id, group| {
-                Event::TxnOffsetCommit(TxnOffsetCommit {
+                let commit = TxnOffsetCommit {
                     request: id,
                     version,
                     transactional_id: TransactionalId::new(&request.transactional_id),
@@ -67,24 +76,56 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
                         request.group_instance_id.as_deref(),
                     ),
                     offsets,
-                })
+                };
+                match topic_ids {
+                    Some(topic_ids) => Event::TxnOffsetCommitById { commit, topic_ids },
+                    None => Event::TxnOffsetCommit(commit),
+                }
             })
         }
     }
-    cx.respond_to_one(move |outcome| {
-        TxnOffsetCommitResponse::default().with_topics(by_topic(
-            topics,
-            verdicts.merge(outcome.partition_codes(count)),
-            |index, code| {
-                TxnOffsetCommitResponsePartition::default()
-                    .with_partition_index(index)
-                    .with_error_code(code)
-            },
-            |name, partitions| {
-                TxnOffsetCommitResponseTopic::default()
-                    .with_name(name)
-                    .with_partitions(partitions)
-            },
-        ))
-    })
+    let build =
+        move |outcome: Outcome| response(topics, verdicts.merge(outcome.partition_codes(count)));
+    match ids {
+        None => cx.respond_to_one(build),
+        Some(ids) => cx.respond_encoded(move |mut outcomes| {
+            let body = encode(&build(outcomes.swap_remove(0)), &ids);
+            body.map(Some)
+                .map_err(|it| RequestError::Unencodable(it.to_string()))
+        }),
+    }
+}
+
+/// The request, and its topic IDs if it has them. The name of an unknown ID stays empty.
+fn decode_with_names(
+    cx: &RequestContext<'_>,
+    catalogue: &Topics,
+) -> Result<(TxnOffsetCommitRequest, Option<Vec<Uuid>>), RequestError> {
+    if cx.version() < TOPIC_ID_VERSION {
+        return Ok((cx.decode()?, None));
+    }
+    let (mut request, ids): (TxnOffsetCommitRequest, _) =
+        decode(cx.body.clone()).map_err(|it| RequestError::Malformed(it.to_string()))?;
+    for (topic, id) in request.topics.iter_mut().zip(&ids) {
+        let name = catalogue.resolve("", *id).unwrap_or_default();
+        topic.name = messages::TopicName(name.to_owned().into());
+    }
+    Ok((request, Some(ids)))
+}
+
+fn response(topics: TopicIndexes, codes: impl Iterator<Item = i16>) -> TxnOffsetCommitResponse {
+    TxnOffsetCommitResponse::default().with_topics(by_topic(
+        topics,
+        codes,
+        |index, code| {
+            TxnOffsetCommitResponsePartition::default()
+                .with_partition_index(index)
+                .with_error_code(code)
+        },
+        |name, partitions| {
+            TxnOffsetCommitResponseTopic::default()
+                .with_name(name)
+                .with_partitions(partitions)
+        },
+    ))
 }

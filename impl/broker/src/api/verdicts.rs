@@ -15,11 +15,19 @@ pub(super) struct Verdicts {
 impl Verdicts {
     /// `request` is the verdict on the group or transactional ID, which takes precedence.
     pub(super) fn new(access: &Access, request: Verdict, topics: &TopicIndexes) -> Self {
+        Self::of_topics(request, topics, |name| {
+            access.require(Resource::Topic(name))
+        })
+    }
+
+    /// The same, where `topic` gives the verdict on a topic.
+    pub(super) fn of_topics(
+        request: Verdict,
+        topics: &TopicIndexes,
+        topic: impl Fn(&str) -> Verdict,
+    ) -> Self {
         let partitions = topics.iter().flat_map(|(name, indexes)| {
-            repeat_n(
-                request.and_then(|()| access.require(Resource::Topic(name))),
-                indexes.len(),
-            )
+            repeat_n(request.and_then(|()| topic(name)), indexes.len())
         });
         Self {
             request,

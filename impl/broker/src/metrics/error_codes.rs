@@ -4,6 +4,8 @@ use bytes::Bytes;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Decodable, Message};
 
+use crate::protocol::txn_offset_commit::{self, TOPIC_ID_VERSION};
+
 /// A response's length and correlation id.
 const HEAD: usize = 8;
 /// The time for which a client is throttled, before the error in most responses that have but one.
@@ -90,7 +92,10 @@ fn of_body(api: ApiKey, version: i16, body: Bytes) -> Option<Vec<i16>> {
             whole_or(response.error_code, each!(response.coordinators))
         }
         ApiKey::TxnOffsetCommit => {
-            let response: TxnOffsetCommitResponse = read(body, version)?;
+            let response: TxnOffsetCommitResponse = match version {
+                TOPIC_ID_VERSION.. => txn_offset_commit::decode(body).ok()?.0,
+                _ => read(body, version)?,
+            };
             each!(response.topics, partitions)
         }
         ApiKey::AddPartitionsToTxn => {

@@ -13,6 +13,8 @@ pub mod producer;
 mod reader;
 pub(crate) mod rejection;
 mod schemas;
+#[doc(hidden)]
+pub mod txn_offset_commit;
 
 pub use error::{ErrorCode, WireError};
 pub(crate) use frame::ResponseFrame;

@@ -243,7 +243,8 @@ pub(super) static TXN_OFFSET_COMMIT: Shape = shape(
         Field::since(3, Text),
         Field::since(3, Text),
         Field::always(Array(&[
-            TEXT,
+            Field::between(0, 5, Text),
+            Field::since(6, Fixed(16)),
             Field::always(Array(&[INT32, INT64, Field::since(2, Fixed(4)), TEXT])),
         ])),
     ],

@@ -153,7 +153,7 @@ impl Admission<'_> {
         let at = || TopicPartition::new(OFFSETS_TOPIC, partition);
         let (request, group) = match event {
             Event::WriteTxnMarker(it) => return self.marker(&at(), it),
-            Event::TxnOffsetCommit(it) => {
+            Event::TxnOffsetCommit(it) | Event::TxnOffsetCommitById { commit: it, .. } => {
                 require(
                     self.producer_fits(&at(), Some(it.producer.producer_id)),
                     it.request.0,

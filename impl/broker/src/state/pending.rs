@@ -68,6 +68,10 @@ impl Outcome {
                 .iter()
                 .map(|(_, result)| result.err().map_or(0, ErrorCode::code))
                 .collect(),
+            Self::Group(group::Response::TxnOffsetCommitById(results)) => results
+                .iter()
+                .map(|(_, result)| result.err().map_or(0, |it| it.code()))
+                .collect(),
             _ => vec![self.code(); count],
         }
     }

@@ -6,16 +6,16 @@ use crate::group::{GroupCoordinator, MemberIdentity, OffsetToCommit, Output, Top
 use crate::types::{GenerationId, GroupId, MemberId, Timestamp};
 
 impl ConsumerGroup {
-    /// Validates a commit. An older member epoch is valid for partitions owned since that epoch (KIP-1251). Source:
+    /// Validates a commit of valid offsets. An older member epoch is valid for partitions owned since that epoch (KIP-1251). Source:
     /// `ConsumerGroup.validateOffsetCommit`.
     ///
     /// # Errors
-    /// UNKNOWN_MEMBER_ID, or ILLEGAL_GENERATION for an invalid epoch, which OffsetCommit maps to STALE_MEMBER_EPOCH for
+    /// UNKNOWN_MEMBER_ID, or ILLEGAL_GENERATION for an invalid epoch, which the newest versions map to STALE_MEMBER_EPOCH for
     /// KIP-848 members.
     pub(in crate::group) fn may_commit(
         &self,
         member: &MemberIdentity,
-        offsets: &[OffsetToCommit],
+        offsets: &[&OffsetToCommit],
         topics: Option<&Topics>,
     ) -> Result<(), ErrorCode> {
         if member.generation.is_none() && self.members.is_empty() {
@@ -24,7 +24,7 @@ impl ConsumerGroup {
         let known = self.members.get(&member.member_id);
         let known = known.ok_or(ErrorCode::UnknownMemberId)?;
         let epoch = GenerationId::to_wire(member.generation);
-        let has_had = |offset: &OffsetToCommit| {
+        let has_had = |offset: &&OffsetToCommit| {
             let topic = topics.and_then(|it| it.get(&offset.partition.topic));
             let since = topic.and_then(|it| known.held_since(&it.id, offset.partition.partition));
             since.is_some_and(|since| epoch >= since)

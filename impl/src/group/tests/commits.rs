@@ -441,3 +441,39 @@ fn requests_are_rejected_while_loading_and_after_losing_leadership() {
     assert_eq!(host.fetch(0, true), Ok(Some(1)));
     assert_eq!(host.beat("a", 1), Ok(()));
 }
+
+#[test]
+fn a_topic_that_is_recreated_during_verification_gets_no_offset() {
+    let offsets = to_commit(&[(0, 7)]);
+    let partition = offsets[0].partition.clone();
+    let topics = |id| {
+        let (mut topics, partitions) = (Topics::default(), 1);
+        topics.insert(partition.topic.clone(), Topic { id, partitions });
+        Event::TopicsChanged(topics)
+    };
+    let (mut host, now) = (Host::new(), Timestamp::from_millis(0));
+    let request = host.request();
+    let commit = Event::TxnOffsetCommitById {
+        commit: TxnOffsetCommit {
+            request,
+            version: 6,
+            transactional_id: TransactionalId::new("t"),
+            producer: producer(1, 0),
+            group: GroupId::new(G),
+            member: MemberIdentity::anonymous(),
+            offsets,
+        },
+        topic_ids: [(partition.topic.clone(), [1; 16])].into(),
+    };
+    host.group.handle(topics([1; 16]), now);
+    let outputs = host.group.handle(commit, now);
+    assert!(matches!(outputs[..], [Output::AskCoordinator { .. }]));
+    host.group.handle(topics([2; 16]), now);
+    let answer = Ok(());
+    let outputs = host
+        .group
+        .handle(Event::CoordinatorAnswered { request, answer }, now);
+    let rejected = vec![(partition, Err(TxnOffsetCommitError::UnknownTopicId))];
+    let response = Response::TxnOffsetCommitById(rejected);
+    assert_eq!(outputs, [Output::Reply { request, response }]);
+}

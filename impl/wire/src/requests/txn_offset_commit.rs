@@ -1,14 +1,18 @@
 //! TxnOffsetCommit: offsets committed in a transaction.
 
+use fencepost_broker::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode, encode};
 use kafka_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use kafka_protocol::messages::{GroupId, ProducerId, TxnOffsetCommitRequest};
+use kafka_protocol::messages::{
+    ApiKey, GroupId, ProducerId, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+};
+use uuid::Uuid;
 
 use super::{
     ErrorCode, Producer, TopicPartition, WireError, only, text, topic_name, transactional_id,
 };
-use crate::Connection;
+use crate::{Connection, Frame};
 
 /// The committing member, for KIP-447's check (v3 and later).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,26 +64,59 @@ impl Connection {
         version: i16,
         commit: &TxnOffsetCommit<'_>,
     ) -> Result<ErrorCode, WireError> {
-        let partition = TxnOffsetCommitRequestPartition::default()
-            .with_partition_index(commit.partition.partition)
-            .with_committed_offset(commit.offset)
-            .with_committed_metadata(Some(text("")));
-        let topic = TxnOffsetCommitRequestTopic::default()
-            .with_name(topic_name(&commit.partition.topic))
-            .with_partitions(vec![partition]);
-        let mut request = TxnOffsetCommitRequest::default()
-            .with_transactional_id(transactional_id(commit.transactional_id))
-            .with_group_id(GroupId(text(commit.group_id)))
-            .with_producer_id(ProducerId(commit.producer.id))
-            .with_producer_epoch(commit.producer.epoch)
-            .with_topics(vec![topic]);
-        if version >= 3 {
-            request = request
-                .with_generation_id(commit.member.generation_id)
-                .with_member_id(text(&commit.member.member_id))
-                .with_group_instance_id(commit.member.instance_id.as_deref().map(text));
-        }
-        let topic = only(self.call(version, &request)?.topics, "topics")?;
-        Ok(ErrorCode(only(topic.partitions, "partitions")?.error_code))
+        only_error(self.call(version, &request(version, commit))?)
     }
+
+    /// TxnOffsetCommit v6, which sends `topic_id` instead of the topic's name (KIP-1319).
+    ///
+    /// # Errors
+    /// As [`Connection::call`].
+    pub fn txn_offset_commit_by_id(
+        &mut self,
+        commit: &TxnOffsetCommit<'_>,
+        topic_id: Uuid,
+    ) -> Result<ErrorCode, WireError> {
+        let frame = Frame {
+            api_key: ApiKey::TxnOffsetCommit as i16,
+            api_version: TOPIC_ID_VERSION,
+            request_header: 2,
+            response_header: 1,
+        };
+        let body = encode(&request(TOPIC_ID_VERSION, commit), &[topic_id])?;
+        let (response, ids) = decode(self.call_raw(frame, &body)?)?;
+        if ids != [topic_id] {
+            return Err(WireError::Malformed(format!(
+                "a response for topic IDs {ids:?}, not {topic_id}"
+            )));
+        }
+        only_error(response)
+    }
+}
+
+fn request(version: i16, commit: &TxnOffsetCommit<'_>) -> TxnOffsetCommitRequest {
+    let partition = TxnOffsetCommitRequestPartition::default()
+        .with_partition_index(commit.partition.partition)
+        .with_committed_offset(commit.offset)
+        .with_committed_metadata(Some(text("")));
+    let topic = TxnOffsetCommitRequestTopic::default()
+        .with_name(topic_name(&commit.partition.topic))
+        .with_partitions(vec![partition]);
+    let mut request = TxnOffsetCommitRequest::default()
+        .with_transactional_id(transactional_id(commit.transactional_id))
+        .with_group_id(GroupId(text(commit.group_id)))
+        .with_producer_id(ProducerId(commit.producer.id))
+        .with_producer_epoch(commit.producer.epoch)
+        .with_topics(vec![topic]);
+    if version >= 3 {
+        request = request
+            .with_generation_id(commit.member.generation_id)
+            .with_member_id(text(&commit.member.member_id))
+            .with_group_instance_id(commit.member.instance_id.as_deref().map(text));
+    }
+    request
+}
+
+fn only_error(response: TxnOffsetCommitResponse) -> Result<ErrorCode, WireError> {
+    let topic = only(response.topics, "topics")?;
+    Ok(ErrorCode(only(topic.partitions, "partitions")?.error_code))
 }

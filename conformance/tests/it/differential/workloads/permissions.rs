@@ -271,6 +271,9 @@ fn transactions(s: &mut Session, f: &Fixture) -> Requests {
     let producer = json!({"TransactionalId": all[0], "ProducerId": p.id, "ProducerEpoch": p.epoch});
     let partitions = ["a", "b"].map(|it| json!({"Name": s.name(it), "Partitions": [0]}));
     let produce = p.produce_request(a, &p.batch(s, a, *EPOCH_MS));
+    let mut offsets = topics(s, "Name", json!({"Partitions": [{"CommittedOffset": 7}]}));
+    offsets[0]["TopicId"] = a.topic_id.clone();
+    offsets[1]["TopicId"] = f.partitions[2].topic_id.clone();
     let marker = json!({"ProducerId": f.idempotent.id, "Topics": topics(s, "Name", json!({"PartitionIndexes": [0]}))});
     vec![
         (
@@ -297,10 +300,7 @@ fn transactions(s: &mut Session, f: &Fixture) -> Requests {
         ),
         (
             "TxnOffsetCommit",
-            with(
-                &producer,
-                json!({"GroupId": f.group, "Topics": topics(s, "Name", json!({"Partitions": [{"CommittedOffset": 7}]}))}),
-            ),
+            with(&producer, json!({"GroupId": f.group, "Topics": offsets})),
         ),
         ("DescribeTransactions", json!({"TransactionalIds": all})),
         ("ListTransactions", json!({})),

@@ -35,7 +35,7 @@ fn error(response: &Response) -> Option<i16> {
         Response::ConsumerHeartbeat(result) => result.as_ref().err().map(|it| it.code()),
         Response::DeleteGroup(result) => result.err().map(|it| it.code()),
         Response::DeleteOffsets(result) => result.as_ref().err().map(|it| it.code()),
-        Response::Classic(other) => panic!("{other:?}"),
+        Response::Classic(_) | Response::TxnOffsetCommitById(_) => panic!("{response:?}"),
     }
 }
 

@@ -306,7 +306,7 @@ fn a_classic_member_commits_with_its_generation_id() {
             metadata: String::new(),
         };
         let topics = Some(&party.host.topics);
-        party.host.value().may_commit(&member, &[offset], topics)
+        party.host.value().may_commit(&member, &[&offset], topics)
     };
     let kept = numbers(&old.has)[0];
     assert_eq!(may(2, kept), Ok(()));

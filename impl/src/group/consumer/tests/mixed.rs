@@ -226,7 +226,7 @@ fn may_move(party: &Party, (id, generation): (&str, i32), partition: i32) -> boo
     match (group.consumer_group(&id), group.group(&id)) {
         (Some(consumers), _) => {
             let topics = Some(&party.host.topics);
-            consumers.may_commit(&member, &[offset], topics).is_ok()
+            consumers.may_commit(&member, &[&offset], topics).is_ok()
         }
         (None, Some(classic)) => may_commit(classic, &member).is_ok(),
         (None, None) => false,

@@ -1,6 +1,7 @@
 //! Offsets of members, by their epochs.
 
 use fencepost_wire::GroupMember;
+use uuid::Uuid;
 
 use super::{Case, consumer_case, pair};
 use crate::suite::steps::{
@@ -98,6 +99,26 @@ pub(super) const CASES: &[Case] = &[
             let stranger = consumer::new_member(s, "c").at(3);
             group::txn_offset_commit_rejected(s, 3, stranger, &["UNKNOWN_MEMBER_ID"], COMMIT)?;
             group::txn_offset_commit_rejected(s, 3, GroupMember::unknown(), &["NONE"], COMMIT)
+        },
+    ),
+    consumer_case(
+        "consumer/34",
+        "txn-offset-commit-topic-id",
+        "KIP-1319: TxnOffsetCommit v6",
+        "TxnOffsetCommit v6 identifies topics by ID, and has its own errors for an unknown group and a stale member epoch.",
+        |s| {
+            s.features.require(28, "TxnOffsetCommit", 6)?;
+            setup::empty(s, 2)?;
+            let (id, unknown) = (group::topic_id(s)?, consumer::new_member(s, "c").at(3));
+            group::txn_offset_commit_by_id(s, id, unknown.clone(), "GROUP_ID_NOT_FOUND")?;
+            let (a, b) = pair(s)?;
+            group::txn_offset_commit_by_id(s, Uuid::max(), a.at(3), "UNKNOWN_TOPIC_ID")?;
+            group::txn_offset_commit_by_id(s, Uuid::nil(), a.at(3), "UNKNOWN_TOPIC_ID")?;
+            group::txn_offset_commit_by_id(s, id, unknown, "UNKNOWN_MEMBER_ID")?;
+            group::txn_offset_commit_by_id(s, id, b.at(2), "STALE_MEMBER_EPOCH")?;
+            group::txn_offset_commit_by_id(s, id, a.at(4), "STALE_MEMBER_EPOCH")?;
+            group::txn_offset_commit_by_id(s, id, a.at(2), "NONE")?;
+            group::txn_offset_commit_by_id(s, id, a.at(3), "NONE")
         },
     ),
 ];
