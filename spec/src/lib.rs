@@ -13,7 +13,7 @@
 //! | [`world`] | A scenario under rules as one compact state: the model that is searched by default |
 //! | [`actor_model`] | The same step functions as stateright actors, without reductions |
 //!
-//! # The other three models
+//! # The other models
 //!
 //! Each is one module, with its own state, rules, scenarios and mutants.
 //!
@@ -21,7 +21,9 @@
 //! |---|---|
 //! | [`journal`] | The protocol's actors on one broker whose journal can lose unflushed records |
 //! | [`cluster`] | That journal, replicated by one Raft group |
+//! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
 //! | [`offsets`] | One group's committed offsets, in more detail than [`group`] |
+//! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |
 //!
 //! # Text
 //!
@@ -32,6 +34,7 @@ pub mod client;
 mod clone_in_place;
 pub mod cluster;
 mod compat;
+pub mod consumer_group;
 pub mod coordinator;
 pub mod coverage;
 mod end_txn_table;
@@ -48,6 +51,7 @@ pub mod precedence;
 pub mod properties;
 mod property_id;
 pub mod query;
+pub mod replicas;
 pub mod rules;
 pub mod scenario;
 pub mod spelling;

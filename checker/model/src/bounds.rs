@@ -2,8 +2,10 @@
 
 use fencepost_spec::client::{Item, Workload};
 use fencepost_spec::cluster;
+use fencepost_spec::consumer_group;
 use fencepost_spec::journal::{self, Fsync};
 use fencepost_spec::offsets;
+use fencepost_spec::replicas::{self, Topic};
 use fencepost_spec::scenario::{Granularity, Scenario};
 use fencepost_spec::types::ProducerIndex;
 use fencepost_spec::world::Seed;
@@ -158,6 +160,23 @@ impl Bounds {
         bounds.faults.extend(scenario.faults.iter());
         bounds
     }
+
+    /// The bounds of a scenario of the replicas model.
+    pub fn of_replicas(scenario: &replicas::Scenario) -> Self {
+        let faults = Vec::from_iter(scenario.faults.iter().map(|(f, n)| format!("{f} {n}")));
+        let topic = match scenario.topic {
+            Topic::Data => "p0",
+            _ => "the transaction log",
+        };
+        let last = format!(
+            "{} of {topic}; replication faults: {}",
+            count(scenario.replicas, "replica"),
+            faults.join(", ")
+        );
+        let mut bounds = Self::with(&scenario.actors, &last);
+        bounds.faults.extend(scenario.faults.iter());
+        bounds
+    }
 }
 
 impl Bounds {
@@ -174,7 +193,25 @@ impl Bounds {
             ("topic-deletion", scenario.deletions),
             ("refused-partition", scenario.refusals),
         ];
-        let faults: BTreeMap<_, _> = faults.into_iter().filter(|(_, n)| *n > 0).collect();
+        let faults = faults.into_iter().filter(|(_, n)| *n > 0).collect();
+        Self::of_members(vec![member], faults)
+    }
+
+    /// The bounds of a scenario of a KIP-848 group.
+    pub fn of_consumer_group(
+        scenario: &consumer_group::Scenario,
+        faults: BTreeMap<&'static str, u8>,
+    ) -> Self {
+        let listener = match scenario.ends_before_revoking {
+            true => "ends its transaction before it revokes",
+            false => "may revoke during a transaction",
+        };
+        let inputs = count(scenario.inputs.iter().sum(), "input");
+        let member = |i| format!("{}: shares {inputs}, {listener}", ProducerIndex(i));
+        Self::of_members((0..scenario.members).map(member).collect(), faults)
+    }
+
+    fn of_members(members: Vec<String>, faults: BTreeMap<&'static str, u8>) -> Self {
         let rendered: Vec<_> = faults
             .iter()
             .map(|(fault, n)| format!("{fault} {n}"))
@@ -185,9 +222,12 @@ impl Bounds {
             rendered.join(", ")
         };
         Self {
-            text: format!("{member}; faults: {rendered}; a transaction ends in one step"),
-            producers: vec![member],
-            transactional_ids: 1,
+            text: format!(
+                "{}; faults: {rendered}; a transaction ends in one step",
+                members.join("; ")
+            ),
+            transactional_ids: members.len(),
+            producers: members,
             brokers: 1,
             partitions: 0,
             group: true,

@@ -1,6 +1,6 @@
 //! The commands that need only the model, shared by the `fencepost` and `fencepost-model` binaries. Not a stable API.
 //!
-//! `model` puts the four models behind one trait. `search`, `reachability` and `traces` run them and return results that no
+//! `model` puts the models behind one trait. `search`, `reachability` and `traces` run them and return results that no
 //! longer depend on the model. `commands` and `export` present those results.
 //!
 //! The first verdict waits for this crate's build, so it must not depend on the implementation or the conformance suite.

@@ -5,9 +5,11 @@ use crate::exit::Failure;
 use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
 use fencepost_spec::cluster;
+use fencepost_spec::consumer_group;
 use fencepost_spec::journal;
 use fencepost_spec::offsets;
 use fencepost_spec::properties::{Id, PROPERTIES};
+use fencepost_spec::replicas;
 use fencepost_spec::scenario::{self, CATALOGUE, Entry, RuleSet, pairs};
 use std::path::Path;
 
@@ -22,6 +24,8 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
     if journal::catalogue::find(name).is_some()
         || offsets::catalogue::find(name).is_some()
         || cluster::Entry::find(name).is_some()
+        || replicas::Entry::find(name).is_some()
+        || consumer_group::Entry::find(name).is_some()
     {
         return Err(Failure::Usage(format!(
             "this command needs a scenario of the protocol model, which `{name}` is not"

@@ -5,14 +5,13 @@ use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self as cases, CaseResult, InProcessReport};
 use fencepost_junit as junit;
-use fencepost_lockstep::{self as lockstep, Deviation, Options, Report, Run};
+use fencepost_lockstep::{self as lockstep, Deviation, GroupCase, Options, Report, Run};
 use fencepost_model::args::Shard;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::select;
 use fencepost_model::traces;
 use fencepost_spec::fault::Fault;
-use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
 use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
 use serde::Serialize;
@@ -117,7 +116,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     runs.extend(
         of_offsets
             .iter()
-            .map(|&(entry, rules)| lockstep::run_offsets_case(entry, rules))
+            .map(|&(entry, rules)| entry.run(rules))
             .inspect(print),
     );
     let report = Report::of(runs);
@@ -186,11 +185,11 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
 /// The number of reachable states of each selected run, counted on the thread that first needs it.
 struct Reachable<'a> {
     protocol: Vec<(&'a select::Run, OnceLock<u64>)>,
-    offsets: &'a [(&'static offsets::Entry, RuleSet)],
+    offsets: &'a [(GroupCase, RuleSet)],
 }
 
 impl<'a> Reachable<'a> {
-    fn new(protocol: &'a [select::Run], offsets: &'a [(&'static offsets::Entry, RuleSet)]) -> Self {
+    fn new(protocol: &'a [select::Run], offsets: &'a [(GroupCase, RuleSet)]) -> Self {
         Self {
             protocol: protocol.iter().map(|it| (it, OnceLock::new())).collect(),
             offsets,
@@ -212,10 +211,7 @@ impl<'a> Reachable<'a> {
                 *count.get_or_init(|| lockstep::reachable_states(entry, *rules)),
                 lockstep::deviations(entry, *rules),
             ),
-            (None, Some((entry, rules))) => (
-                lockstep::reachable_offsets_states(entry, *rules),
-                Vec::new(),
-            ),
+            (None, Some((entry, rules))) => (entry.reachable_states(*rules), Vec::new()),
             (None, None) => unreachable!("every run was selected"),
         };
         Compared {
@@ -295,7 +291,7 @@ fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
     if !args.names.is_empty() {
         let mut names = args.names.clone();
         names.retain(|name| {
-            offsets::find(name).is_none() && conform_journal::Entry::find(name).is_none()
+            GroupCase::find(name).is_none() && conform_journal::Entry::find(name).is_none()
         });
         return select::runs(&names, args.rules).map_err(of_a_broker);
     }
@@ -328,23 +324,23 @@ fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
     }
 }
 
-/// The selected scenarios of the offsets model.
-fn selected_offsets(args: &Conform) -> Result<Vec<(&'static offsets::Entry, RuleSet)>, Failure> {
+/// The selected scenarios of the offsets and consumer group models.
+fn selected_offsets(args: &Conform) -> Result<Vec<(GroupCase, RuleSet)>, Failure> {
     let sets = args.rules.sets();
-    let runs_of = |entry: &'static offsets::Entry| {
+    let runs_of = |entry: GroupCase| {
         let runs = entry.runs.iter().map(move |(rules, _)| (entry, *rules));
         runs.filter(|(_, rules)| sets.contains(rules))
     };
     if args.names.is_empty() {
         return Ok(match args.profile {
             ConformProfile::Default | ConformProfile::Nightly => {
-                offsets::CATALOGUE.iter().flat_map(runs_of).collect()
+                GroupCase::all().flat_map(runs_of).collect()
             }
             ConformProfile::Mutation | ConformProfile::Pairs => Vec::new(),
         });
     }
-    let named = args.names.iter().filter_map(|name| offsets::find(name));
-    if let Some(entry) = named.clone().find(|it| runs_of(it).next().is_none()) {
+    let named = args.names.iter().filter_map(|name| GroupCase::find(name));
+    if let Some(entry) = named.clone().find(|it| runs_of(*it).next().is_none()) {
         return Err(Failure::Usage(format!(
             "scenario `{}` has no run under these rules",
             entry.name

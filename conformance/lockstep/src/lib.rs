@@ -43,6 +43,8 @@ pub use deviations::{Deviation, deviations};
 pub use divergence::{Divergence, Mismatch, Side};
 pub use edge::{After, Edge, Lockstep};
 pub use exclusion::{Exclusion, Exclusions};
+#[doc(hidden)]
+pub use offsets_model::GroupCase;
 pub use offsets_model::run_offsets_case;
 pub use product::{Options, run, run_all, run_case};
 pub use properties::PropertyVerdicts;

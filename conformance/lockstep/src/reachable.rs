@@ -20,7 +20,7 @@ pub fn reachable_offsets_states(entry: &offsets::Entry, rules: RuleSet) -> u64 {
     count(&entry.group(rules, None))
 }
 
-fn count<M: Model<State: Hash>>(model: &M) -> u64 {
+pub(crate) fn count<M: Model<State: Hash>>(model: &M) -> u64 {
     let mut seen = HashSet::new();
     let mut unexpanded = model.init_states();
     while let Some(state) = unexpanded.pop() {

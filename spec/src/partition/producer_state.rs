@@ -81,7 +81,7 @@ impl Partition {
     }
 
     /// Applies a log record to the producer state, at append and again during recovery.
-    pub(super) fn remember(&mut self, rules: &Rules, record: &Record) {
+    pub(crate) fn remember(&mut self, rules: &Rules, record: &Record) {
         let window = usize::from(rules.produce.window);
         let entry = self.producer_mut(record.identity.producer_id, record.identity.producer_epoch);
         if entry.epoch != record.identity.producer_epoch {

@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::fmt;
 
 /// The faults that only the journal, cluster and offsets models have.
-pub(super) const OTHER_FAULTS: [&str; 7] = [
+pub(super) const OTHER_FAULTS: [&str; 9] = [
     "power-cut",
     "kill",
     "plain-commit",
@@ -17,6 +17,8 @@ pub(super) const OTHER_FAULTS: [&str; 7] = [
     "stale-request",
     "rejected-proposal",
     "absent-replica",
+    "unclean-election",
+    "lost-heartbeat",
 ];
 
 /// A predicate on a state and the path to it.

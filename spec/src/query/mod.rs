@@ -7,6 +7,7 @@ mod cluster;
 mod compat;
 mod compile;
 mod condition;
+mod consumer_group;
 mod consumers;
 mod examples;
 mod journal;
@@ -16,6 +17,7 @@ mod observable;
 mod offsets;
 mod parse;
 mod protocol;
+mod replicas;
 mod responses;
 #[cfg(test)]
 mod round_trip_tests;

@@ -21,6 +21,7 @@ mod numbering;
 mod patched;
 mod readme;
 mod repaired;
+mod replicas;
 mod search;
 mod spilled;
 mod stepping;

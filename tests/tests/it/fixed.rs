@@ -20,7 +20,10 @@ fn the_default_profile_violates_only_what_is_waived() {
         [
             "operator",
             "fsync-never-power-cut",
-            "group-deleted-topic-by-name"
+            "group-deleted-topic-by-name",
+            "replicas-unclean",
+            "replicas-log-unclean",
+            "consumer-two-revocations"
         ]
     );
 }

@@ -2,7 +2,7 @@
 
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
-use fencepost_spec::{cluster, journal, offsets};
+use fencepost_spec::{cluster, consumer_group, journal, offsets, replicas};
 
 /// The models, in the order in which reports list them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -11,6 +11,8 @@ pub enum Kind {
     Journal,
     Offsets,
     Cluster,
+    Replicas,
+    ConsumerGroup,
 }
 
 impl Kind {
@@ -20,6 +22,8 @@ impl Kind {
             Self::Journal => "journal",
             Self::Offsets => "offsets",
             Self::Cluster => "cluster",
+            Self::Replicas => "replicas",
+            Self::ConsumerGroup => "consumer group",
         }
     }
 }
@@ -31,6 +35,8 @@ pub enum Source {
     Journal(&'static journal::catalogue::Entry),
     Offsets(&'static offsets::catalogue::Entry),
     Cluster(&'static cluster::Entry),
+    Replicas(&'static replicas::Entry),
+    ConsumerGroup(&'static consumer_group::Entry),
 }
 
 /// A bounded configuration of a model.
@@ -52,6 +58,14 @@ impl From<Source> for Scenario {
             Source::Journal(it) => (Kind::Journal, it.name, it.says, it.profile, it.runs),
             Source::Offsets(it) => (Kind::Offsets, it.name, it.says, Profile::Default, it.runs),
             Source::Cluster(it) => (Kind::Cluster, it.name, it.description, it.profile, it.runs),
+            Source::Replicas(it) => (Kind::Replicas, it.name, it.description, it.profile, it.runs),
+            Source::ConsumerGroup(it) => (
+                Kind::ConsumerGroup,
+                it.name,
+                it.description,
+                Profile::Default,
+                it.runs,
+            ),
         };
         Self {
             name,
@@ -69,7 +83,11 @@ impl Scenario {
     pub fn protocol(self) -> Option<&'static Entry> {
         match self.source {
             Source::Protocol(entry) => Some(entry),
-            Source::Journal(_) | Source::Offsets(_) | Source::Cluster(_) => None,
+            Source::Journal(_)
+            | Source::Offsets(_)
+            | Source::Cluster(_)
+            | Source::Replicas(_)
+            | Source::ConsumerGroup(_) => None,
         }
     }
 

@@ -1,14 +1,16 @@
-//! The protocol, journal, cluster and offsets models behind one trait.
+//! The models behind one trait.
 //!
 //! To add a model, implement [`Model`], add a variant to `Source` and [`Kind`], and list it in `registry`.
 
 mod catalogue;
 mod cluster;
+mod consumer_group;
 mod interface;
 mod journal;
 mod offsets;
 mod protocol;
 mod registry;
+mod replicas;
 mod target;
 
 pub use catalogue::{Expected, Kind, Mutant, MutantPlan, Scenario, Source};

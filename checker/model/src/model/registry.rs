@@ -7,8 +7,10 @@ use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::select;
 use fencepost_spec::cluster::Cluster;
+use fencepost_spec::consumer_group::ConsumerGroup;
 use fencepost_spec::journal::Node;
 use fencepost_spec::offsets::Group;
+use fencepost_spec::replicas::Replicas;
 use fencepost_spec::scenario::Entry;
 use fencepost_spec::world::World;
 use std::sync::LazyLock;
@@ -33,6 +35,14 @@ macro_rules! with_model {
                 let $model = fencepost_spec::cluster::Cluster::build($entry, $target);
                 $body
             }
+            $crate::model::Source::Replicas($entry) => {
+                let $model = fencepost_spec::replicas::Replicas::build($entry, $target);
+                $body
+            }
+            $crate::model::Source::ConsumerGroup($entry) => {
+                let $model = fencepost_spec::consumer_group::ConsumerGroup::build($entry, $target);
+                $body
+            }
             $crate::model::Source::Offsets($entry) => {
                 let $model = fencepost_spec::offsets::Group::build($entry, $target);
                 $body
@@ -49,6 +59,8 @@ pub static SCENARIOS: LazyLock<Vec<Scenario>> = LazyLock::new(|| {
         Node::scenarios(),
         Group::scenarios(),
         Cluster::scenarios(),
+        Replicas::scenarios(),
+        ConsumerGroup::scenarios(),
     ];
     all.into_iter().flatten().map(Scenario::from).collect()
 });
@@ -59,6 +71,8 @@ pub static MUTANTS: LazyLock<Vec<Mutant>> = LazyLock::new(|| {
         Node::mutants(),
         Group::mutants(),
         Cluster::mutants(),
+        Replicas::mutants(),
+        ConsumerGroup::mutants(),
     ];
     all.into_iter().flatten().collect()
 });

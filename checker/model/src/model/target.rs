@@ -43,6 +43,12 @@ impl Target {
 
     /// A scenario under each of the selected rule sets that it supports.
     pub fn all(scenario: Scenario, selected: RulesArg) -> impl Iterator<Item = Self> {
+        let scenario = match scenario.source {
+            Source::Replicas(entry) if selected == RulesArg::Tv2Fixed => {
+                Source::Replicas(entry.fixed()).into()
+            }
+            _ => scenario,
+        };
         let sets = scenario
             .rule_sets()
             .filter(move |rules| selected.sets().contains(rules));

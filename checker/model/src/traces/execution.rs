@@ -145,8 +145,9 @@ impl Step {
 
     /// Its changes to logs, transaction states, and what applications know.
     pub fn major_changes(&self) -> impl Iterator<Item = &Change> {
-        const FIELDS: [&str; 5] = [
+        const FIELDS: [&str; 6] = [
             "offset ",
+            "records",
             "last_stable_offset",
             "transaction ",
             "state",

@@ -1,31 +1,28 @@
 //! Translates the actions of the offsets model to events of the group coordinator.
 
+use super::driver::{REQUEST, load, same, send, txn_offset_commit};
+use super::search::Production;
 use crate::Mismatch;
-use crate::map::{self, Clock, GROUP};
+use crate::map::{self, GROUP};
 use fencepost::error_code::ErrorCode;
 use fencepost::group::{
     Answer, CommittedOffset, Event, GroupConfig, GroupCoordinator, MemberIdentity, OffsetCommit,
-    OffsetFetch, OffsetToCommit, Output, Response, Topic, Topics, TxnOffsetCommit,
+    OffsetFetch, OffsetToCommit, Response, Topic, TopicIds, Topics, TxnOffsetCommit,
 };
 use fencepost::partition::{PartitionConfig, WriteTxnMarker};
 use fencepost::types::{
-    CoordinatorEpoch, LeaderEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch,
-    RequestId, TopicPartition,
+    CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, ProducerIdAndEpoch, TopicPartition,
 };
-use fencepost_spec::offsets::{Action, Commit, Group, State, TOPICS};
+use fencepost_search::Fingerprint;
+use fencepost_spec::offsets::{Action, Commit, Group, State, TOPICS, violated};
 use fencepost_spec::types::TransactionVersion;
-use std::collections::VecDeque;
-use std::fmt::Debug;
-
-/// Each request completes before the next one starts.
-const REQUEST: RequestId = RequestId(0);
 
 /// A group coordinator whose appends and verifications succeed at once.
 #[derive(Clone, Hash)]
 pub(super) struct Coordinator(GroupCoordinator);
 
-impl Coordinator {
-    pub(super) fn new(initial: &State) -> Self {
+impl Production<Group> for Coordinator {
+    fn new(initial: &State) -> Self {
         // Any metadata is too large, which is how a single partition gets rejected.
         let config = GroupConfig {
             offset_metadata_max_bytes: 0,
@@ -33,22 +30,28 @@ impl Coordinator {
         };
         let mut coordinator = Self(GroupCoordinator::new(config, PartitionConfig::default()));
         coordinator.send(topics(initial));
-        coordinator.load(LeaderEpoch::new(0));
+        load(&mut coordinator.0, 0);
         coordinator
     }
 
-    /// Takes the model's step, and compares the response.
-    pub(super) fn take(
+    fn fingerprint(&self) -> Fingerprint {
+        Fingerprint::of(self)
+    }
+
+    fn violated(model: &Group, state: &State) -> u32 {
+        violated(model, state)
+    }
+
+    fn take(
         &mut self,
         model: &Group,
         (before, action, after): (&State, Action, &State),
-        stale_topic_ids: &mut u64,
     ) -> Result<(), Mismatch> {
         let (event, expected) = match action {
             // `compare` fetches in every state.
             Action::Read => return Ok(()),
             Action::Stage | Action::StageWithout(_) => {
-                return self.stage(model, action, after, stale_topic_ids);
+                return self.stage(model, action, after);
             }
             // An empty transaction has no marker.
             Action::End(_) if before.member.processed.is_empty() => return Ok(()),
@@ -93,27 +96,30 @@ impl Coordinator {
         same("response", Vec::from_iter(expected), self.send(event))
     }
 
-    fn stage(
-        &mut self,
-        model: &Group,
-        action: Action,
-        after: &State,
-        stale_topic_ids: &mut u64,
-    ) -> Result<(), Mismatch> {
-        let mut offsets = Vec::new();
+    fn compare(&self, _: &Group, model: &State) -> Result<(), Mismatch> {
+        let mut copy = self.clone();
+        let log_end = self.0.partition().log().end_offset().get();
+        same("log end offset", model.log.len() as i64, log_end)?;
+        for topic in 0..TOPICS as u8 {
+            copy.compare_topic(model, topic)?;
+        }
+        load(&mut copy.0, 2);
+        same("offsets after a reload", self.0.offsets(), copy.0.offsets())
+    }
+}
+
+impl Coordinator {
+    fn stage(&mut self, model: &Group, action: Action, after: &State) -> Result<(), Mismatch> {
+        let (mut offsets, mut topic_ids) = (Vec::new(), TopicIds::new());
         for input in &after.member.processed {
-            if model.rules.topics_have_ids && after.topics[usize::from(input.topic)].id != input.id
-            {
-                *stale_topic_ids += 1;
-                continue;
-            }
             let mut offset = to_commit(input.topic, input.number + 1);
             if action == Action::StageWithout(input.topic) {
                 offset.metadata.push('x');
             }
+            topic_ids.insert(offset.partition.topic.clone(), id(input.topic, input.id));
             offsets.push(offset);
         }
-        let responses = self.send(Event::TxnOffsetCommit(TxnOffsetCommit {
+        let commit = TxnOffsetCommit {
             request: REQUEST,
             version: map::request_word(model.version),
             transactional_id: "member".into(),
@@ -121,29 +127,13 @@ impl Coordinator {
             group: GROUP.into(),
             member: MemberIdentity::anonymous(),
             offsets,
-        }));
-        let [Answer::TxnOffsetCommit(results)] = &responses[..] else {
-            return Err(Mismatch::Refused(format!(
-                "response to TxnOffsetCommit: {responses:?}"
-            )));
         };
-        let accepted = results.iter().filter(|(_, result)| result.is_ok());
-        let accepted: Vec<_> = accepted.map(|(partition, _)| partition.clone()).collect();
+        let topic_ids = model.rules.topics_have_ids.then_some(topic_ids);
+        let results = txn_offset_commit(&mut self.0, commit, topic_ids)?;
+        let accepted = results.into_iter().filter(|(_, code)| *code == 0);
+        let accepted: Vec<_> = accepted.map(|(partition, _)| partition).collect();
         let pending = after.offsets.staged.iter().map(|it| partition(it.topic));
         same("accepted partitions", pending.collect(), accepted)
-    }
-
-    pub(super) fn compare(&self, model: &State) -> Result<(), Mismatch> {
-        let mut copy = self.clone();
-        let log_end = self.0.partition().log().end_offset().get();
-        same("log end offset", model.log.len() as i64, log_end)?;
-        for topic in 0..TOPICS as u8 {
-            copy.compare_topic(model, topic)?;
-        }
-        let leader_epoch = LeaderEpoch::new(1);
-        copy.send(Event::BecomeFollower { leader_epoch });
-        copy.load(LeaderEpoch::new(2));
-        same("offsets after a reload", self.0.offsets(), copy.0.offsets())
     }
 
     fn compare_topic(&mut self, model: &State, topic: u8) -> Result<(), Mismatch> {
@@ -181,48 +171,15 @@ impl Coordinator {
         )
     }
 
-    fn load(&mut self, leader_epoch: LeaderEpoch) {
-        self.send(Event::BecomeLeader { leader_epoch });
-        self.send(Event::Load { leader_epoch });
-    }
-
-    /// Handles the event and everything it causes, and returns the responses.
+    /// A response of another kind shows as a missing one.
     fn send(&mut self, event: Event) -> Vec<Answer> {
-        let (mut events, mut responses) = (VecDeque::from([event]), Vec::new());
-        while let Some(event) = events.pop_front() {
-            for output in self.0.handle(event, Clock::default().late()) {
-                match output {
-                    Output::Append(batch) => events.push_back(Event::Replicated {
-                        up_to: batch.next_offset(),
-                    }),
-                    Output::AskCoordinator { request, .. } => {
-                        events.push_back(Event::CoordinatorAnswered {
-                            request,
-                            answer: Ok(()),
-                        })
-                    }
-                    Output::Reply {
-                        response: Response::Classic(answer),
-                        ..
-                    } => responses.push(answer),
-                    // A truncation or a response of another kind shows as a wrong log end or a missing response.
-                    _ => {}
-                }
-            }
-        }
-        responses
+        let classic = |response| match response {
+            Response::Classic(answer) => Some(answer),
+            _ => None,
+        };
+        let responses = send(&mut self.0, event).into_iter();
+        responses.filter_map(classic).collect()
     }
-}
-
-fn same<T: PartialEq + Debug>(what: &str, model: T, production: T) -> Result<(), Mismatch> {
-    if model == production {
-        return Ok(());
-    }
-    Err(Mismatch::Value {
-        what: what.to_owned(),
-        model: format!("{model:?}"),
-        production: format!("{production:?}"),
-    })
 }
 
 /// Under TV2 each transaction has its own epoch, and its marker has the next one.
@@ -241,9 +198,13 @@ fn partition(topic: u8) -> TopicPartition {
 }
 
 fn topic_id(state: &State, topic: u8) -> [u8; 16] {
+    id(topic, state.topics[usize::from(topic)].id)
+}
+
+fn id(topic: u8, incarnation: u8) -> [u8; 16] {
     // Never all zeros, which a record stores for "no ID".
     let mut id = [1; 16];
-    id[..2].copy_from_slice(&[topic, state.topics[usize::from(topic)].id]);
+    id[..2].copy_from_slice(&[topic, incarnation]);
     id
 }
 

@@ -1,15 +1,18 @@
-//! The offsets model and the group coordinator agree.
+//! The models of a group and the group coordinator agree.
 
-use fencepost_lockstep::run_offsets_case;
-use fencepost_spec::offsets::catalogue::CATALOGUE;
+use fencepost_lockstep::GroupCase;
 
 #[test]
-fn every_scenario_of_the_offsets_model_agrees() {
-    for entry in CATALOGUE {
-        for (rules, _) in entry.runs {
-            let run = run_offsets_case(entry, *rules);
-            println!("{} {}: {} steps", run.scenario, run.rules, run.edges);
+fn every_scenario_of_the_offsets_and_consumer_group_models_agrees() {
+    for case in GroupCase::all() {
+        for (rules, _) in case.runs {
+            let run = case.run(*rules);
+            println!(
+                "{} {}: {} steps in {:.1} s",
+                run.scenario, run.rules, run.edges, run.seconds
+            );
             assert!(run.is_ok() && run.edges > 50, "{run:#?}");
+            assert_eq!(run.model_states, case.reachable_states(*rules));
         }
     }
 }

@@ -48,6 +48,9 @@ fn each_known_tv2_violation_shows_its_cause() {
         ("stale-coordinator", "S7", "Fault: elects"),
         ("fsync-never-power-cut", "S1", "Fault: loses power"),
         ("group-deleted-topic-by-name", "S6", "Fault: deletes topic"),
+        ("compaction-replica", "S2", "Fault: is compacted"),
+        ("replicas-unclean", "L1", "from outside the ISR"),
+        ("replicas-compaction", "S2", "Fault: compacts its log"),
     ] {
         let cause = view(
             &explorer,
@@ -81,6 +84,7 @@ fn traces_of_every_model_are_saved_replayed_and_exported() {
         ("operator", "operator-marker"),
         ("fsync-never-power-cut", "power-cut"),
         ("group-deleted-topic-by-name", "topic-deletion"),
+        ("replicas-unclean", "unclean-election"),
     ] {
         let options = [scenario, "--rules", "tv2", "--json", "--traces", folder];
         let report = json(&fencepost(&[&["check"], &options[..]].concat()));

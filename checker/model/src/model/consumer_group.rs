@@ -1,0 +1,65 @@
+//! The consumer group model: KIP-848 member epochs and transactional offset commits.
+
+use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::interface::{Model, split_line};
+use super::target::Target;
+use crate::bounds::Bounds;
+use fencepost_spec::consumer_group::{
+    self, Action, CATALOGUE, ConsumerGroup, Entry, MUTANTS, State,
+};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::trace::{Fact, Line};
+
+impl Model for ConsumerGroup {
+    type Entry = Entry;
+
+    fn scenarios() -> Vec<Source> {
+        CATALOGUE.iter().map(Source::ConsumerGroup).collect()
+    }
+
+    fn mutants() -> Vec<Mutant> {
+        let describe = |it: &consumer_group::Mutant| Mutant {
+            id: it.id,
+            kind: Kind::ConsumerGroup,
+            description: it.description,
+            bug: "-",
+            references: &[],
+            plans: vec![MutantPlan {
+                scenario: it.scenario,
+                rules: RuleSet::Tv2,
+                fair: false,
+                expected: Expected::Killed(it.violates),
+            }],
+        };
+        MUTANTS.iter().map(describe).collect()
+    }
+
+    fn build(entry: &Entry, target: Target) -> Self {
+        let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
+        Self::new(entry, target.rules, mutant)
+    }
+
+    fn bounds(&self) -> Bounds {
+        Bounds::of_consumer_group(&self.scenario, self.initial().faults().collect())
+    }
+
+    fn violations(&self, state: &State) -> u32 {
+        state.violated()
+    }
+
+    fn line(action: &Action) -> Line {
+        split_line(&action.to_string())
+    }
+
+    fn sentence(action: &Action, _: bool) -> String {
+        action.sentence()
+    }
+
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
+    }
+
+    fn faults_left(state: &State) -> u32 {
+        state.faults().map(|(_, budget)| u32::from(budget)).sum()
+    }
+}

@@ -1,0 +1,95 @@
+//! The replicas model: Kafka's ISR, leader elections and log cleaner.
+
+use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::interface::{Model, split_line};
+use super::target::Target;
+use crate::bounds::Bounds;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::replicas::{self, Action, CATALOGUE, Entry, MUTANTS, Replicas, State};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::world::World;
+
+impl Model for Replicas {
+    type Entry = Entry;
+
+    fn scenarios() -> Vec<Source> {
+        CATALOGUE.iter().map(Source::Replicas).collect()
+    }
+
+    fn mutants() -> Vec<Mutant> {
+        let describe = |it: &replicas::Mutant| {
+            let plan = |rules| MutantPlan {
+                scenario: it.scenario,
+                rules,
+                fair: false,
+                expected: Expected::Killed(it.violates),
+            };
+            Mutant {
+                id: it.id,
+                kind: Kind::Replicas,
+                description: it.description,
+                bug: "-",
+                references: &[],
+                plans: vec![plan(RuleSet::Tv1), plan(RuleSet::Tv2)],
+            }
+        };
+        MUTANTS.iter().map(describe).collect()
+    }
+
+    fn build(entry: &Entry, target: Target) -> Self {
+        let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
+        Self::new(entry, target.rules, mutant)
+    }
+
+    fn bounds(&self) -> Bounds {
+        Bounds::of_replicas(&self.scenario)
+    }
+
+    fn violations(&self, state: &State) -> u32 {
+        self.violated(state)
+    }
+
+    fn terminal_violations(&self, state: &State) -> u32 {
+        self.violated_terminally(state)
+    }
+
+    fn line(action: &Action) -> Line {
+        split_line(&action.to_string())
+    }
+
+    fn sentence(action: &Action, brief: bool) -> String {
+        match action {
+            Action::Step(step) => World::sentence(step, brief),
+            _ => action.sentence(),
+        }
+    }
+
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
+    }
+
+    fn faults_left(state: &State) -> u32 {
+        let budgets = state.faults.iter().map(|(_, budget)| u32::from(budget));
+        World::faults_left(&state.world) + budgets.sum::<u32>()
+    }
+
+    fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
+        match action {
+            Action::Step(step) => self.world.result(&state.world, step),
+            _ => None,
+        }
+    }
+
+    fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
+        match action {
+            Action::Step(step) => self.world.responses(&state.world, step),
+            _ => Vec::new(),
+        }
+    }
+
+    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
+        self.world.blamed(&state.world, id)
+    }
+}

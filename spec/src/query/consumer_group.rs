@@ -1,0 +1,52 @@
+//! Conditions on the consumer group model. `group committed offset` is the sum over the partitions.
+
+use super::condition::{Fact, Number, Txn};
+use super::observable::Observable;
+use crate::consumer_group::{Action, ConsumerGroup, Event, State};
+use crate::coverage::Cell;
+use stateright::Model;
+
+impl Observable for ConsumerGroup {
+    fn observes(&self, fact: Fact) -> bool {
+        matches!(
+            fact,
+            Fact::Broken(_)
+                | Fact::Happened("member-expiry" | "lost-heartbeat")
+                | Fact::Compare(Number::CommittedOffset, _, Number::Literal(_))
+        )
+    }
+
+    fn transactions(&self) -> Vec<Txn> {
+        Vec::new()
+    }
+
+    fn holds_in(&self, fact: Fact, state: &State) -> bool {
+        match fact {
+            Fact::Broken(id) => state.violated() & id.bit() != 0,
+            Fact::Compare(Number::CommittedOffset, order, Number::Literal(n)) => {
+                order.holds(state.committed.iter().sum::<u8>().into(), n)
+            }
+            _ => false,
+        }
+    }
+
+    fn happens_in(fact: Fact, _: &State, action: &Action, _: Option<Cell>) -> bool {
+        matches!(
+            (fact, action.event),
+            (Fact::Happened("member-expiry"), Event::Expire)
+                | (Fact::Happened("lost-heartbeat"), Event::LoseHeartbeat)
+        )
+    }
+
+    fn step_into(
+        &self,
+        from: &State,
+        action: &Action,
+        to: &mut State,
+        _: &mut Option<Cell>,
+    ) -> bool {
+        self.next_state(from, *action)
+            .map(|next| *to = next)
+            .is_some()
+    }
+}

@@ -1,0 +1,63 @@
+//! Conditions on the replicas model. Facts about a partition or the transaction log refer to its leader.
+
+use super::condition::{Fact, Txn};
+use super::observable::Observable;
+use super::term::Term;
+use crate::coverage::Cell;
+use crate::replicas::{Action, Replicas, State};
+use crate::world::World;
+use stateright::Model;
+
+impl Observable for Replicas {
+    fn observes(&self, fact: Fact) -> bool {
+        matches!(fact, Fact::Happened("absent-replica" | "unclean-election"))
+            || self.world.observes(fact)
+    }
+
+    fn transactions(&self) -> Vec<Txn> {
+        self.world.transactions()
+    }
+
+    fn holds_in(&self, fact: Fact, state: &State) -> bool {
+        match fact {
+            Fact::Broken(id) => {
+                self.violated(state) & id.bit() != 0
+                    || self.violated_terminally(state) & id.bit() != 0
+                        && self.next_states(state).is_empty()
+            }
+            _ => self.world.holds_in(fact, &state.world),
+        }
+    }
+
+    fn observes_term(&self, term: Term) -> bool {
+        self.world.observes_term(term)
+    }
+
+    fn value_in(&self, term: Term, state: &State) -> Option<i32> {
+        self.world.value_in(term, &state.world)
+    }
+
+    fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
+        match action {
+            Action::Step(step) => World::happens_in(fact, &from.world, step, cell),
+            Action::Replica(.., event) => event.fault().map(Fact::Happened) == Some(fact),
+        }
+    }
+
+    fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
+        match action {
+            Action::Step(step) => self.world.happens(fact, &from.world, step, cell),
+            Action::Replica(..) => Self::happens_in(fact, from, action, cell),
+        }
+    }
+
+    fn step_into(
+        &self,
+        from: &State,
+        action: &Action,
+        to: &mut State,
+        cell: &mut Option<Cell>,
+    ) -> bool {
+        self.take_into(from, action, to, |taken| *cell = Some(taken))
+    }
+}

@@ -1,0 +1,121 @@
+//! The state of the replicas, their leaders and the clients.
+
+use super::action::{Event, Topic};
+use super::catalogue::Scenario;
+use super::replica_set::{Log, ReplicaSet};
+use super::txn_log::TxnLog;
+use crate::clone_in_place::clone_in_place;
+use crate::partition::Partition;
+use crate::trace::{self, Fact};
+use crate::world;
+
+/// The budgets of the replication faults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Faults {
+    pub(super) absences: u8,
+    pub(super) compactions: u8,
+    pub(super) elections: u8,
+    pub(super) unclean_elections: u8,
+}
+
+impl Faults {
+    /// The name and budget of each fault that can still occur.
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, u8)> {
+        let all = [
+            (Event::LeaveIsr, self.absences),
+            (Event::Clean, self.compactions),
+            (Event::Elect, self.elections),
+            (Event::ElectUnclean, self.unclean_elections),
+        ];
+        let left = all.into_iter().filter(|(_, budget)| *budget > 0);
+        left.filter_map(|(event, budget)| Some((event.fault()?, budget)))
+    }
+
+    /// The budgets after an event; `None` if its budget is used up.
+    pub(super) fn after(mut self, event: Event) -> Option<Self> {
+        let budget = match event {
+            Event::LeaveIsr => &mut self.absences,
+            Event::Clean => &mut self.compactions,
+            Event::Elect => &mut self.elections,
+            Event::ElectUnclean => &mut self.unclean_elections,
+            Event::Fetch | Event::JoinIsr => return Some(self),
+        };
+        *budget = budget.checked_sub(1)?;
+        Some(self)
+    }
+}
+
+/// A state of the replicas model.
+#[derive(Debug, PartialEq, Eq, Hash)]
+pub struct State {
+    /// The clients, the leaders and the network.
+    pub world: world::State,
+    /// The remaining budgets.
+    pub faults: Faults,
+    pub(super) data: ReplicaSet<Partition>,
+    pub(super) txn: ReplicaSet<TxnLog>,
+    /// The leader's transaction log, while it has followers. The protocol model keeps only each ID's last record.
+    pub(super) txn_leader: TxnLog,
+}
+
+clone_in_place!(State {
+    values: [faults],
+    lists: [],
+    others: [world, data, txn, txn_leader],
+});
+
+impl State {
+    pub(super) fn new(world: world::State, scenario: &Scenario) -> Self {
+        let followers = |topic| u8::from(scenario.topic == topic) * (scenario.replicas - 1);
+        Self {
+            faults: scenario.faults,
+            data: ReplicaSet::new(&*world.partitions[0], followers(Topic::Data)),
+            txn: ReplicaSet::new(&TxnLog::EMPTY, followers(Topic::TransactionState)),
+            txn_leader: TxnLog::EMPTY,
+            world,
+        }
+    }
+
+    /// The fields of the protocol's actors, then those of the replicas.
+    pub fn facts(&self) -> Vec<Fact> {
+        let mut facts = trace::facts(&self.world);
+        facts.extend(replica_facts(Topic::Data, &self.data));
+        facts.extend(replica_facts(Topic::TransactionState, &self.txn));
+        if !self.txn.followers.is_empty() {
+            let leader = Topic::TransactionState.leader();
+            facts.push(fact(leader, "records", records(&self.txn_leader)));
+        }
+        facts
+    }
+}
+
+fn replica_facts<L: Log>(topic: Topic, set: &ReplicaSet<L>) -> Vec<Fact> {
+    let mut facts = Vec::new();
+    if set.leader != 0 || !set.followers.is_empty() {
+        let leader = set.leader.to_string();
+        facts.push(fact(topic.leader(), "leader replica", leader));
+    }
+    for follower in &set.followers {
+        let name = topic.replica(follower.number);
+        let in_isr = if follower.in_isr { "yes" } else { "no" };
+        facts.push(fact(&name, "in the ISR", in_isr.to_owned()));
+        facts.push(fact(&name, "records", records(&follower.log)));
+    }
+    facts
+}
+
+fn records(log: &impl Log) -> String {
+    format!(
+        "[{}], end offset {}",
+        log.describe().join(", "),
+        log.end().0
+    )
+}
+
+fn fact(actor: &str, field: &str, value: String) -> Fact {
+    Fact {
+        actor: actor.to_owned(),
+        field: field.to_owned(),
+        value,
+    }
+}
