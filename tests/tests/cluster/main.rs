@@ -2,6 +2,7 @@
 
 mod clients;
 mod degraded;
+mod divergence;
 mod faults;
 mod kafka_settings;
 mod operations;

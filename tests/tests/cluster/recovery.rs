@@ -35,7 +35,7 @@ fn last_entry(directory: &Path) -> [u64; 2] {
 }
 
 /// Stops a follower, runs `meanwhile` on the others, loses them, and recovers the follower.
-fn lose_writes(cluster: &mut Cluster, meanwhile: impl FnOnce()) {
+pub(crate) fn lose_writes(cluster: &mut Cluster, meanwhile: impl FnOnce()) {
     let survivor = followers(cluster, cluster.leader())[0];
     cluster.await_replicas();
     cluster.process(survivor).kill().unwrap();

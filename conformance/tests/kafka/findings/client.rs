@@ -28,6 +28,8 @@ pub(super) struct Client<'a> {
     /// The transactional ID, which also names the topic and the group.
     pub id: String,
     pub partition: TopicPartition,
+    /// The broker that leads the partition.
+    pub leader: i32,
     pub is_tv2: bool,
     pub timeout_ms: i32,
     pub producer: Producer,
@@ -49,6 +51,7 @@ impl<'a> Client<'a> {
             name: 'P',
             id,
             partition,
+            leader: 2,
             is_tv2,
             timeout_ms: 600_000,
             producer: Producer::NONE,
@@ -67,7 +70,7 @@ impl<'a> Client<'a> {
     }
 
     /// Retries as a client would, and returns the name of the final error code.
-    fn send(&self, request: &str, mut attempt: impl FnMut() -> ErrorCode) -> String {
+    pub(super) fn send(&self, request: &str, mut attempt: impl FnMut() -> ErrorCode) -> String {
         let error = wait_for(request, || {
             Some(attempt().to_string()).filter(|it| !RETRIABLE.contains(&it.as_str()))
         });
@@ -157,12 +160,15 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn produce(&self, sequence: i32) -> String {
-        let version = if self.is_tv2 { 12 } else { 11 };
-        let batch = Batch::transactional(self.producer, sequence, "value");
+        self.produce_batch(&Batch::transactional(self.producer, sequence, "value"))
+    }
+
+    pub(super) fn produce_batch(&self, batch: &Batch) -> String {
+        let (version, sequence) = (if self.is_tv2 { 12 } else { 11 }, batch.base_sequence);
         self.send(&format!("Produce v{version} sequence {sequence}"), || {
-            let mut leader = self.kafka.leader();
+            let mut leader = self.kafka.connect(self.leader);
             leader
-                .produce(version, Some(&self.id), &self.partition, &batch)
+                .produce(version, Some(&self.id), &self.partition, batch)
                 .unwrap()
                 .error
         })
@@ -203,7 +209,7 @@ impl<'a> Client<'a> {
     pub(super) fn abort_as_operator(&self) {
         let (_, producers) = self
             .kafka
-            .leader()
+            .connect(self.leader)
             .describe_producers(&self.partition)
             .unwrap();
         let marker = Marker {
@@ -213,7 +219,11 @@ impl<'a> Client<'a> {
             transaction_version: 0,
             partition: self.partition.clone(),
         };
-        let error = self.kafka.leader().write_txn_markers(1, &marker).unwrap();
+        let error = self
+            .kafka
+            .connect(self.leader)
+            .write_txn_markers(1, &marker)
+            .unwrap();
         println!(
             "  admin: WriteTxnMarkers Abort {} -> {error}",
             marker.producer
@@ -240,7 +250,7 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn fetch(&self) -> FetchResponse {
-        let mut leader = self.kafka.leader();
+        let mut leader = self.kafka.connect(self.leader);
         let response = leader
             .fetch(&self.partition, 0, IsolationLevel::ReadUncommitted)
             .unwrap();

@@ -12,10 +12,11 @@ use super::proxy::Traffic::{Markers, VerificationRequests};
 use super::testbed::TRANSACTION_LOG;
 use super::wait::{TIMEOUT, wait_until};
 
-type Check = fn(Client<'_>);
+/// An experiment's name and body.
+pub(super) type Exemption = (&'static str, fn(Client<'_>));
 
 /// Each runs under TV1 and TV2.
-pub(super) const EXEMPTIONS: &[(&str, Check)] = &[
+pub(super) const EXEMPTIONS: &[Exemption] = &[
     ("s7_timeout", timeout),
     ("s7_rotation", rotation),
     ("s7_deleted_topic", deleted_topic),

@@ -1,10 +1,13 @@
 //! Reproduces the findings of `docs/results/kafka-violations.md` on Apache Kafka.
 //!
-//! The experiments form one test so that they share a cluster. `FINDING=NAME,...` selects some of them.
+//! The experiments form one test so that they share their clusters. `FINDING=NAME,...` selects some of them.
 
 mod client;
+mod consumer_group;
 mod exemptions;
+mod experiment;
 mod proxy;
+mod replicas;
 mod testbed;
 mod violations;
 mod wait;
@@ -13,13 +16,44 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::cluster::{Permit, started};
 use client::Client;
-use exemptions::EXEMPTIONS;
+use exemptions::{EXEMPTIONS, Exemption};
+use experiment::Experiment;
 use testbed::Testbed;
-use violations::EXPERIMENTS;
+
+/// Experiments that share a cluster.
+struct Group {
+    /// The broker properties that they need.
+    properties: &'static [(&'static str, &'static str)],
+    experiments: &'static [&'static [Experiment]],
+    exemptions: &'static [Exemption],
+}
+
+const GROUPS: [Group; 2] = [
+    Group {
+        properties: &[],
+        experiments: &[violations::EXPERIMENTS],
+        exemptions: EXEMPTIONS,
+    },
+    Group {
+        properties: replicas::PROPERTIES,
+        experiments: &[consumer_group::EXPERIMENTS, replicas::EXPERIMENTS],
+        exemptions: &[],
+    },
+];
+
+impl Group {
+    fn experiments(&self) -> impl Iterator<Item = &'static Experiment> {
+        self.experiments.iter().copied().flatten()
+    }
+
+    fn names(&self) -> impl Iterator<Item = &'static str> {
+        let violations = self.experiments().map(|it| it.name);
+        violations.chain(self.exemptions.iter().map(|it| it.0))
+    }
+}
 
 fn names() -> Vec<&'static str> {
-    let violations = EXPERIMENTS.iter().map(|it| it.name);
-    violations.chain(EXEMPTIONS.iter().map(|it| it.0)).collect()
+    GROUPS.iter().flat_map(Group::names).collect()
 }
 
 #[test]
@@ -31,10 +65,21 @@ fn reproduce_on_kafka() {
         assert!(names().contains(name), "{name} is not one of {:?}", names());
     }
     let _permit = Permit::wait();
-    let Some(kafka) = started(Testbed::start()) else {
-        return;
-    };
+    let is_selected = |it: &&Group| it.names().any(|name| selected.contains(&name));
+    let groups = GROUPS.iter().filter(is_selected);
+    let failed = Vec::from_iter(groups.flat_map(|it| run_group(it, &selected)));
+    assert!(
+        failed.is_empty(),
+        "Kafka behaved differently in {failed:#?}"
+    );
+}
+
+/// Returns the titles of the runs that failed.
+fn run_group(group: &Group, selected: &[&str]) -> Vec<String> {
     let mut failed = Vec::new();
+    let Some(kafka) = started(Testbed::start(group.properties)) else {
+        return failed;
+    };
     let mut run = |name: &str, version: i16, body: &dyn Fn(Client<'_>)| {
         kafka.set_transaction_version(version);
         kafka.fail_over_to(1);
@@ -44,7 +89,7 @@ fn reproduce_on_kafka() {
             failed.push(title);
         }
     };
-    for it in EXPERIMENTS.iter().filter(|it| selected.contains(&it.name)) {
+    for it in group.experiments().filter(|it| selected.contains(&it.name)) {
         for (fault, label, expected) in [
             (false, "control", it.without_fault),
             (true, "fault", it.with_fault),
@@ -61,14 +106,15 @@ fn reproduce_on_kafka() {
         }
     }
     for version in [1, 2] {
-        for (name, check) in EXEMPTIONS.iter().filter(|it| selected.contains(&it.0)) {
+        for (name, check) in group
+            .exemptions
+            .iter()
+            .filter(|it| selected.contains(&it.0))
+        {
             run(name, version, check);
         }
     }
-    assert!(
-        failed.is_empty(),
-        "Kafka behaved differently in {failed:#?}"
-    );
+    failed
 }
 
 #[test]

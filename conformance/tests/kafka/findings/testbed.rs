@@ -12,11 +12,14 @@ use fencepost_wire::{
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
+use kafka_protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, ApiVersionsRequest, BrokerId, MetadataRequest, TopicName,
-    UpdateFeaturesRequest,
+    AlterPartitionReassignmentsRequest, ApiVersionsRequest, BrokerId,
+    IncrementalAlterConfigsRequest, MetadataRequest, TopicName, UpdateFeaturesRequest,
 };
 use kafka_protocol::protocol::Request;
 
@@ -51,11 +54,13 @@ pub(super) struct Testbed {
 }
 
 impl Testbed {
-    pub(super) fn start() -> Result<Self, StartError> {
+    /// `overrides` are broker properties, which take precedence.
+    pub(super) fn start(overrides: &[(&str, &str)]) -> Result<Self, StartError> {
+        let properties = PROPERTIES.iter().chain(overrides);
         let config = KafkaConfig {
-            properties: PROPERTIES
-                .map(|(key, value)| (key.into(), value.into()))
-                .into(),
+            properties: properties
+                .map(|&(key, value)| (key.into(), value.into()))
+                .collect(),
             ..KafkaConfig::two_brokers(1)
         };
         let proxy = Proxy::default();
@@ -116,11 +121,15 @@ impl Testbed {
     }
 
     pub(super) fn wait_for_leader(&self, partition: &TopicPartition) {
+        self.wait_for_leader_at(partition, 2);
+    }
+
+    pub(super) fn wait_for_leader_at(&self, partition: &TopicPartition, broker: i32) {
         wait_until("the partition leader", || {
             let offset = self
-                .leader()
+                .connect(broker)
                 .latest_offset(partition, IsolationLevel::ReadCommitted);
-            offset.unwrap().0 == ErrorCode::NONE && self.leader_of(partition, 1) == Some(2)
+            offset.unwrap().0 == ErrorCode::NONE && self.leader_of(partition, 1) == Some(broker)
         });
     }
 
@@ -179,8 +188,23 @@ impl Testbed {
         });
     }
 
-    fn reassign(&self, topic: &'static str, replicas: &[i32]) {
-        let name = TopicName(topic.into());
+    pub(super) fn set_topic_config(&self, topic: &str, key: &'static str, value: &str) {
+        const TOPIC: i8 = 2;
+        let config = AlterableConfig::default()
+            .with_name(key.into())
+            .with_value(Some(value.to_owned().into()));
+        let resource = AlterConfigsResource::default()
+            .with_resource_type(TOPIC)
+            .with_resource_name(topic.to_owned().into())
+            .with_configs(vec![config]);
+        let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
+        let response = self.call(1, 1, &request);
+        assert_eq!(response.responses[0].error_code, 0, "{response:?}");
+    }
+
+    /// Sets the replicas of partition 0, and waits until all are in the ISR.
+    pub(super) fn reassign(&self, topic: &str, replicas: &[i32]) {
+        let name = TopicName(topic.to_owned().into());
         let replicas = Vec::from_iter(replicas.iter().copied().map(BrokerId));
         let partition = ReassignablePartition::default().with_replicas(Some(replicas.clone()));
         let topic = ReassignableTopic::default()

@@ -7,31 +7,11 @@ use fencepost_wire::InitProducerId;
 use fencepost_wire::TransactionResult::{Abort, Commit};
 
 use super::client::{Client, ok};
+use super::experiment::{Experiment, experiments};
 use super::proxy::Traffic::{
     Markers, Metadata, Replication, VerificationRequests, VerificationResponses,
 };
 use super::wait::{TIMEOUT, wait_for, wait_until};
-
-pub(super) struct Experiment {
-    pub name: &'static str,
-    pub transaction_version: i16,
-    /// Injects the fault if the flag is set, and returns the outcome.
-    pub run: fn(Client<'_>, bool) -> String,
-    pub without_fault: &'static str,
-    pub with_fault: &'static str,
-}
-
-macro_rules! experiments {
-    ($($run:ident, TV $version:literal: $without:literal => $with:literal;)*) => {
-        &[$(Experiment {
-            name: stringify!($run),
-            transaction_version: $version,
-            run: $run,
-            without_fault: $without,
-            with_fault: $with,
-        }),*]
-    };
-}
 
 pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     stale_verification, TV 1: "CompleteAbort, log [ABORT], LSO 1" => "CompleteAbort, log [ABORT data], LSO 1";
