@@ -84,6 +84,7 @@ mod error;
 mod failure;
 mod findings;
 mod format;
+mod in_memory;
 mod issued;
 mod journal;
 mod lagging;
@@ -132,7 +133,7 @@ pub use random::Random;
 pub use reader::Reader;
 // Public for `fencepost-lockstep` only.
 #[doc(hidden)]
-pub use segments::{Cleaned, compact_in_memory};
+pub use in_memory::{Cleaned, compact_in_memory};
 pub use settings::{DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID};
 pub use sim_disk::SimDisk;
 

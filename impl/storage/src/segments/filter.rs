@@ -51,7 +51,7 @@ impl OffsetMap {
 }
 
 /// The state of one compaction pass: first [`Self::index`] the dirty batches, then [`Self::apply`] to all, in log order.
-pub(super) struct Filter {
+pub(crate) struct Filter {
     offsets: OffsetMap,
     /// The first offset of each aborted transaction, by producer and marker offset.
     aborted: BTreeMap<(ProducerId, Offset), Offset>,
@@ -69,7 +69,7 @@ pub(super) struct Filter {
 
 impl Filter {
     /// A pass over the offsets below `end`.
-    pub(super) fn new(
+    pub(crate) fn new(
         end: Offset,
         log_end: Offset,
         aborted: &AbortedIndex,
@@ -96,17 +96,17 @@ impl Filter {
     }
 
     /// Where the pass ends. It moves down when the offset map fills up.
-    pub(super) fn end(&self) -> Offset {
+    pub(crate) fn end(&self) -> Offset {
         self.offsets.end
     }
 
     /// Whether the producer's current transaction has a retained batch.
-    pub(super) fn has_records(&self, producer: ProducerId) -> bool {
+    pub(crate) fn has_records(&self, producer: ProducerId) -> bool {
         self.has_records.contains(&producer)
     }
 
     /// Adds the batch's keys at or after `from` to the offset map.
-    pub(super) fn index(&mut self, batch: &RecordBatch, from: Offset) -> io::Result<()> {
+    pub(crate) fn index(&mut self, batch: &RecordBatch, from: Offset) -> io::Result<()> {
         if batch.header().is_control || self.is_aborted(batch) || batch.base_offset() >= self.end()
         {
             return Ok(());
@@ -122,7 +122,7 @@ impl Filter {
     }
 
     /// Returns what remains of a batch, or `None` if it is removed entirely.
-    pub(super) fn apply(&mut self, batch: &RecordBatch) -> io::Result<Option<RecordBatch>> {
+    pub(crate) fn apply(&mut self, batch: &RecordBatch) -> io::Result<Option<RecordBatch>> {
         let id = batch.producer().map(|it| it.producer_id);
         // Without the log's last batch, a consumer's position would never reach the log end offset.
         let is_last = self.is_last_of_producer(batch) || batch.next_offset() == self.log_end;

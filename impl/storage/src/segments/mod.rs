@@ -10,7 +10,6 @@ mod cut;
 mod damage;
 mod files;
 mod filter;
-mod in_memory;
 mod index;
 mod layout;
 mod limits;
@@ -29,8 +28,7 @@ pub(crate) use check::claim_root;
 pub(crate) use compact::{Compaction, Step, may_be_due, must_roll};
 pub(crate) use files::{LogFiles, is_unusable};
 #[cfg(test)]
-pub(crate) use filter::KEY_OVERHEAD;
-pub use in_memory::{Cleaned, compact_in_memory};
+pub(crate) use filter::{Filter, KEY_OVERHEAD};
 pub(crate) use layout::{DIR, Kind, dir, partitions, remove_others, remove_topics};
 pub(crate) use limits::{CompactionLimits, SegmentLimits};
 pub(crate) use segment::Segment;

@@ -6,9 +6,9 @@ use fencepost::batch::RecordBatch;
 use fencepost::partition::Partition;
 use fencepost::types::{Offset, Timestamp};
 
-use super::filter::Filter;
 use crate::metadata::Config;
 use crate::options::Options;
+use crate::segments::Filter;
 use crate::settings::Defaults;
 
 /// What a pass leaves of one batch.
