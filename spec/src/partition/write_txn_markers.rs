@@ -84,9 +84,7 @@ impl Partition {
         };
         let epoch = request.identity.producer_epoch;
         let strict = request.version == TransactionVersion::Tv2 && ctx.rules.strict_marker_epoch;
-        // KAFKA-20090: the last epoch has no successor, so its marker cannot carry one.
-        let may_equal = entry.open.is_none() || epoch == ProducerEpoch::MAX;
-        let repeated = epoch == entry.epoch && may_equal && rules.repeated_marker_ok;
+        let repeated = epoch == entry.epoch && entry.open.is_none() && rules.repeated_marker_ok;
         let too_low = if strict {
             epoch <= entry.epoch && !repeated
         } else {
