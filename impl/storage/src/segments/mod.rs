@@ -27,8 +27,9 @@ pub(crate) use append::Appender;
 pub(crate) use check::claim_root;
 pub(crate) use compact::{Compaction, Step, may_be_due, must_roll};
 pub(crate) use files::{LogFiles, is_unusable};
+pub(crate) use filter::Filter;
 #[cfg(test)]
-pub(crate) use filter::{Filter, KEY_OVERHEAD};
+pub(crate) use filter::KEY_OVERHEAD;
 pub(crate) use layout::{DIR, Kind, dir, partitions, remove_others, remove_topics};
 pub(crate) use limits::{CompactionLimits, SegmentLimits};
 pub(crate) use segment::Segment;
