@@ -70,7 +70,7 @@ pub(crate) struct Chaos {
     /// Compare what this shell command prints instead of the values. It reads one value per line and prints one line for each.
     #[arg(long, value_name = "COMMAND")]
     pub compare_with: Option<String>,
-    /// Inject only these faults: a kind (kill), a request (EndTxn) or both (kill@EndTxn).
+    /// Inject only these faults: a kind (kill), a request (EndTxn) or both (kill@EndTxn), at all positions or at one (kill@EndTxn:default).
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     pub fault: Vec<Selector>,
     /// Leave these faults out.
@@ -85,13 +85,14 @@ pub(crate) struct Chaos {
     /// Continue after a violation.
     #[arg(long)]
     pub keep_going: bool,
-    /// Concurrent runs. Copies of the application must share no files, ports or databases.
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u8).range(1..=64))]
-    pub jobs: u8,
+    /// Concurrent runs. Copies of the application must share no files, ports or databases [default: 3 if a trial shows no
+    /// interference; 1 with --setup, --verify, --listen or few faults].
+    #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=64))]
+    pub jobs: Option<u8>,
     /// Stop after this time, and count the remaining faults as untested [default: 15m].
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub budget: Option<Duration>,
-    /// The longest delay of a held response [default: 35s for EndTxn, otherwise 3s].
+    /// The longest delay of a held response [default: 35s for EndTxn, otherwise 3s; 70s with --require-complete].
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub hold: Option<Duration>,
     /// The minimum time that counts as no progress. A tenth of it is allowed for writes after the last request [default: 75s].

@@ -21,6 +21,7 @@ enum Cause {
     NoRollback,
     IgnoresPendingOffsets,
     NoGeneration,
+    ChangingTransactionalId,
     UnfencedWriter,
     SeparateDatabaseWrite,
     RelayRepublishes,
@@ -32,7 +33,9 @@ enum Cause {
     NoOffsets,
     ResendsAfterTimeout,
     OffsetsInOtherTransaction,
+    CommitsUnfetched,
     StateInMemory,
+    StateNotRestored,
     UncommittedInput,
     StaleRecords,
 }
@@ -93,6 +96,12 @@ fn cause(
     };
     let lag = &usual.progress.lag;
     let has_uncommitted = !lag.is_empty() || inputs.iter().any(|it| !trace.has_committed(it));
+    // An application that holds offsets back rebuilds its state from its input.
+    let has_lost_memory = restarted
+        && commits
+        && !has_uncommitted
+        && kind_is(|it| it == Kind::Kill)
+        && files::snapshot(&files::state(failed.directory.path())).is_empty();
 
     #[rustfmt::skip]
     let causes = [
@@ -109,7 +118,9 @@ fn cause(
         (ReadsAbortedState, output && restarted && state_topics().any(|it| trace.read_uncommitted.contains(it))),
         (PlainBesideTransaction, output && transactional && state_topics().any(|it| trace.plain.contains_key(it) && trace.has_fetched(it))),
         (IgnoresPendingOffsets, surplus && kind_is(|it| it == Kind::PendingOffsets) && conduct.fetched_unstable_offsets),
-        (NoGeneration, only_surplus && reassigned && trace.details().lacks_generation),
+        (NoGeneration, only_surplus && reassigned && trace.has_joined && trace.details().lacks_generation),
+        (ChangingTransactionalId, only_surplus && reassigned && !trace.has_joined && trace.owners.len() > usual.trace.owners.len()),
+        (CommitsUnfetched, (lost || effects) && (conduct.committed_unfetched || usual.trace.conduct.committed_unfetched)),
         (UnfencedWriter, effects && reassigned && !commits),
         (SeparateDatabaseWrite, effects && commits),
         (OffByOne, only_surplus && restarted && !lag.is_empty() && lag.values().all(|it| *it == 1)),
@@ -119,9 +130,10 @@ fn cause(
         (OffsetsInOtherTransaction, only_surplus && restarted && conduct.committed_without_offsets),
         (NoRewind, only_lost && conduct.continued_after_abort),
         (NoRollback, surplus && conduct.continued_after_abort && !restarted),
-        (StateInMemory, lost && restarted && commits && kind_is(|it| it == Kind::Kill) && state_topics().next().is_none()
-            && files::snapshot(&files::state(failed.directory.path())).is_empty()),
-        (StaleRecords, duplicated && !lost && reassigned && transactional),
+        (StateInMemory, lost && has_lost_memory && state_topics().next().is_none()),
+        (StateNotRestored, (lost || has(ViolationKind::UnexpectedOutput)) && has_lost_memory
+            && state_topics().next().is_some() && !state_topics().any(|it| trace.has_fetched(it))),
+        (StaleRecords, duplicated && !lost && reassigned && transactional && trace.has_joined),
     ];
     causes.into_iter().find(|it| it.1).map(|it| it.0)
 }
@@ -158,6 +170,9 @@ impl Cause {
             Self::NoRollback => "The application went on after an abort. Roll back the state derived from the aborted records, or exit.",
             Self::IgnoresPendingOffsets => "The new owner fetched offsets without require_stable (KIP-447). Use a client that sets it, with isolation.level=read_committed.",
             Self::NoGeneration => "TxnOffsetCommit had no group generation. Pass the consumer's current group metadata with the offsets (KIP-447).",
+            Self::ChangingTransactionalId => "The consumer is in no group and the instances had different transactional IDs, so nothing fenced the old one. Use the same transactional.id for the same partitions, or subscribe and pass the group metadata (KIP-447).",
+            Self::CommitsUnfetched => "Offsets were committed past records that the application had not fetched. Commit the last processed offset plus one.",
+            Self::StateNotRestored => "The application writes a topic besides its output, and did not read it after the restart. If that is its changelog, restore the state from it on assignment.",
             Self::UnfencedWriter => "The partitions were reassigned, and Kafka cannot fence a database write. In each database transaction, check that the stored offset is the one you expect.",
             Self::SeparateDatabaseWrite => "The offsets are committed to Kafka, apart from the external write. Make that write idempotent and finish it first, or store the offsets in the same database transaction.",
             Self::RelayRepublishes => "The relay published rows again. Write its position in the same Kafka transaction; or, if consumers deduplicate, test with --compare distinct.",
@@ -170,7 +185,7 @@ impl Cause {
             Self::UncommittedInput => "Some processed input stays uncommitted. Add the offsets of every topic and partition to the transaction.",
             Self::ResendsAfterTimeout => "A commit that timed out may have succeeded. Retry the commit, or restart from the committed offsets; do not resend.",
             Self::OffsetsInOtherTransaction => "A transaction committed output without offsets. Commit both in the same transaction.",
-            Self::StateInMemory => "The application saves no state in a topic or under {dir}. If it keeps any in memory, write it to a changelog topic in the transaction and restore it on assignment.",
+            Self::StateInMemory => "Offsets were committed for records whose results were not yet in a topic or under {dir}. Commit only the offsets of finished records; or, if the application keeps state, write it to a changelog topic in the transaction and restore it on assignment.",
             Self::StaleRecords => "Records were processed again around a reassignment. Take the group metadata when you poll, and discard polled records when fenced or revoked.",
         }
     }

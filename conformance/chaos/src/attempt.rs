@@ -39,7 +39,7 @@ impl<'a> Conditions<'a> {
     pub(crate) fn undisturbed(context: Context<'_>) -> Self {
         Self {
             disturbance: Disturbance::None,
-            waves: inject::waves(context.input, None),
+            waves: inject::waves(context, None),
             prelude: Prelude::Nothing,
             quiet: context.profile.quiet,
             stall: context.timeouts().stall,
@@ -51,7 +51,7 @@ impl<'a> Conditions<'a> {
         let is_aborted = fault.is_some_and(|it| it.kind == Kind::AbortedInput);
         Self {
             disturbance: fault.map_or(Disturbance::Restart, Disturbance::Fault),
-            waves: inject::waves(context.input, fault),
+            waves: inject::waves(context, fault),
             prelude: if is_aborted {
                 Prelude::Aborted
             } else {
@@ -119,7 +119,7 @@ pub(crate) fn attempt(
     let mut ending = finish(&mut session, expected, quiet, may_restart)?;
     // Nothing on the wire shows when external effects are complete, so the application gets more time before it is blamed.
     if may_restart && ending.is_caught_up && !ending.outcome.wrong_effects(expected).is_empty() {
-        session.restart("")?;
+        session.restart("is killed")?;
         let linger = session.timeouts.linger;
         ending = finish(&mut session, expected, linger, may_restart)?;
     }

@@ -1,5 +1,6 @@
 //! The runs without faults, which establish the application's requests, speed and expected results.
 
+use std::thread;
 use std::time::{Duration, Instant};
 
 use itertools::Itertools;
@@ -161,6 +162,31 @@ impl<'a> Baseline<'a> {
             }
             return Ok(second);
         }
+    }
+
+    /// Whether this many concurrent runs without faults behave as `alone` did. Copies that share a port or a file do not.
+    pub(crate) fn is_isolated(&mut self, jobs: usize, alone: &Observation) -> bool {
+        let (context, expected) = (self.context(), self.expected());
+        let gap = || {
+            let run = attempt(context, expected, Conditions::undisturbed(context)).ok()?;
+            let Observation {
+                trace, progress, ..
+            } = &run.observation;
+            // A copy that has crashed may pass once the others are gone.
+            let has_exited = trace
+                .exit_status
+                .is_some_and(|it| !it.success() || alone.trace.exit_status.is_none());
+            (run.status == Status::Passed && !has_exited).then_some(progress.longest_gap)
+        };
+        let gaps: Vec<_> = thread::scope(|scope| {
+            let runs = (0..jobs).map(|_| scope.spawn(gap)).collect_vec();
+            runs.into_iter().map(|it| it.join().ok()?).collect()
+        });
+        let Some(gaps) = gaps.into_iter().collect::<Option<Vec<_>>>() else {
+            return false;
+        };
+        self.profile.gap = gaps.into_iter().fold(self.profile.gap, Duration::max);
+        true
     }
 
     /// Checks that `--verify` can tell an application that has run from one that has not.

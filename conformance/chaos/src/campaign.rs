@@ -13,13 +13,17 @@ use crate::error::{Error, Result};
 use crate::experiment::Experiment;
 use crate::fault::Fault;
 use crate::listener::Listener;
-use crate::plan::{Behavior, plan};
+use crate::plan::{Behavior, inapplicable, plan};
 use crate::report::{Report, Run, Status, Verdict};
 use crate::trial::trial;
 use crate::warnings::warnings;
 
 /// Another fault may still prove a violation, but after this many the application is hardly testable.
 const MAX_INCONCLUSIVE: usize = 3;
+/// The default number of concurrent runs. They mostly wait, so it does not depend on the number of cores.
+const JOBS: usize = 3;
+/// Fewer faults do not repay the check that concurrent runs are safe.
+const MANY_FAULTS: usize = 12;
 
 /// Reported when a run with a fault starts.
 #[derive(Clone, Debug)]
@@ -46,7 +50,7 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
     let second = baseline.repeat()?;
     let warnings = [
         baseline.warnings.clone(),
-        warnings(baseline.context(), &baseline.first),
+        warnings(baseline.context(), &baseline.first, &second.trace),
     ]
     .concat();
     let (partitions, expected_records) =
@@ -58,9 +62,22 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
         .map(|it| &it.0)
         .unique()
         .count();
+    let mut jobs = 1;
     let runs = match second.outcome.disagreement(baseline.expected(), logs) {
         Some(problem) => vec![baseline.reconcile(second, &problem)?],
-        None => run_all(&baseline, &select(&baseline)?, progress),
+        None => {
+            let (faults, inapplicable) = select(&baseline)?;
+            jobs = match experiment.jobs {
+                Some(jobs) => jobs.clamp(1, faults.len()),
+                None if may_run_concurrently(experiment, &faults)
+                    && baseline.is_isolated(JOBS, &second) =>
+                {
+                    JOBS
+                }
+                None => 1,
+            };
+            [run_all(&baseline, &faults, jobs, progress), inapplicable].concat()
+        }
     };
     Ok(Report {
         verdict: Verdict::of(&runs, experiment.require_complete),
@@ -70,12 +87,22 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
         complete: runs
             .iter()
             .all(|it| !matches!(it.status, Status::Untested | Status::Inconclusive)),
+        jobs,
         runs,
         seconds: started.elapsed().as_secs_f64(),
     })
 }
 
-fn select(baseline: &Baseline<'_>) -> Result<Vec<Fault>> {
+/// Shell commands and a fixed address suggest resources that all runs share.
+fn may_run_concurrently(experiment: &Experiment, faults: &[Fault]) -> bool {
+    faults.len() >= MANY_FAULTS
+        && experiment.setup.is_none()
+        && experiment.verify.is_none()
+        && experiment.listen.is_none()
+}
+
+/// The faults to inject, and an untested run for each selector that matches none.
+fn select(baseline: &Baseline<'_>) -> Result<(Vec<Fault>, Vec<Run>)> {
     let (experiment, trace) = (baseline.context().experiment, &baseline.first.trace);
     let is_checked =
         |topic: &String| experiment.verify.is_some() || experiment.outputs.contains(topic);
@@ -87,39 +114,38 @@ fn select(baseline: &Baseline<'_>) -> Result<Vec<Fault>> {
                 .get(topic)
                 .is_none_or(|it| *it == trace.produced[topic])
     };
-    let topics = trace
-        .produced
-        .keys()
-        .filter(|it| is_checked(it) && !is_first_write(it));
+    let topics = trace.produced.keys().filter(|it| !is_first_write(it));
+    let (topics, other_topics) = topics.cloned().partition(is_checked);
     let behavior = Behavior {
         steps: baseline.profile.requests.keys().copied().collect(),
         joins_group: trace.has_joined,
         has_plain_writes: !trace.plain.is_empty(),
         has_hidden_effects: experiment.verify.is_some() || !baseline.profile.is_atomic,
-        topics: topics.cloned().collect(),
+        topics,
+        other_topics,
         records: match baseline.input.records.len() {
             0 => trace.produced.values().sum(),
             count => count,
         },
     };
-    let faults = plan(
-        &behavior,
-        experiment.seed,
-        &experiment.only,
-        &experiment.skip,
-    );
+    let (seed, only, skip) = (experiment.seed, &experiment.only, &experiment.skip);
+    let faults = plan(&behavior, seed, only, skip);
+    let inapplicable = inapplicable(&behavior, seed, only, skip).into_iter();
     if faults.is_empty() {
-        let steps = behavior.steps.iter().format(", ");
-        return Err(Error::Setup(format!(
-            "no selected fault applies to the application, which sends {steps:?}"
-        )));
+        let reasons = inapplicable.map(|(selector, reason)| format!("{selector} ({reason})"));
+        return Err(Error::Setup(match reasons.format(", ").to_string() {
+            reasons if reasons.is_empty() => "--skip leaves no fault to inject".to_owned(),
+            reasons => format!("no selected fault applies to the application: {reasons}"),
+        }));
     }
-    Ok(faults)
+    let runs = inapplicable.map(|(selector, reason)| Run::inapplicable(selector, reason));
+    Ok((faults, runs.collect()))
 }
 
 fn run_all(
     baseline: &Baseline<'_>,
     faults: &[Fault],
+    jobs: usize,
     progress: &(dyn Fn(Progress) + Sync),
 ) -> Vec<Run> {
     let context = baseline.context();
@@ -157,7 +183,7 @@ fn run_all(
     let next = AtomicUsize::new(0);
     let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|it| *it < faults.len());
     thread::scope(|scope| {
-        for _ in 0..context.experiment.jobs.clamp(1, faults.len()) {
+        for _ in 0..jobs {
             scope.spawn(|| {
                 while let Some(index) = take() {
                     results[index].get_or_init(|| run_or_skip(&faults[index]));

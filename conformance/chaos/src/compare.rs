@@ -68,6 +68,45 @@ fn identify(output: &[Output], comparison: &Comparison) -> Result<Vec<String>> {
     })
 }
 
+/// Splits the text of a whole record into its topic and key, and its value.
+pub(crate) fn key_and_value(record: &str) -> (&str, &str) {
+    // Between its first and last character, a value has only escaped quotation marks.
+    let start = record
+        .strip_suffix('"')
+        .and_then(|it| it.rfind(", value \""));
+    start.map_or((record, ""), |it| {
+        (&record[..it], &record[it + ", value ".len()..])
+    })
+}
+
+/// The topics whose records differ, but not in the part that the user has selected for comparison.
+pub(crate) fn uniform_topics(output: &[Output], experiment: &Experiment) -> Result<Vec<String>> {
+    let (command, is_by_key) = match &experiment.comparison {
+        Comparison::Command(command) => (Some(command), false),
+        other => (experiment.value_filter.as_ref(), *other == Comparison::Key),
+    };
+    let parts = match command {
+        _ if is_by_key => output.iter().map(|it| it.key.clone()).collect_vec(),
+        Some(command) => filter(command, output)?.into_iter().map(Some).collect(),
+        None if experiment.comparison == Comparison::Value => {
+            output.iter().map(|it| it.value.clone()).collect()
+        }
+        None => return Ok(Vec::new()),
+    };
+    let records = output.iter().zip(parts).filter(|it| it.0.value.is_some());
+    let topics = records
+        .into_group_map_by(|it| it.0.topic.clone())
+        .into_iter();
+    let uniform = topics.filter(|(_, records)| {
+        // A filter is not to blame for values that were equal before.
+        let originals = records
+            .iter()
+            .map(|(it, _)| (&it.value, command.is_none().then_some(&it.key)));
+        records.iter().map(|it| &it.1).all_equal() && originals.unique().count() > 1
+    });
+    Ok(uniform.map(|it| it.0).sorted().collect())
+}
+
 fn quote(bytes: Option<&[u8]>) -> String {
     let Some(bytes) = bytes else {
         return "null".to_owned();
@@ -195,6 +234,36 @@ mod tests {
                 unexpected: records("xx")
             }
         );
+    }
+
+    #[test]
+    fn a_comparison_that_erases_all_differences_is_noticed() {
+        let output = [
+            ("no-keys", "", "1"),
+            ("no-keys", "", "2"),
+            ("flags", "a", "x"),
+            ("flags", "b", "x"),
+        ];
+        let output = output.map(|(topic, key, value)| Output {
+            topic: topic.to_owned(),
+            key: (!key.is_empty()).then(|| key.into()),
+            value: Some(value.into()),
+        });
+        let constant = "sed s/.*/null/";
+        for (comparison, filter, expected) in [
+            (Comparison::Record, None, ""),
+            (Comparison::Key, None, "no-keys"),
+            (Comparison::Value, None, "flags"),
+            (Comparison::Command(constant.to_owned()), None, "no-keys"),
+            (Comparison::Latest, Some(constant), "no-keys"),
+            (Comparison::Latest, Some("cat"), ""),
+        ] {
+            let mut experiment = Experiment::new([""]);
+            experiment.comparison = comparison;
+            experiment.value_filter = filter.map(str::to_owned);
+            let topics = uniform_topics(&output, &experiment).unwrap();
+            assert_eq!(topics.concat(), expected, "{experiment:?}");
+        }
     }
 
     #[test]

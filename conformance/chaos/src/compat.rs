@@ -9,8 +9,8 @@ use crate::campaign::{Progress, run};
 use crate::error::Result;
 use crate::experiment::{Comparison, Experiment};
 use crate::input::InputRecord;
-use crate::plan::Selector;
 use crate::report::Report;
+use crate::selector::Selector;
 
 /// An [`Experiment`] with one input topic and a consumer group.
 #[derive(Clone, Debug)]
@@ -51,7 +51,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The defaults of [`Experiment::new`].
+    /// The defaults of [`Experiment::new`], with one run at a time.
     pub fn new(
         command: impl IntoIterator<Item: Into<String>>,
         input: &str,
@@ -70,7 +70,7 @@ impl Config {
             only: defaults.only,
             skip: defaults.skip,
             keep_going: defaults.keep_going,
-            jobs: defaults.jobs,
+            jobs: 1,
             budget: defaults.budget,
             hold: defaults.hold,
             stall_timeout: defaults.stall_timeout,
@@ -92,7 +92,7 @@ impl From<Config> for Experiment {
             only: config.only,
             skip: config.skip,
             keep_going: config.keep_going,
-            jobs: config.jobs,
+            jobs: Some(config.jobs),
             budget: config.budget,
             hold: config.hold,
             stall_timeout: config.stall_timeout,

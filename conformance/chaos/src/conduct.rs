@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost_broker::protocol::ErrorCode;
-use fencepost_conformance::recording::RecordedRequest;
+use fencepost_conformance::recording::{PartitionId, RecordedRequest};
 use kafka_protocol::ResponseError;
 
 #[derive(Debug, Default)]
@@ -24,11 +24,20 @@ pub(crate) struct Conduct {
     pub(crate) committed_without_offsets: bool,
     /// Whether an OffsetFetch did not require stable offsets.
     pub(crate) fetched_unstable_offsets: bool,
+    /// The offset after the last batch that was fetched from each partition.
+    delivered: BTreeMap<PartitionId, i64>,
+    /// Whether an offset was committed beyond that.
+    pub(crate) committed_unfetched: bool,
 }
 
 impl Conduct {
     pub(crate) fn has_pending_offsets(&self) -> bool {
         self.open.values().any(|it| *it)
+    }
+
+    pub(crate) fn deliver(&mut self, partition: &PartitionId, next_offset: i64) {
+        let delivered = self.delivered.entry(partition.clone()).or_default();
+        *delivered = next_offset.max(*delivered);
     }
 
     /// Takes note of a request that the broker has processed.
@@ -43,6 +52,13 @@ impl Conduct {
                 };
             }
             return;
+        }
+        if let RecordedRequest::TxnOffsetCommit { offsets, .. }
+        | RecordedRequest::OffsetCommit { offsets, .. } = request
+        {
+            self.committed_unfetched |= offsets
+                .iter()
+                .any(|(at, offset)| self.delivered.get(at).is_some_and(|it| offset > it));
         }
         let has_failed_send = self.failed_sends.contains(&instance);
         match request {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use fencepost::types::IsolationLevel::{ReadCommitted, ReadUncommitted};
 use itertools::Itertools;
 
+use crate::compare::uniform_topics;
 use crate::context::{Context, Timeouts};
 use crate::error::Result;
 use crate::experiment::Experiment;
@@ -45,7 +46,12 @@ pub(crate) fn discover(
             verification: None,
         },
     };
-    Ok((session.into_observation(outcome)?, obstacle))
+    let uniform_topics = uniform_topics(&session.read(ReadCommitted)?, context.experiment)?;
+    let observation = Observation {
+        uniform_topics,
+        ..session.into_observation(outcome)?
+    };
+    Ok((observation, obstacle))
 }
 
 fn watch(session: &mut Session<'_>) -> Result<Option<Obstacle>> {

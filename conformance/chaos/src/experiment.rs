@@ -9,7 +9,7 @@ use itertools::Itertools;
 
 use crate::error::{Error, Result};
 use crate::input::InputRecord;
-use crate::plan::Selector;
+use crate::selector::Selector;
 
 /// The application and the options of a test.
 ///
@@ -51,11 +51,13 @@ pub struct Experiment {
     pub keep_going: bool,
     /// Whether an untested fault makes the verdict inconclusive.
     pub require_complete: bool,
-    /// The number of concurrent runs.
-    pub jobs: usize,
+    /// The number of concurrent runs. By default 3 if there are many faults, no shell command or fixed address suggests shared
+    /// resources, and three copies of the application run correctly side by side; otherwise 1.
+    pub jobs: Option<usize>,
     /// Faults that are not finished after this time are reported as untested.
     pub budget: Duration,
-    /// The longest delay of a response. By default 35 s for EndTxn and 3 s for other requests.
+    /// The longest delay of a response. By default 35 s for EndTxn and 3 s for other requests, or 70 s with
+    /// [`Self::require_complete`].
     pub hold: Option<Duration>,
     /// The minimum time that counts as no progress. A tenth of it is allowed for results that follow the last request.
     pub stall_timeout: Duration,
@@ -66,7 +68,7 @@ pub struct Experiment {
 }
 
 impl Experiment {
-    /// Every fault, one run at a time, on 40 [sample](InputRecord::sample) records. The caller adds the topics.
+    /// Every fault, on 40 [sample](InputRecord::sample) records. The caller adds the topics.
     pub fn new(command: impl IntoIterator<Item: Into<String>>) -> Self {
         Self {
             command: command.into_iter().map_into().collect(),
@@ -86,7 +88,7 @@ impl Experiment {
             seed: 0,
             keep_going: false,
             require_complete: false,
-            jobs: 1,
+            jobs: None,
             budget: Duration::from_secs(900),
             hold: None,
             // Clients block for up to 60 s by default (`max.block.ms`, `socket.timeout.ms`).
@@ -104,7 +106,7 @@ impl Experiment {
             format!("the topic {topic:?} is named twice; an input cannot also be an output")
         } else if self.partitions.is_some_and(|it| it < 1) {
             "a topic needs at least one partition".to_owned()
-        } else if self.listen.is_some() && self.jobs > 1 {
+        } else if self.listen.is_some() && self.jobs > Some(1) {
             "concurrent runs cannot share the address of --listen; omit --jobs".to_owned()
         } else if let Err(error) = fs::create_dir_all(&self.artifacts) {
             format!("cannot create {}: {error}", self.artifacts.display())

@@ -132,10 +132,18 @@ impl Kind {
         )
     }
 
+    /// Whether the plan has it at several positions.
+    fn is_repeated(self) -> bool {
+        matches!(self, Self::Kill | Self::AbortableError | Self::DelayedKill)
+    }
+
     fn row(self) -> (Self, &'static str, &'static str) {
         KINDS[self as usize]
     }
 }
+
+/// The name of [`Position::Usual`] in a selector.
+pub(crate) const USUAL: &str = "default";
 
 /// Which of the requests of one type gets the fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -157,11 +165,86 @@ pub(crate) struct Fault {
     /// `None` for a fault that is not tied to a request.
     pub(crate) step: Option<Step>,
     pub(crate) position: Position,
+    /// Restricts the fault to a Produce for this topic. Clients write their topics in any order, so a replay names one.
+    pub(crate) topic: Option<String>,
 }
 
 impl Fault {
+    /// Every kind at every request where it can occur, with an example of each position that a plan can give it.
+    pub(crate) fn catalogue() -> Vec<Self> {
+        let mut faults = Vec::new();
+        for (kind, ..) in KINDS {
+            let steps = Step::ALL.into_iter().filter(|it| kind.applies_at(*it));
+            let no_step = (kind == Kind::AbortedInput).then_some(None);
+            for step in steps.map(Some).chain(no_step) {
+                let fault = Self {
+                    kind,
+                    step,
+                    position: Position::Usual,
+                    topic: None,
+                };
+                let positions = [
+                    Position::Usual,
+                    Position::First,
+                    Position::Topic("TOPIC".to_owned()),
+                    Position::Record(1),
+                ];
+                let is_planned = |it: &Position| match it {
+                    Position::Usual => true,
+                    Position::First => {
+                        step == Some(Step::Produce)
+                            && matches!(kind, Kind::Kill | Kind::AbortableError)
+                    }
+                    Position::Topic(_) | Position::Record(_) => kind.is_repeated(),
+                };
+                let placed = positions.into_iter().filter(is_planned);
+                faults.extend(placed.map(|it| fault.at(it)).filter(Self::is_valid));
+            }
+        }
+        faults
+    }
+
+    /// Whether its request can have its position and topic.
+    pub(crate) fn is_valid(&self) -> bool {
+        let is_produce = self.step == Some(Step::Produce);
+        match self.position {
+            Position::Topic(_) => is_produce && self.topic.is_none(),
+            Position::Record(_) if matches!(self.step, None | Some(Step::InitProducerId)) => false,
+            Position::Usual | Position::First | Position::Record(_) => {
+                is_produce || self.topic.is_none()
+            }
+        }
+    }
+
     pub(crate) fn at(&self, position: Position) -> Self {
-        Self { position, ..*self }
+        Self {
+            position,
+            ..self.clone()
+        }
+    }
+
+    pub(crate) fn on(&self, topic: Option<String>) -> Self {
+        Self {
+            topic,
+            ..self.clone()
+        }
+    }
+
+    /// The topic that the request must write to.
+    pub(crate) fn target(&self) -> Option<&String> {
+        match &self.position {
+            Position::Topic(topic) => Some(topic),
+            Position::Usual | Position::First | Position::Record(_) => self.topic.as_ref(),
+        }
+    }
+
+    /// The name that selects no other fault. The plain name of the usual position also selects the other positions.
+    pub(crate) fn selector(&self) -> String {
+        if self.position != Position::Usual || !self.kind.is_repeated() {
+            return self.to_string();
+        }
+        let topic = self.topic.iter().map(|it| format!(":on={it}"));
+        format!("{}:{USUAL}{}", self.on(None), String::from_iter(topic))
     }
 
     pub(crate) fn description(&self) -> &'static str {
@@ -189,7 +272,8 @@ impl fmt::Display for Fault {
             Position::First => out.write_str(":first"),
             Position::Topic(topic) => write!(out, ":to={topic}"),
             Position::Record(number) => write!(out, ":record={number}"),
-        }
+        }?;
+        self.topic.iter().try_for_each(|it| write!(out, ":on={it}"))
     }
 }
 

@@ -14,7 +14,7 @@ use fencepost_conformance::recording::Proxy;
 use crate::context::Context;
 use crate::error::{Error, Result};
 use crate::files;
-use crate::process::{ProcessGroup, ProcessTree};
+use crate::process::{ProcessGroup, ProcessTree, Tripwire};
 use crate::traffic::{Details, Message, Tap};
 
 struct Instance {
@@ -22,6 +22,7 @@ struct Instance {
     /// The frames that have arrived since it was paused; `None` while it runs.
     paused: Option<Vec<Message>>,
     is_terminating: bool,
+    tripwire: Arc<Tripwire>,
     proxy: Proxy,
 }
 
@@ -32,6 +33,7 @@ pub(crate) struct Instances<'a> {
     broker: SocketAddr,
     running: BTreeMap<usize, Instance>,
     started: usize,
+    stops_at_commit: bool,
     sender: Sender<Message>,
     messages: Receiver<Message>,
     resumed: VecDeque<Message>,
@@ -52,6 +54,7 @@ impl<'a> Instances<'a> {
             broker,
             running: BTreeMap::new(),
             started: 0,
+            stops_at_commit: false,
             sender,
             messages,
             resumed: VecDeque::new(),
@@ -62,7 +65,9 @@ impl<'a> Instances<'a> {
     pub(crate) fn start(&mut self) -> Result<usize> {
         self.started += 1;
         let instance = self.started;
+        let tripwire = Arc::<Tripwire>::default();
         let tap = Tap {
+            tripwire: Arc::clone(&tripwire),
             instance,
             messages: self.sender.clone(),
             details: Arc::clone(&self.details),
@@ -112,12 +117,14 @@ impl<'a> Instances<'a> {
             .inspect(|it| it.point_at(proxy.address()));
         let processes = ProcessTree::spawn(&mut command)
             .map_err(|error| Error::Setup(format!("cannot run {program:?}: {error}")))?;
+        tripwire.set(self.stops_at_commit.then(|| processes.group()));
         self.running.insert(
             instance,
             Instance {
                 processes,
                 paused: None,
                 is_terminating: false,
+                tripwire,
                 proxy,
             },
         );
@@ -134,10 +141,30 @@ impl<'a> Instances<'a> {
     }
 
     pub(crate) fn kill(&mut self, instance: usize) {
-        self.running.remove(&instance);
+        // Its proxy may outlive its process group, whose ID can then be reused.
+        if let Some(instance) = self.running.remove(&instance) {
+            instance.tripwire.set(None);
+        }
         if let Some((listener, newest)) = self.context.listener.zip(self.running.values().last()) {
             listener.point_at(newest.proxy.address());
         }
+    }
+
+    /// While this is on, every instance is stopped as soon as an OffsetCommit of it reaches its proxy.
+    pub(crate) fn stop_at_commit(&mut self, is_on: bool) -> Result<()> {
+        self.stops_at_commit = is_on;
+        for Instance {
+            tripwire,
+            processes,
+            ..
+        } in self.running.values_mut()
+        {
+            tripwire.set(is_on.then(|| processes.group()));
+            if !is_on {
+                processes.signal("CONT")?;
+            }
+        }
+        Ok(())
     }
 
     /// Sends SIGTERM.

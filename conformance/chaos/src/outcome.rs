@@ -38,6 +38,8 @@ pub(crate) struct Observation {
     pub(crate) progress: Progress,
     /// The committed output when an instance first ended with any.
     pub(crate) output_before_restart: Vec<String>,
+    /// The output topics in which the comparison cannot tell records apart. Only the first run looks for them.
+    pub(crate) uniform_topics: Vec<String>,
     /// The requests that the broker does not support.
     pub(crate) unsupported: Vec<String>,
     pub(crate) directory: TempDir,

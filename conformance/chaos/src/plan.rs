@@ -1,17 +1,17 @@
 //! Which faults an application gets, and in which order.
 
 use std::collections::{BTreeSet, HashMap};
-use std::str::FromStr;
 
 use itertools::Itertools;
 
 use crate::fault::{Fault, KINDS, Kind, Position, Step};
+use crate::selector::Selector;
 
 /// The number of faults at seeded positions.
 const SEEDED: usize = 6;
 
 /// What the application does without faults.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Behavior {
     pub(crate) steps: BTreeSet<Step>,
     pub(crate) joins_group: bool,
@@ -20,11 +20,14 @@ pub(crate) struct Behavior {
     pub(crate) has_hidden_effects: bool,
     /// The topics whose first write needs a fault of its own.
     pub(crate) topics: Vec<String>,
+    /// The topics that are not compared, such as changelogs. A rejected write to one can still corrupt the output.
+    pub(crate) other_topics: Vec<String>,
     /// The number of records at which a fault can be placed.
     pub(crate) records: usize,
 }
 
 impl Behavior {
+    #[cfg(test)]
     fn of_any_application() -> Self {
         Self {
             steps: Step::ALL.into(),
@@ -32,23 +35,38 @@ impl Behavior {
             has_plain_writes: true,
             has_hidden_effects: true,
             topics: vec!["TOPIC".to_owned()],
+            other_topics: Vec::new(),
             records: 40,
         }
     }
 
-    fn is_exposed_to(&self, kind: Kind, step: Step) -> bool {
+    /// Why a fault cannot occur in this application.
+    fn obstacle(&self, kind: Kind, step: Step) -> Option<String> {
         let has_transactions = self.steps.contains(&Step::EndTxn);
-        let is_possible = match kind {
-            Kind::Rebalance | Kind::SessionTimeout => self.joins_group,
-            // With neither, the application does not expect a second instance.
-            Kind::Takeover => self.joins_group || has_transactions,
-            Kind::PendingOffsets => self.steps.contains(&Step::TxnOffsetCommit),
-            Kind::TransactionTimeout | Kind::CoordinatorMove => has_transactions,
-            Kind::DelayedKill => step != Step::Produce || self.has_plain_writes,
-            _ => true,
+        let obstacle = match kind {
+            _ if !self.steps.contains(&step) => &format!("sends no {step:?}"),
+            Kind::Rebalance | Kind::SessionTimeout if !self.joins_group => "joins no group",
+            // It does not expect a second instance.
+            Kind::Takeover if !self.joins_group && !has_transactions => {
+                "has neither a group nor transactions"
+            }
+            Kind::PendingOffsets if !self.steps.contains(&Step::TxnOffsetCommit) => {
+                "sends no TxnOffsetCommit"
+            }
+            Kind::TransactionTimeout | Kind::CoordinatorMove if !has_transactions => {
+                "has no transactions"
+            }
+            Kind::DelayedKill if step == Step::Produce && !self.has_plain_writes => {
+                "produces only in transactions"
+            }
+            _ => return None,
         };
+        Some(format!("the application {obstacle}"))
+    }
+
+    fn is_exposed_to(&self, kind: Kind, step: Step) -> bool {
         let is_useful = step != Step::Fetch || kind == Kind::Sigterm || self.has_hidden_effects;
-        kind.applies_at(step) && is_possible && is_useful
+        kind.applies_at(step) && self.obstacle(kind, step).is_none() && is_useful
     }
 }
 
@@ -60,6 +78,7 @@ fn applicable(behavior: &Behavior, seed: u64) -> Vec<Fault> {
             kind,
             step,
             position: Position::Usual,
+            topic: None,
         };
         if kind == Kind::AbortedInput && behavior.steps.contains(&Step::Fetch) {
             faults.push(at(None));
@@ -78,7 +97,9 @@ fn applicable(behavior: &Behavior, seed: u64) -> Vec<Fault> {
             if step == Step::Produce
                 && matches!(kind, Kind::AbortableError | Kind::Kill | Kind::DelayedKill)
             {
-                let topics = behavior.topics.iter().cloned();
+                let others = behavior.other_topics.iter();
+                let others = others.filter(|_| kind == Kind::AbortableError);
+                let topics = behavior.topics.iter().chain(others).cloned();
                 faults.extend(topics.map(|it| fault.at(Position::Topic(it))));
             }
         }
@@ -112,6 +133,34 @@ fn seeded(faults: &[Fault], records: usize, seed: u64) -> Vec<Fault> {
     parts.map(place).collect()
 }
 
+/// The applicable faults that a selector matches, including those that are injected only on request.
+fn selected(behavior: &Behavior, seed: u64, selector: &Selector) -> Vec<Fault> {
+    let mut behavior = behavior.clone();
+    behavior.has_hidden_effects |= selector.names(Step::Fetch);
+    selector.select(applicable(&behavior, seed))
+}
+
+/// The selectors that match no applicable fault, each with the reason.
+pub(crate) fn inapplicable<'a>(
+    behavior: &Behavior,
+    seed: u64,
+    only: &'a [Selector],
+    skip: &[Selector],
+) -> Vec<(&'a Selector, String)> {
+    let explain = |selector: &'a Selector| {
+        let mut meant = selector.select(Fault::catalogue());
+        meant.retain(|fault| !skip.iter().any(|it| it.matches(fault)));
+        let is_sent = |it: &&Fault| it.step.is_some_and(|it| behavior.steps.contains(&it));
+        let closest = meant.iter().find(is_sent).or(meant.first())?;
+        let reason = behavior.obstacle(closest.kind, closest.step.unwrap_or(Step::Fetch));
+        let otherwise = || "the application has no such position".to_owned();
+        Some((selector, reason.unwrap_or_else(otherwise)))
+    };
+    let unmatched = only.iter().unique_by(|it| it.to_string());
+    let unmatched = unmatched.filter(|it| selected(behavior, seed, it).is_empty());
+    unmatched.filter_map(explain).collect()
+}
+
 /// The selected faults. Each kind comes once before any comes twice, so that a short budget still covers the kinds.
 pub(crate) fn plan(
     behavior: &Behavior,
@@ -120,15 +169,13 @@ pub(crate) fn plan(
     skip: &[Selector],
 ) -> Vec<Fault> {
     let mut faults = applicable(behavior, seed);
-    for fault in only.iter().filter_map(|it| it.positioned.as_ref()) {
-        if faults.contains(&fault.at(Position::Usual)) && !faults.contains(fault) {
-            faults.push(fault.clone());
+    faults.retain(|fault| only.is_empty() || only.iter().any(|it| it.matches(fault)));
+    for fault in only.iter().flat_map(|it| selected(behavior, seed, it)) {
+        if !faults.contains(&fault) {
+            faults.push(fault);
         }
     }
-    faults.retain(|fault| {
-        (only.is_empty() || only.iter().any(|it| it.matches(fault)))
-            && !skip.iter().any(|it| it.matches(fault))
-    });
+    faults.retain(|fault| !skip.iter().any(|it| it.matches(fault)));
     let mut counts = HashMap::new();
     let rounds = faults.into_iter().map(|fault| {
         let round = counts
@@ -140,85 +187,100 @@ pub(crate) fn plan(
     rounds.sorted_by_key(|it| it.0).map(|it| it.1).collect()
 }
 
-/// Selects faults by kind (`kill`), request (`EndTxn`), position (`first`, `to`, `record`) or full name (`kill@EndTxn`).
-#[derive(Clone, Debug)]
-pub struct Selector {
-    text: String,
-    /// A fault at a given topic or record, which is injected even if the seed does not select it.
-    positioned: Option<Fault>,
-}
-
-impl Selector {
-    fn matches(&self, fault: &Fault) -> bool {
-        let name = fault.to_string();
-        let mut parts = name.split(['@', ':']).filter_map(|it| it.split('=').next());
-        name == self.text
-            || self.positioned.as_ref() == Some(fault)
-            || parts.contains(self.text.as_str())
-    }
-}
-
-fn positioned(text: &str, all: &[Fault]) -> Option<Fault> {
-    let (name, position) = text.split_once(':')?;
-    let fault = all.iter().find(|it| it.to_string() == name)?;
-    match (fault.step?, position.split_once('=')?) {
-        (Step::Produce, ("to", topic)) if !topic.is_empty() => {
-            Some(fault.at(Position::Topic(topic.to_owned())))
-        }
-        (Step::InitProducerId, _) => None,
-        (_, ("record", number)) => {
-            Some(fault.at(Position::Record(number.parse().ok().filter(|it| *it > 0)?)))
-        }
-        _ => None,
-    }
-}
-
-impl FromStr for Selector {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let all = applicable(&Behavior::of_any_application(), 0);
-        let selector = Self {
-            text: text.to_owned(),
-            positioned: positioned(text, &all),
-        };
-        if selector.positioned.is_some() || all.iter().any(|it| selector.matches(it)) {
-            return Ok(selector);
-        }
-        let kind = text.split(['@', ':']).next().unwrap_or_default();
-        let similar = all.iter().map(Fault::to_string);
-        let similar = similar
-            .filter(|it| it.split('@').next() == Some(kind))
-            .join(", ");
-        if !similar.is_empty() {
-            return Err(format!("expected one of {similar}"));
-        }
-        let (kinds, steps) = (
-            KINDS.map(|it| it.1).join(", "),
-            Step::ALL.iter().format(", "),
-        );
-        Err(format!(
-            "expected KIND, REQUEST or KIND@REQUEST; the kinds are {kinds}; the requests are {steps:?}"
-        ))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn selectors(text: &str) -> Vec<Selector> {
+        let words = text.split_whitespace();
+        words.map(|it| it.parse().unwrap()).collect()
+    }
+
+    fn names(behavior: &Behavior, only: &str, skip: &str) -> Vec<String> {
+        let faults = plan(behavior, 0, &selectors(only), &selectors(skip));
+        faults.iter().map(Fault::to_string).collect()
+    }
+
+    #[test]
+    fn a_name_without_a_position_selects_every_position() {
+        let behavior = Behavior::of_any_application();
+        let all = names(&behavior, "", "");
+        for name in all.iter().filter(|it| !it.contains(':')) {
+            let (inside, outside): (Vec<_>, Vec<_>) = all
+                .iter()
+                .partition(|it| it.split(':').next() == Some(name));
+            itertools::assert_equal(&names(&behavior, name, ""), inside);
+            let rest = names(&behavior, "", name);
+            itertools::assert_equal(rest.iter().sorted(), outside.into_iter().sorted());
+        }
+    }
+
+    #[test]
+    fn every_selector_is_planned_or_explained() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        let catalogue = applicable(&Behavior::of_any_application(), 0);
+        for _ in 0..300 {
+            let behavior = Behavior {
+                steps: Step::ALL.into_iter().filter(|_| rng.bool()).collect(),
+                joins_group: rng.bool(),
+                has_plain_writes: rng.bool(),
+                has_hidden_effects: rng.bool(),
+                ..Behavior::of_any_application()
+            };
+            let fault = rng.choice(&catalogue).unwrap();
+            let only = selectors(&fault.selector());
+            let faults = plan(&behavior, 0, &only, &[]);
+            let reasons = inapplicable(&behavior, 0, &only, &[]);
+            assert_eq!(faults.len() + reasons.len(), 1, "{fault} {behavior:?}");
+            assert!(
+                reasons.iter().all(|it| !it.1.contains("position")) || fault.target().is_some(),
+                "{fault} {behavior:?}"
+            );
+            assert!(inapplicable(&behavior, 0, &only, &only).is_empty());
+        }
+    }
+
+    #[test]
+    fn a_fault_that_is_rarely_useful_is_injected_on_request() {
+        let behavior = Behavior {
+            has_hidden_effects: false,
+            ..Behavior::of_any_application()
+        };
+        let name = "takeover@Fetch".to_owned();
+        assert!(!names(&behavior, "takeover", "").contains(&name));
+        assert_eq!(names(&behavior, &name, ""), [name]);
+    }
+
+    #[test]
+    fn a_write_to_a_changelog_is_rejected_too() {
+        let behavior = Behavior {
+            other_topics: vec!["changelog".to_owned()],
+            ..Behavior::of_any_application()
+        };
+        let mut names = names(&behavior, "", "");
+        names.retain(|it| it.contains("changelog"));
+        assert_eq!(names, ["abortable-error@Produce:to=changelog"]);
+    }
 
     #[test]
     fn a_printed_name_selects_exactly_its_fault_under_any_seed() {
         let behavior = Behavior::of_any_application();
         for fault in plan(&behavior, 1, &[], &[]) {
-            let name = fault.to_string();
-            assert_eq!(plan(&behavior, 2, &[name.parse().unwrap()], &[]), [fault]);
-            assert!(name[1..].parse::<Selector>().is_err());
+            let can_pin = fault.step == Some(Step::Produce) && fault.target().is_none();
+            for fault in [fault.on(can_pin.then(|| "log".to_owned())), fault] {
+                let name = fault.selector();
+                assert_eq!(plan(&behavior, 2, &selectors(&name), &[]), [fault]);
+                assert!(name[1..].parse::<Selector>().is_err());
+            }
         }
         for wrong in [
             "abortable-error@EndTxn",
             "kill@EndTxn:record=0",
             "kill@EndTxn:to=t",
+            "kill@EndTxn:on=t",
+            "kill@Produce:on=",
+            "kill@",
+            "",
         ] {
             assert!(wrong.parse::<Selector>().is_err(), "{wrong}");
         }

@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::{Mutex, PoisonError};
 
 #[cfg(unix)]
 use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
@@ -71,6 +72,22 @@ impl Drop for ProcessTree {
     }
 }
 
+/// Lets a proxy's thread stop a process group, without the delay of a message to the run's thread.
+#[derive(Debug, Default)]
+pub(crate) struct Tripwire(Mutex<Option<ProcessGroup>>);
+
+impl Tripwire {
+    /// `None` disarms it. No group is stopped after that call has returned.
+    pub(crate) fn set(&self, group: Option<ProcessGroup>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = group;
+    }
+
+    pub(crate) fn trip(&self) {
+        let group = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        group.inspect(|it| it.stop());
+    }
+}
+
 /// The process group of a [`ProcessTree`], for signals that must arrive at once, or only once.
 ///
 /// A signal fails only if the group is gone.
@@ -92,7 +109,7 @@ impl ProcessGroup {
             .is_some_and(|it| test_kill_process_group(it).is_ok())
     }
 
-    fn id(self) -> Option<Pid> {
+    pub(crate) fn id(self) -> Option<Pid> {
         Pid::from_raw(self.0.cast_signed())
     }
 }

@@ -7,6 +7,7 @@ use tempfile::TempDir;
 
 use crate::fault::Fault;
 use crate::files;
+use crate::selector::Selector;
 use crate::trace::Event;
 use crate::violation::Violation;
 
@@ -26,6 +27,8 @@ pub struct Report {
     pub warnings: Vec<String>,
     /// Whether every selected fault was tested.
     pub complete: bool,
+    /// The number of concurrent runs.
+    pub jobs: usize,
     /// One run per selected fault.
     pub runs: Vec<Run>,
     /// Wall-clock time.
@@ -81,8 +84,12 @@ pub enum Status {
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Run {
-    /// The fault's name, which is also a [`Selector`](crate::Selector). `None` if the application failed without one.
+    /// The fault's name, which is also a [`Selector`]. `None` if the application failed without one.
     pub fault: Option<String>,
+    /// The selector that repeats only this run. After a failure, it also names the topic that the fault hit.
+    pub selector: Option<String>,
+    /// Whether the run failed under a fault that races with the application, so that a replay may pass.
+    pub is_racy: bool,
     /// What was done to the application.
     pub description: &'static str,
     /// The result.
@@ -107,6 +114,8 @@ impl Run {
     pub(crate) fn new(fault: Option<&Fault>, status: Status, reason: Option<String>) -> Self {
         Self {
             fault: fault.map(|it| it.to_string()),
+            selector: fault.map(Fault::selector),
+            is_racy: false,
             description: fault.map_or(RESTART, Fault::description),
             status,
             reason,
@@ -116,6 +125,16 @@ impl Run {
             directory: None,
             logs: Vec::new(),
             seconds: 0.0,
+        }
+    }
+
+    /// A selected fault that cannot occur in the application.
+    pub(crate) fn inapplicable(selector: &Selector, reason: String) -> Self {
+        Self {
+            fault: Some(selector.to_string()),
+            selector: Some(selector.to_string()),
+            description: "the fault does not apply",
+            ..Self::new(None, Status::Untested, Some(reason))
         }
     }
 

@@ -283,6 +283,8 @@ impl<'a> Session<'a> {
         for instance in self.instances.running() {
             self.instances.kill(instance);
             self.progress.remove(instance);
+            self.trace
+                .note(instance, "is killed: the results are checked");
         }
         self.cluster.control.expire_sessions()?;
         // An open transaction would hide the committed records after it.
@@ -307,6 +309,7 @@ impl<'a> Session<'a> {
     pub(crate) fn into_observation(mut self, outcome: Outcome) -> Result<Observation> {
         Ok(Observation {
             outcome,
+            uniform_topics: Vec::new(),
             unsupported: self.cluster.unsupported(&self.trace.details().versions)?,
             trace: self.trace,
             progress: self.progress,

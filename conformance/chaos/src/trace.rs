@@ -66,6 +66,8 @@ pub(crate) struct Trace {
     pub(crate) last_delivery: Option<Instant>,
     pub(crate) first_output: Option<Instant>,
     pub(crate) last_output: Option<Instant>,
+    /// The topic of the Produce that got the fault.
+    pub(crate) faulted_topic: Option<String>,
     pub(crate) exit_status: Option<ExitStatus>,
 }
 
@@ -146,6 +148,10 @@ impl Trace {
     ) -> Option<RecordedRequest> {
         self.has_connected = true;
         let instance = message.instance;
+        if let Body::Delivery(all) = &message.body {
+            all.iter()
+                .for_each(|it| self.conduct.deliver(&it.partition, it.next_offset));
+        }
         match &message.body {
             Body::Join(_) => self.has_joined = true,
             Body::OtherRequest => {}

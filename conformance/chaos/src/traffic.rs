@@ -12,6 +12,7 @@ use kafka_protocol::messages::{ApiKey, MetadataRequest, RequestHeader, TxnOffset
 use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
 use crate::fault::Step;
+use crate::process::Tripwire;
 
 /// A frame that waits in a proxy. Dropping it closes its connection.
 #[derive(Debug)]
@@ -120,6 +121,8 @@ pub(crate) struct Tap {
     pub(crate) instance: usize,
     pub(crate) messages: Sender<Message>,
     pub(crate) details: Arc<Mutex<Details>>,
+    /// Tripped by an OffsetCommit.
+    pub(crate) tripwire: Arc<Tripwire>,
 }
 
 impl Tap {
@@ -143,6 +146,9 @@ fn decode<R: Decodable + HeaderVersion>(version: i16, frame: &Bytes) -> Option<R
 
 impl Interceptor for Tap {
     fn inspect(&self, api_key: i16, version: i16, frame: &Bytes) {
+        if api_key == ApiKey::OffsetCommit as i16 {
+            self.tripwire.trip();
+        }
         let mut details = self.details.lock().unwrap_or_else(PoisonError::into_inner);
         details.versions.insert((api_key, version));
         if api_key == ApiKey::Metadata as i16 {
@@ -188,5 +194,31 @@ impl Interceptor for Tap {
             }
         };
         self.submit(Some(exchange), Body::Response(error.unwrap_or(0)))
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::process::Command;
+
+    use rustix::process::{WaitId, WaitIdOptions, waitid};
+
+    use super::*;
+    use crate::process::ProcessTree;
+
+    #[test]
+    fn an_offset_commit_stops_the_application_before_the_run_sees_it() {
+        let tree = ProcessTree::spawn(Command::new("sleep").arg("60")).unwrap();
+        let tap = Tap {
+            instance: 1,
+            messages: mpsc::channel().0,
+            details: Arc::default(),
+            tripwire: Arc::default(),
+        };
+        tap.tripwire.set(Some(tree.group()));
+        tap.inspect(ApiKey::OffsetCommit as i16, 8, &Bytes::new());
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        let status = waitid(WaitId::Pgid(tree.group().id()), options).unwrap();
+        assert!(status.unwrap().stopped());
     }
 }

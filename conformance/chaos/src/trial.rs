@@ -10,7 +10,9 @@ use crate::baseline::Baseline;
 use crate::context::{Context, MARGIN, Tracking};
 use crate::discovery::discover;
 use crate::error::{Error, Result};
+use crate::experiment::Comparison;
 use crate::fault::Fault;
+use crate::inject::is_racy;
 use crate::input::Order;
 use crate::outcome::Outcome;
 use crate::report::{Run, Status};
@@ -66,7 +68,18 @@ fn judge(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> {
         ),
         Err(doubt) => (run.status, run.reason) = (Status::Inconclusive, Some(doubt.to_string())),
     }
+    if context.experiment.comparison == Comparison::Latest {
+        run.violations = Violation::paired_by_key(run.violations);
+    }
     if !matches!(run.status, Status::Passed | Status::Untested) {
+        if let Some(fault) = fault {
+            let trace = &result.observation.trace;
+            let is_ambiguous = fault.target().is_none() && baseline.first.trace.produced.len() > 1;
+            if is_ambiguous {
+                run.selector = Some(fault.on(trace.faulted_topic.clone()).selector());
+            }
+            run.is_racy = is_racy(fault, context.experiment);
+        }
         run.attach(
             result.observation.trace.events,
             result.observation.directory,

@@ -1,8 +1,10 @@
 //! Violations of exactly-once processing.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
-use crate::compare::Difference;
+use crate::compare::{Difference, key_and_value};
 
 /// What went wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -90,6 +92,37 @@ impl Violation {
         violations
     }
 
+    /// Reports a lost and an unexpected record with the same key as one wrong value. Each key must occur once per list.
+    pub(crate) fn paired_by_key(violations: Vec<Self>) -> Vec<Self> {
+        use ViolationKind::{LostOutput, UnexpectedOutput};
+        let (output, others): (Vec<_>, Vec<_>) = violations
+            .into_iter()
+            .partition(|it| matches!(it.kind, LostOutput | UnexpectedOutput));
+        let records = |kind| {
+            let violations = output.iter().filter(move |it| it.kind == kind);
+            violations.flat_map(|it| &it.records)
+        };
+        let values = |kind| BTreeMap::from_iter(records(kind).map(|it| key_and_value(it)));
+        let (expected, actual) = (values(LostOutput), values(UnexpectedOutput));
+        let wrong = expected.iter().filter_map(|(key, value)| {
+            Some(format!("{key}: expected {value}, got {}", actual.get(key)?))
+        });
+        let unpaired = |kind, other: &BTreeMap<&str, &str>| {
+            let records = records(kind).filter(|it| !other.contains_key(key_and_value(it).0));
+            records.cloned().collect()
+        };
+        let paired = Self::counted([
+            (UnexpectedOutput, "wrong value", wrong.collect()),
+            (LostOutput, "lost record", unpaired(LostOutput, &actual)),
+            (
+                UnexpectedOutput,
+                "unexpected record",
+                unpaired(UnexpectedOutput, &expected),
+            ),
+        ]);
+        [paired, others].concat()
+    }
+
     fn counted(lists: [(ViolationKind, &str, Vec<String>); 3]) -> Vec<Self> {
         let violation = |(kind, noun, records): (_, _, Vec<String>)| {
             let plural = if records.len() == 1 { "" } else { "s" };
@@ -104,5 +137,33 @@ impl Violation {
             .filter(|it| !it.2.is_empty())
             .map(violation)
             .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_last_value_is_one_record() {
+        let records = |pairs: [(&str, &str); 2]| {
+            pairs.map(|(key, value)| format!("t: key {key:?}, value {value:?}"))
+        };
+        let difference = Difference::between(
+            &records([(", value ", "8, value "), ("b", "1")]),
+            &records([(", value ", "10"), ("c", "1")]),
+        );
+        let violations = Violation::paired_by_key(Violation::of_output(difference));
+        let lines = violations
+            .iter()
+            .map(|it| format!("{}: {}", it.message, it.records.concat()));
+        itertools::assert_equal(
+            lines,
+            [
+                r#"1 wrong value: t: key ", value ": expected "8, value ", got "10""#,
+                r#"1 lost record: t: key "b", value "1""#,
+                r#"1 unexpected record: t: key "c", value "1""#,
+            ],
+        );
     }
 }

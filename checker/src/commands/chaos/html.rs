@@ -31,7 +31,7 @@ pub(super) fn report(result: &Report, args: &Chaos) -> String {
     }
     let body = html! {
         p { (report::counts(result, args)) }
-        pre { (report::command(None, args)) }
+        pre { (report::command(args)) }
         @if !result.warnings.is_empty() {
             h2 { "Warnings" }
             ul { @for warning in &result.warnings { li { (warning) } } }
@@ -48,7 +48,7 @@ pub(super) fn report(result: &Report, args: &Chaos) -> String {
 
 /// Replaces an earlier report, which could otherwise be taken for this one.
 pub(super) fn error(message: &str, args: &Chaos) -> String {
-    let body = html! { pre { (report::command(None, args)) } pre { (message) } };
+    let body = html! { pre { (report::command(args)) } pre { (message) } };
     page("Nothing was checked", "inconclusive", &body)
 }
 
@@ -144,6 +144,7 @@ fn section(index: usize, run: &Run, args: &Chaos) -> Markup {
             @if let Some(fix) = run.fix { p.fix { strong { "Usual fix: " } (fix) } }
             h3 { "Replay" }
             pre { (report::replay(run, args)) }
+            @if run.is_racy { p { (report::RACY) } }
             @if !run.events.is_empty() {
                 h3 { "Requests around the fault" }
                 div.scroll { (PreEscaped(chart::svg(run, CHART_EVENTS, &id))) }

@@ -104,7 +104,7 @@ fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
     experiment.only = args.fault.clone();
     experiment.skip = args.skip.clone();
     experiment.keep_going = args.keep_going;
-    experiment.jobs = args.jobs.into();
+    experiment.jobs = args.jobs.map(usize::from);
     experiment.budget = args.budget.unwrap_or(experiment.budget);
     experiment.hold = args.hold;
     experiment.stall_timeout = args.stall_timeout.unwrap_or(experiment.stall_timeout);

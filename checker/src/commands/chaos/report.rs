@@ -14,6 +14,7 @@ use fencepost_model::numbers::{seconds, several};
 
 /// Longer lists are complete only in JSON.
 const LISTED: usize = 6;
+pub(super) const RACY: &str = "This fault races with the application, so a replay may pass.";
 
 fn count(report: &Report, status: Status) -> usize {
     report.runs.iter().filter(|it| it.status == status).count()
@@ -41,12 +42,17 @@ pub(super) fn text(report: &Report, args: &Chaos) -> String {
         text += &format!("untested: {faults} ({reason})\n");
     }
     text.extend(report.warnings.iter().map(|it| format!("warning: {it}\n")));
-    if args.require_complete
-        && report.verdict == Verdict::Inconclusive
-        && count(report, Status::Untested) > 0
-    {
-        text +=
-            "--require-complete: test every fault, or leave the untested ones out with --skip\n";
+    if args.require_complete && report.verdict == Verdict::Inconclusive {
+        let runs = report
+            .runs
+            .iter()
+            .filter(|it| it.status == Status::Untested);
+        let names = Vec::from_iter(runs.filter_map(|it| it.selector.as_deref()));
+        if !names.is_empty() {
+            let names = quote(&names.join(","));
+            text +=
+                &format!("--require-complete: to accept the untested faults, add --skip {names}\n");
+        }
     }
     text + &format!("{}: {}\n", verdict(report, args), counts(report, args))
 }
@@ -113,16 +119,38 @@ fn details(run: &Run, args: &Chaos) -> String {
             .iter()
             .map(|it| format!("  Logs, chart.svg and report.html: {}\n", it.display())),
     );
-    text + &format!("  Replay: {}\n", replay(run, args))
+    text += &format!("  Replay: {}\n", replay(run, args));
+    text.extend(run.is_racy.then(|| format!("  {RACY}\n")));
+    text
+}
+
+fn quote(word: &str) -> String {
+    // Only NUL cannot be quoted, and no argument contains it.
+    shlex::try_quote(word).unwrap_or_default().into_owned()
 }
 
 /// The shell command that repeats one run.
 pub(super) fn replay(run: &Run, args: &Chaos) -> String {
-    command(run.fault.as_deref(), args)
+    match &run.selector {
+        Some(selector) => command_with(&format!(" --fault {}", quote(selector)), args),
+        None => command(args),
+    }
 }
 
-/// The shell command that tests the same application on the same input, with one fault or all.
-pub(super) fn command(fault: Option<&str>, args: &Chaos) -> String {
+/// The shell command that repeats the whole test.
+pub(super) fn command(args: &Chaos) -> String {
+    let mut selection = String::new();
+    for (name, selectors) in [("fault", &args.fault), ("skip", &args.skip)] {
+        let names = selectors.iter().map(|it| quote(&it.to_string()));
+        selection.extend(names.map(|it| format!(" --{name} {it}")));
+    }
+    selection.extend(args.jobs.map(|it| format!(" --jobs {it}")));
+    selection.extend(args.keep_going.then_some(" --keep-going"));
+    command_with(&selection, args)
+}
+
+/// The shell command that tests the same application on the same input. `selection` has further options.
+fn command_with(selection: &str, args: &Chaos) -> String {
     let list = |it: &[String]| (!it.is_empty()).then(|| it.join(","));
     let time = |it: Duration| format!("{}s", it.as_secs());
     let word = |it: &dyn Debug| format!("{it:?}").to_lowercase();
@@ -150,17 +178,16 @@ pub(super) fn command(fault: Option<&str>, args: &Chaos) -> String {
         ("budget", args.budget.map(time)),
         ("hold", args.hold.map(time)),
         ("stall-timeout", args.stall_timeout.map(time)),
-        ("fault", fault.map(str::to_owned)),
     ];
     let settings = args.set.iter().map(|it| ("set", Some(it.clone())));
-    // Only NUL cannot be quoted, and no argument contains it.
-    let quote = |it: &str| shlex::try_quote(it).unwrap_or_default().into_owned();
     let mut line = "fencepost chaos".to_owned();
     for (name, value) in options.into_iter().chain(settings) {
         let separator = |it: &str| if it.starts_with('-') { '=' } else { ' ' };
         line.extend(value.map(|it| format!(" --{name}{}{}", separator(&it), quote(&it))));
     }
-    line += " --";
+    // It also sets the default of --hold.
+    line.extend(args.require_complete.then_some(" --require-complete"));
+    line += &format!("{selection} --");
     line.extend(args.command.iter().map(|it| format!(" {}", quote(it))));
     line
 }

@@ -11,9 +11,11 @@ use fencepost::error_code::ErrorCode;
 use fencepost_broker::testing::Refusal;
 use fencepost_conformance::recording::Sent;
 
+use crate::context::Context;
 use crate::error::Result;
+use crate::experiment::Experiment;
 use crate::fault::{Fault, Kind, Position, Step};
-use crate::input::{Input, Schedule};
+use crate::input::Schedule;
 use crate::session::Session;
 use crate::traffic::{Body, Message};
 
@@ -22,10 +24,14 @@ const WAVES: usize = 4;
 /// Longer than the default `request.timeout.ms`. A commit with an unknown outcome is worth the wait.
 const HOLD_END_TXN: Duration = Duration::from_secs(35);
 const HOLD_OTHER: Duration = Duration::from_secs(3);
+/// Longer than librdkafka's default `socket.timeout.ms`, for a test in which every fault must fire.
+const HOLD_COMPLETE: Duration = Duration::from_secs(70);
 /// Longer than the default `auto.commit.interval.ms`.
 const KILL_DELAY: Duration = Duration::from_secs(6);
 /// Time for other threads to react while a request is held.
 const REACTION: Duration = Duration::from_secs(1);
+/// Longer than the interval at which librdkafka refreshes the metadata of unavailable topics.
+const METADATA_REFRESH: Duration = Duration::from_millis(1500);
 /// The time between SIGTERM and SIGKILL, as with `docker stop`.
 const GRACE: Duration = Duration::from_secs(10);
 
@@ -36,10 +42,27 @@ fn fired_if(has_fired: bool, otherwise: &str) -> Result<Fired> {
     Ok(has_fired.then_some(()).ok_or_else(|| otherwise.to_owned()))
 }
 
+/// Whether the fault races with the application's external writes, and so is tried many times in one run.
+fn kills_repeatedly(fault: &Fault, experiment: &Experiment) -> bool {
+    let is_sink_commit = fault.step == Some(Step::OffsetCommit)
+        && fault.position == Position::Usual
+        && experiment.verify.is_some();
+    fault.kind == Kind::Kill && (fault.step == Some(Step::Fetch) || is_sink_commit)
+}
+
+/// Whether the same fault may find the application in another state in the next run.
+pub(crate) fn is_racy(fault: &Fault, experiment: &Experiment) -> bool {
+    // These race with the transaction's TxnOffsetCommit. If that is first, the takeover has to abort the transaction.
+    let is_early_takeover = fault.kind == Kind::Takeover
+        && matches!(fault.step, Some(Step::Produce | Step::AddPartitionsToTxn));
+    is_early_takeover || fault.step == Some(Step::Fetch) || kills_repeatedly(fault, experiment)
+}
+
 /// The waves of a run's input.
-pub(crate) fn waves(input: &Input, fault: Option<&Fault>) -> Schedule {
-    let count = match fault.map(|it| (it.kind, it.step)) {
-        Some((Kind::Kill, Some(Step::Fetch))) => processing::KILLS + 1,
+pub(crate) fn waves(context: Context<'_>, fault: Option<&Fault>) -> Schedule {
+    let input = context.input;
+    let count = match fault {
+        Some(fault) if kills_repeatedly(fault, context.experiment) => processing::KILLS + 1,
         _ => WAVES,
     };
     let isolated = fault.and_then(|it| match it.position {
@@ -63,7 +86,9 @@ pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired,
             Step::Fetch => it.delivers(&session.context.experiment.inputs),
             _ => it.step() == Some(step) && !it.is_abort(),
         };
+        let is_on_topic = |topic: &String| it.batches().iter().any(|it| it.at.0 == *topic);
         is_step
+            && fault.topic.as_ref().is_none_or(is_on_topic)
             && is_due(
                 session,
                 &fault.position,
@@ -88,12 +113,19 @@ pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired,
     session
         .trace
         .fault(request.instance, fault.description(), Some(&request));
+    session.trace.faulted_topic = batch(&request, fault).map(|it| it.at.0.clone());
     session.reserved_waves = 1;
     session.progress.reset_timer();
     let fired = inject_at(session, fault, step, request)?;
     session.reserved_waves = 0;
     session.progress.reset_timer();
     Ok((fired, first_affected))
+}
+
+/// The batch of a Produce request that the fault is aimed at.
+fn batch<'a>(request: &'a Message, fault: &Fault) -> Option<&'a Sent> {
+    let mut batches = request.batches().iter();
+    batches.find(|it| fault.target().is_none_or(|topic| it.at.0 == *topic))
 }
 
 /// `earlier` is the number of requests of this type before this one.
@@ -134,13 +166,14 @@ fn inject_at(
     match fault.kind {
         Kind::AbortedInput => unreachable!("aborted input has no step"),
         Kind::Kill if step == Step::Fetch => processing::kill_repeatedly(session, request).map(Ok),
+        Kind::Kill if kills_repeatedly(fault, session.context.experiment) => {
+            kill_at_commits(session, request)
+        }
         Kind::Sigterm => terminate(session, step, request).map(Ok),
-        Kind::RetriableError => reject(session, request, &fault.position, step.retriable_error()),
-        Kind::AbortableError => reject(session, request, &fault.position, step.abortable_error()),
+        Kind::RetriableError => reject(session, request, fault, step.retriable_error()),
+        Kind::AbortableError => reject(session, request, fault, step.abortable_error()),
         Kind::LostResponse => withhold(session, request, |_, _dropped| Ok(Ok(()))),
-        Kind::Kill => withhold(session, request, |session, response| {
-            session.kill(response.instance, "is killed").map(Ok)
-        }),
+        Kind::Kill => kill(session, request),
         Kind::BrokerRestart => withhold(session, request, |session, _dropped| {
             session.cluster.restart().map(Ok)
         }),
@@ -221,27 +254,74 @@ fn withhold(
     })
 }
 
+fn kill(session: &mut Session<'_>, request: Message) -> Result<Fired> {
+    withhold(session, request, |session, response| {
+        session.kill(response.instance, "is killed").map(Ok)
+    })
+}
+
+/// An asynchronous commit may be less than a millisecond ahead of the write that it covers. So the application is stopped as
+/// soon as a commit arrives, and killed once the broker has applied it, at one commit after another.
+fn kill_at_commits(session: &mut Session<'_>, first: Message) -> Result<Fired> {
+    let (mut fired, quiet) = (kill(session, first)?, session.context.profile.quiet);
+    session.reserved_waves = 0;
+    session.instances.stop_at_commit(true)?;
+    for _ in 1..processing::KILLS {
+        let Some(commit) = session.forward_until(
+            |_, it| it.step() == Some(Step::OffsetCommit),
+            |it| it.is_stalled() || it.is_settled(quiet),
+        )?
+        else {
+            break;
+        };
+        let instance = commit.instance;
+        fired = fired.or(kill(session, commit)?);
+        // The broker has rejected the commit.
+        if session.instances.is_running(instance) {
+            session.instances.resume(instance)?;
+        }
+    }
+    session.instances.stop_at_commit(false)?;
+    Ok(fired)
+}
+
 fn reject(
     session: &mut Session<'_>,
     request: Message,
-    position: &Position,
+    fault: &Fault,
     error: Option<(Api, ErrorCode)>,
 ) -> Result<Fired> {
     let (api, code) = error.expect("the plan has only steps with such an error");
+    let instance = request.instance;
     let mut refusal = Refusal::next(api, code);
     // Our own writes to the input topic must not use it up.
-    let is_meant = |it: &&Sent| !matches!(position, Position::Topic(topic) if *topic != it.at.0);
-    if let Some(batch) = request.batches().iter().find(is_meant) {
+    if let Some(batch) = batch(&request, fault) {
         refusal = refusal.at(&batch.at.0, batch.at.1);
     }
     session.cluster.control.refuse(refusal)?;
     if let Some(response) = exchange(session, request)? {
         response.forward();
     }
+    if code == ErrorCode::TopicAuthorizationFailed {
+        delay_abort(session, instance)?;
+    }
     fired_if(
         session.cluster.control.pending_refusals()? == 0,
         "the request failed by itself",
     )
+}
+
+/// librdkafka rejects sends to an unauthorized topic until its next metadata refresh. An application that retried before then
+/// would usually exit, and never show what it does after an abort.
+fn delay_abort(session: &mut Session<'_>, instance: usize) -> Result<()> {
+    let start = Instant::now();
+    let is_over =
+        |it: &Session<'_>| start.elapsed() > METADATA_REFRESH || !it.instances.is_running(instance);
+    if let Some(abort) = session.forward_until(|_, it| it.is_abort(), is_over)? {
+        session.run_until(is_over)?;
+        abort.forward();
+    }
+    Ok(())
 }
 
 /// Holds a response, and those to its retries, until the application gives the request up.
@@ -251,10 +331,10 @@ fn hold(
     original: &Body,
     response: Message,
 ) -> Result<Fired> {
-    let default = if step == Step::EndTxn {
-        HOLD_END_TXN
-    } else {
-        HOLD_OTHER
+    let default = match step {
+        _ if session.context.experiment.require_complete => HOLD_COMPLETE,
+        Step::EndTxn => HOLD_END_TXN,
+        _ => HOLD_OTHER,
     };
     let (limit, start) = (
         session.context.experiment.hold.unwrap_or(default),
@@ -280,7 +360,9 @@ fn hold(
     held.into_iter().for_each(Message::forward);
     fired_if(
         gave_up || !retries.is_empty(),
-        &format!("no timeout was observed in {limit:?}; raise --hold"),
+        &format!(
+            "no timeout was observed in {limit:?}; set --hold above the client's request timeout"
+        ),
     )
 }
 

@@ -2,11 +2,12 @@
 
 It resumes from offsets that it stores in the transaction of the rows, and commits them to Kafka only for monitoring,
 or not at all with `silent`. The buggy version resumes from those in Kafka. With `split`, it stores the offsets in a
-second database transaction.
+second database transaction. With `commit-first`, it commits the later records before it writes them.
 """
 
 import sqlite3
 import sys
+import time
 
 from common import DATABASE, IS_BUGGY, batches, new_consumer, next_offsets, text
 from confluent_kafka import Consumer, TopicPartition
@@ -30,6 +31,9 @@ def main() -> None:
     consumer = new_consumer()
     consumer.subscribe(["input"], on_assign=resume)
     for batch in batches(consumer):
+        if "commit-first" in sys.argv and any(int(text(it.value())) > 15 for it in batch):
+            consumer.commit(offsets=next_offsets(batch), asynchronous=True)
+            time.sleep(1)
         database.execute("BEGIN IMMEDIATE")
         # Another instance may have stored these records since they were fetched.
         offsets = stored_offsets()

@@ -9,7 +9,15 @@ import time
 from enum import StrEnum, auto
 
 from common import CLIENT, batches, new_consumer, new_producer, next_offsets
-from confluent_kafka import OFFSET_BEGINNING, Consumer, ConsumerGroupTopicPartitions, Message, Producer, TopicPartition
+from confluent_kafka import (
+    OFFSET_BEGINNING,
+    Consumer,
+    ConsumerGroupTopicPartitions,
+    KafkaException,
+    Message,
+    Producer,
+    TopicPartition,
+)
 from confluent_kafka.admin import AdminClient
 
 
@@ -31,6 +39,12 @@ class Habit(StrEnum):
     # It numbers its output in memory. The numbers also depend on the order across partitions.
     NUMBERED = auto()
     UNCOMMITTED_PAYMENTS = auto()
+    # It joins no group, so only a transactional ID that its instances share could fence one of them.
+    ASSIGN = auto()
+    # It commits one offset too far.
+    SKIP_ONE = auto()
+    # Correct by itself: after an abortable error, it aborts and rewinds instead of exiting.
+    REWIND = auto()
 
 
 HABITS = {Habit(it) for it in sys.argv[1:]}
@@ -71,7 +85,10 @@ def main() -> None:
         plain.flush()
     no_generation = consumer.consumer_group_metadata()
     topics = ["input", "payments"] if Habit.UNCOMMITTED_PAYMENTS in HABITS else ["input"]
-    consumer.subscribe(topics, on_assign=resume_from_unstable_offsets)
+    if Habit.ASSIGN in HABITS:
+        consumer.assign([TopicPartition("input", it) for it in range(2)])
+    else:
+        consumer.subscribe(topics, on_assign=resume_from_unstable_offsets)
     for batch in batches(consumer):
         if Habit.FILTER in HABITS and not (batch := [it for it in batch if int(it.value() or 0) % 4]):
             continue
@@ -84,9 +101,18 @@ def main() -> None:
                 plain.produce("audit", record.value())
                 plain.flush()
         member = no_generation if Habit.NO_GENERATION in HABITS else consumer.consumer_group_metadata()
-        if offsets := [it for it in next_offsets(batch) if it.topic == "input"]:
-            producer.send_offsets_to_transaction(offsets, member)
-        producer.commit_transaction()
+        excess = int(Habit.SKIP_ONE in HABITS)
+        offsets = [TopicPartition(it.topic, it.partition, it.offset + excess) for it in next_offsets(batch)]
+        try:
+            if offsets := [it for it in offsets if it.topic == "input"]:
+                producer.send_offsets_to_transaction(offsets, member)
+            producer.commit_transaction()
+        except KafkaException as error:
+            if Habit.REWIND not in HABITS or not error.args[0].txn_requires_abort():
+                raise
+            producer.abort_transaction()
+            for it in consumer.committed(consumer.assignment()):
+                consumer.seek(TopicPartition(it.topic, it.partition, max(it.offset, 0)))
         if Habit.NO_GENERATION in HABITS:
             time.sleep(0.3)
             os._exit(0)

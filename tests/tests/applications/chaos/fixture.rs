@@ -8,7 +8,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 /// The faults after which an application must restore or roll back its state.
-pub(super) const STATEFUL_FAULTS: &str = "kill@EndTxn,kill@Produce,abortable-error@TxnOffsetCommit,sigterm@Produce,takeover@Produce,pending-offsets";
+pub(super) const STATEFUL_FAULTS: &str = "kill@EndTxn:default,kill@Produce:default,abortable-error@TxnOffsetCommit,sigterm@Produce,takeover@Produce,pending-offsets";
 
 /// A shell script, with `command` as its arguments.
 pub(super) fn script(text: &str, command: &[String]) -> Vec<String> {

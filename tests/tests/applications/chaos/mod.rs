@@ -29,15 +29,15 @@ enum Application {
 const BUGS: [(Application, &str, &str, &str); 12] = [
     (Python, "no-rewind", "abortable-error@TxnOffsetCommit", "offsets-past-aborted-work"),
     (Python, "resend-after-timeout", "held-response@EndTxn", "duplicate-output"),
-    (Python, "offsets-after-commit", "kill@EndTxn", "offsets-outside-transaction"),
+    (Python, "offsets-after-commit", "kill@EndTxn:default", "offsets-outside-transaction"),
     (Go, "read-uncommitted", "aborted-input", "aborted-input"),
-    (Go, "ignore-send-errors", "abortable-error@Produce", "lost-output"),
-    (Go, "state-after-abort", "abortable-error@Produce", "offsets-past-aborted-work"),
+    (Go, "ignore-send-errors", "abortable-error@Produce:default", "lost-output"),
+    (Go, "state-after-abort", "abortable-error@Produce:default", "offsets-past-aborted-work"),
     (Python, "auto-commit", "delayed-kill", "offsets-outside-transaction"),
     (Python, "off-by-one", "kill", "duplicate-output"),
     (Python, "ignore-fatal", "transaction-timeout", "no-progress"),
-    (Java, "offsets-first", "kill@OffsetCommit", "lost-output"),
-    (Java, "two-transactions", "kill@EndTxn", "duplicate-output"),
+    (Java, "offsets-first", "kill@OffsetCommit:default", "lost-output"),
+    (Java, "two-transactions", "kill@EndTxn:default", "duplicate-output"),
     (Java, "no-group-fencing", "takeover@Produce", "duplicate-output"),
 ];
 /// The bugs up to here are found within seconds.
@@ -125,7 +125,8 @@ fn faults_beyond_the_budget_are_untested() {
     let Some(go) = Go.command() else { return };
     // Its 53 faults then take over 53 s.
     let command = script(r#"sleep 1; exec "$@""#, &go);
-    let (report, stderr) = Fixture::copier().run("--progress --hold 1s --budget 30s", &command, 0);
+    let (report, stderr) =
+        Fixture::copier().run("--progress --jobs 1 --hold 1s --budget 30s", &command, 0);
     assert!(!runs(&report, "passed").is_empty(), "{report:#}");
     assert_eq!(report["complete"], false);
     let last = report["runs"].as_array().unwrap().last().unwrap();
@@ -180,7 +181,7 @@ fn a_failure_that_also_occurs_without_the_fault_is_inconclusive() {
     fs::write(fixture.0.path().join("filter"), filter).unwrap();
     let command = script(r#"echo >>starts; exec "$@""#, &go);
     let (report, _) = fixture.run(
-        "--fault kill@EndTxn --compare-with 'sh filter'",
+        "--fault kill@EndTxn:default --compare-with 'sh filter'",
         &command,
         2,
     );
@@ -199,7 +200,7 @@ fn a_hang_without_lost_data_is_no_violation() {
         r#"cd "$FENCEPOST_DIR"; mkdir first || ! mkdir second || exec sleep 600; exec "$@""#,
         &go,
     );
-    let (report, _) = Fixture::copier().run("--fault kill@EndTxn", &command, 0);
+    let (report, _) = Fixture::copier().run("--fault kill@EndTxn:default", &command, 0);
     assert!(!runs(&report, "hung").is_empty(), "{report:#}");
     assert_eq!(runs(&report, "passed").len(), 0, "{report:#}");
 }
@@ -213,7 +214,7 @@ fn finds_no_violation_in_a_slow_application() {
         r#"mkdir "$FENCEPOST_DIR/started" || sleep 17; exec "$@""#,
         &go,
     );
-    Fixture::copier().run("--fault kill@EndTxn", &command, 0);
+    Fixture::copier().run("--fault kill@EndTxn:default", &command, 0);
 }
 
 #[test]

@@ -31,10 +31,10 @@ fn assert_fails(shape: Shape, argument: &str, options: &str, evidence: &[&str]) 
 fn the_buggy_version_of_each_shape_fails_where_the_correct_one_passes() {
     #[rustfmt::skip]
     let cases = [
-        (JOIN, "kill@EndTxn", ["lost-output", "changelog"]),
-        (WINDOW, "kill@EndTxn", ["lost-output", "changelog"]),
-        (SINK, "delayed-kill@OffsetCommit", ["duplicated line", "same database transaction"]),
-        (OUTBOX, "kill@EndTxn", ["duplicate-output", "same Kafka transaction"]),
+        (JOIN, "kill@EndTxn:default", ["lost-output", "changelog"]),
+        (WINDOW, "kill@EndTxn:default", ["lost-output", "changelog"]),
+        (SINK, "delayed-kill@OffsetCommit:default", ["duplicated line", "same database transaction"]),
+        (OUTBOX, "kill@EndTxn:default", ["duplicate-output", "same Kafka transaction"]),
     ];
     for_each(&cases, |(shape, fault, evidence)| {
         let options = format!("--fault {fault} --require-complete");
@@ -47,6 +47,21 @@ fn the_buggy_version_of_each_shape_fails_where_the_correct_one_passes() {
 
 #[test]
 #[ignore = "nightly"]
+fn finds_an_offset_commit_that_precedes_its_write() {
+    let options = "--fault kill@OffsetCommit:default";
+    let evidence = [
+        "missing line",
+        r#""is_racy":true"#,
+        "the results are checked",
+    ];
+    assert_fails(SINK, "buggy commit-first", options, &evidence);
+    if let Some(report) = run(SINK, "correct", options, 0) {
+        assert_mentions(&report["warnings"], &["only by chance", "asynchronous"]);
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
 fn finds_bugs_between_two_external_writes() {
     run(SINK, "silent", "--fault Fetch", 0);
     assert_fails(
@@ -55,7 +70,7 @@ fn finds_bugs_between_two_external_writes() {
         "--fault kill@Fetch",
         &["duplicated line"],
     );
-    let at_least_once = "--compare distinct --fault kill@EndTxn,kill@Produce";
+    let at_least_once = "--compare distinct --fault kill@EndTxn:default,kill@Produce:default";
     assert_fails(
         OUTBOX,
         "early",

@@ -36,20 +36,99 @@ fn correct_applications_are_not_accused() {
 #[ignore = "nightly"]
 fn finds_bugs_that_need_a_particular_fault() {
     #[rustfmt::skip]
-    let cases: [Case; 11] = [
+    let cases: [Case; 13] = [
         ("commit_on_sigterm", "--fault sigterm", 1, &["lost-output", "after SIGTERM"]),
         ("unstable_offsets", "--fault pending-offsets", 1, &["duplicate-output", "require_stable (KIP-447)"]),
         ("no_generation", "--partitions 1 --fault takeover@AddPartitionsToTxn", 1, &["no group generation"]),
         ("plain_audit", "--output audit --fault to", 1, &["kill@Produce:to=audit", "(no transaction)", "transactional producer"]),
-        ("uncommitted_payments", "--input payments --fault kill@EndTxn", 1, &["duplicate-output", "every topic"]),
-        ("uncommitted_payments", "--fault kill@EndTxn", 0, &["payments"]),
+        ("uncommitted_payments", "--input payments --fault kill@EndTxn:default", 1, &["duplicate-output", "every topic"]),
+        ("uncommitted_payments", "--fault kill@EndTxn:default", 0, &["payments"]),
+        ("", "--fault held-response@Produce --require-complete", 0, &[r#""complete":true"#]),
+        ("numbered rewind", "--fault abortable-error@Produce:default --partitions 1", 1, &["Roll back"]),
         ("drop_last", "--partitions 1", 2, &["batch boundaries"]),
-        ("filter", "--fault kill@EndTxn,kill@Produce,takeover@Produce", 0, &["leaves records uncommitted"]),
-        ("numbered", "--fault kill@EndTxn", 2, &["--partitions 1"]),
-        ("numbered", "--fault kill@EndTxn --partitions 1", 1, &["unexpected-output"]),
-        ("", "--fault kill@EndTxn,held-response@Produce --require-complete", 2, &[r#""complete":false"#]),
+        ("filter", "--fault kill@EndTxn:default,kill@Produce:default,takeover@Produce", 0, &["leaves records uncommitted"]),
+        ("numbered", "--fault kill@EndTxn:default", 2, &["--partitions 1"]),
+        ("numbered", "--fault kill@EndTxn:default --partitions 1", 1, &["unexpected-output"]),
+        ("", "--fault kill@EndTxn:default,held-response@Produce --hold 1s --require-complete", 2, &[r#""complete":false"#]),
     ];
     cases.chunks(3).for_each(|it| for_each(it, check));
+}
+
+#[test]
+fn advice_follows_from_the_requests() {
+    #[rustfmt::skip]
+    let cases: [Case; 2] = [
+        ("assign", "--fault takeover@AddOffsetsToTxn", 1, &["same transactional.id"]),
+        ("skip_one", "--partitions 1 --fault kill@EndTxn:default", 1, &["had not fetched"]),
+    ];
+    for_each(&cases, check);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_commit_that_only_the_second_run_sees_is_late() {
+    let Some(sink) = python("python", "shapes-python/sink.py") else {
+        return;
+    };
+    let dump = shlex::try_join(sink.iter().map(String::as_str)).unwrap() + " dump";
+    let dump = shlex::try_quote(&dump).unwrap();
+    let options =
+        format!("--input input --verify {dump} --stall-timeout 20s --fault aborted-input");
+    let command = script(r#"mkdir started && exec "$@" silent; exec "$@""#, &sink);
+    let warnings = Fixture::new().run(&options, &command, 0).0["warnings"].to_string();
+    assert!(
+        warnings.contains(" late, ") && !warnings.contains("no offset commit"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn a_pass_names_what_it_has_not_tested() {
+    let Some(command) = variant("") else { return };
+    let fixture = Fixture::copier();
+    let options = "--fault kill@EndTxn:default,OffsetCommit --keep-going --require-complete \
+        --compare-with 'sed s/.*/null/' --html report.html";
+    let (report, _) = fixture.run(options, &command, 2);
+    assert_mentions(runs(&report, "untested")[0], &["sends no OffsetCommit"]);
+    assert_mentions(&report["warnings"], &["wrong values cannot show"]);
+    let page = fs::read_to_string(fixture.0.path().join("report.html")).unwrap();
+    assert_mentions(&page, &["--fault OffsetCommit --keep-going"]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_replay_names_the_topic_that_the_fault_hit() {
+    let Some(command) = variant("skip_one plain_audit") else {
+        return;
+    };
+    #[rustfmt::skip]
+    let cases = [
+        // The first Produce after a quarter of the input is for `output`.
+        ("--fault kill@Produce:default", ":default:on=output"),
+        ("--fault kill@Produce:default:on=audit", "Produce 1 to audit-"),
+    ];
+    for_each(&cases, |(fault, expected)| {
+        let options = format!("--output audit --partitions 1 --stall-timeout 20s {fault}");
+        let (report, _) = Fixture::copier().run(&options, &command, 1);
+        let failed = runs(&report, "failed")[0];
+        let events = failed["events"].as_array().unwrap().iter();
+        let hit = events.skip_while(|it| it["is_fault"] == false).nth(1);
+        assert_mentions(
+            &format!("{}{}", failed["replay"], hit.unwrap()),
+            &[expected],
+        );
+    });
+}
+
+#[test]
+#[ignore = "nightly"]
+fn runs_are_concurrent_unless_copies_of_the_application_interfere() {
+    let Some(command) = variant("") else { return };
+    let exclusive = script(r#"exec flock -n lock-{instance} "$@""#, &command);
+    for (command, jobs) in [(&command, 3), (&exclusive, 1)] {
+        let options = "--fault retriable-error,lost-response";
+        assert_eq!(Fixture::copier().run(options, command, 0).0["jobs"], jobs);
+    }
 }
 
 #[test]
@@ -81,8 +160,9 @@ fn binary_records_from_a_file_or_a_command_reach_an_application_at_a_fixed_addre
             &format!(r#"KAFKA_BOOTSTRAP_SERVERS={address} exec "$@""#),
             &command,
         );
-        let options =
-            format!("{source} --listen {address} --compare-with 'tee seen' --fault kill@EndTxn");
+        let options = format!(
+            "{source} --listen {address} --compare-with 'tee seen' --fault kill@EndTxn:default"
+        );
         fixture.run(&options, &command, 0);
         let seen = fs::read_to_string(fixture.0.path().join("seen")).unwrap();
         assert_eq!(seen, "(0, 5000, [('h', b'\\x01')], b'\\x00\\xff')\n");

@@ -1,0 +1,92 @@
+//! The names by which users select faults.
+
+use std::fmt;
+use std::str::FromStr;
+
+use itertools::Itertools;
+
+use crate::fault::{Fault, KINDS, Position, Step, USUAL};
+
+/// Selects the faults whose names have all of its parts: a kind (`kill`), a request (`EndTxn`) and a position (`default`,
+/// `first`, `to`, `record`), as in `kill@EndTxn` or `kill@Produce:first`.
+#[derive(Clone, Debug)]
+pub struct Selector {
+    text: String,
+    /// A given topic or record, which gets the fault even if the plan has none there.
+    position: Option<Position>,
+    /// The topic after `:on=`.
+    topic: Option<String>,
+}
+
+fn parts(name: &str) -> impl Iterator<Item = &str> {
+    name.split(['@', ':'])
+}
+
+impl Selector {
+    pub(crate) fn matches(&self, fault: &Fault) -> bool {
+        let name = fault.to_string();
+        let is_usual = fault.position == Position::Usual;
+        parts(&self.text).all(|wanted| {
+            (is_usual && wanted == USUAL)
+                || parts(&name).any(|it| it == wanted || it.split('=').next() == Some(wanted))
+        })
+    }
+
+    pub(crate) fn names(&self, step: Step) -> bool {
+        parts(&self.text).contains(format!("{step:?}").as_str())
+    }
+
+    /// Those of the faults that it matches, moved to its position and topic.
+    pub(crate) fn select(&self, faults: Vec<Fault>) -> Vec<Fault> {
+        let place = |fault: Fault| {
+            let fault = match &self.position {
+                None => fault,
+                Some(position) if fault.position == Position::Usual => fault.at(position.clone()),
+                Some(_) => return None,
+            };
+            Some(fault.on(self.topic.clone())).filter(|it| it.is_valid() && self.matches(it))
+        };
+        faults.into_iter().filter_map(place).collect()
+    }
+}
+
+impl fmt::Display for Selector {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.text)
+    }
+}
+
+impl FromStr for Selector {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let value = |prefix| {
+            let mut values = parts(text).filter_map(|it| it.strip_prefix(prefix));
+            values.find(|it| !it.is_empty()).map(str::to_owned)
+        };
+        let record = value("record=").and_then(|it| it.parse().ok());
+        let record = record.filter(|it| *it > 0).map(Position::Record);
+        let selector = Self {
+            text: text.to_owned(),
+            position: value("to=").map(Position::Topic).or(record),
+            topic: value("on="),
+        };
+        let all = Fault::catalogue();
+        if !selector.select(all.clone()).is_empty() {
+            return Ok(selector);
+        }
+        let kind = parts(text).next();
+        let similar = all.iter().map(Fault::to_string);
+        let similar = similar.filter(|it| parts(it).next() == kind).join(", ");
+        if !similar.is_empty() {
+            return Err(format!("expected one of {similar}"));
+        }
+        let (kinds, steps) = (
+            KINDS.map(|it| it.1).join(", "),
+            Step::ALL.iter().format(", "),
+        );
+        Err(format!(
+            "expected KIND, REQUEST or KIND@REQUEST; the kinds are {kinds}; the requests are {steps:?}"
+        ))
+    }
+}
