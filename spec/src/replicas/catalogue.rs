@@ -1,7 +1,7 @@
 //! The scenarios of the replicas model, with their known violations.
 
 use super::action::Topic;
-use super::state::Faults;
+use super::faults::Faults;
 use crate::client::Workload;
 use crate::fault::Fault;
 use crate::property_id::Id::{self, *};

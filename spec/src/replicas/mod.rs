@@ -11,6 +11,7 @@
 mod action;
 mod catalogue;
 mod data_log;
+mod faults;
 mod mutants;
 mod properties;
 mod replica_set;
@@ -21,8 +22,9 @@ mod txn_log;
 
 pub use action::{Action, Event, Topic};
 pub use catalogue::{CATALOGUE, Entry, Scenario};
+pub use faults::Faults;
 pub use mutants::{MUTANTS, Mutant};
-pub use state::{Faults, State};
+pub use state::State;
 
 use crate::scenario::RuleSet;
 use crate::types::TransactionVersion;

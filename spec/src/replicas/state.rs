@@ -1,49 +1,14 @@
 //! The state of the replicas, their leaders and the clients.
 
-use super::action::{Event, Topic};
+use super::action::Topic;
 use super::catalogue::Scenario;
+use super::faults::Faults;
 use super::replica_set::{Log, ReplicaSet};
 use super::txn_log::TxnLog;
 use crate::clone_in_place::clone_in_place;
 use crate::partition::Partition;
 use crate::trace::{self, Fact};
 use crate::world;
-
-/// The budgets of the replication faults.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Faults {
-    pub(super) absences: u8,
-    pub(super) compactions: u8,
-    pub(super) elections: u8,
-    pub(super) unclean_elections: u8,
-}
-
-impl Faults {
-    /// The name and budget of each fault that can still occur.
-    pub fn iter(&self) -> impl Iterator<Item = (&'static str, u8)> {
-        let all = [
-            (Event::LeaveIsr, self.absences),
-            (Event::Clean, self.compactions),
-            (Event::Elect, self.elections),
-            (Event::ElectUnclean, self.unclean_elections),
-        ];
-        let left = all.into_iter().filter(|(_, budget)| *budget > 0);
-        left.filter_map(|(event, budget)| Some((event.fault()?, budget)))
-    }
-
-    /// The budgets after an event; `None` if its budget is used up.
-    pub(super) fn after(mut self, event: Event) -> Option<Self> {
-        let budget = match event {
-            Event::LeaveIsr => &mut self.absences,
-            Event::Clean => &mut self.compactions,
-            Event::Elect => &mut self.elections,
-            Event::ElectUnclean => &mut self.unclean_elections,
-            Event::Fetch | Event::JoinIsr => return Some(self),
-        };
-        *budget = budget.checked_sub(1)?;
-        Some(self)
-    }
-}
 
 /// A state of the replicas model.
 #[derive(Debug, PartialEq, Eq, Hash)]

@@ -34,7 +34,7 @@ pub enum Command {
     #[command(after_help = example("check leaderless --rules tv2"))]
     Check(Check),
     /// Prove fencing under transaction.version 2 without bounds. Needs z3.
-    #[command(after_help = format!("{PROVE_HELP}\n\n{}", example("prove --mutant M19b")))]
+    #[command(after_help = format!("{}\n\n{PROVE_HELP}", example("prove --mutant M19b")))]
     Prove(Prove),
     /// List the scenarios and their bounds, or print one as a file.
     #[command(after_help = example("scenarios timer-once"))]
