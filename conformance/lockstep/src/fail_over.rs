@@ -21,6 +21,10 @@ pub(super) fn compare_truncated(
     partition: PartitionIndex,
 ) -> Result<(), Mismatch> {
     let index = usize::from(partition.0);
+    // A deleted partition has no log to truncate.
+    if model.partitions[index].deleted {
+        return Ok(());
+    }
     // Rolling back keeps the producer state of removed batches, and replaying the log does not.
     if is_compacted(&frame.before.partitions[index]) {
         return Ok(());

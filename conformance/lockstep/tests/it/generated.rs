@@ -5,10 +5,11 @@ mod scenario_text;
 
 use fencepost::client::{Api, Class};
 use fencepost_lockstep::map::impl_error;
-use fencepost_lockstep::sample_runs;
+use fencepost_lockstep::{Divergence, Options, run_case, sample_runs};
 use fencepost_spec::client::{ErrorClass, classify};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::RequestKind;
+use fencepost_spec::scenario::{RuleSet, named};
 use scenario_text::{for_all, nightly};
 
 fn agree(seed: u64, cases: u64) {
@@ -34,6 +35,42 @@ fn generated_scenarios_agree_on_random_walks() {
 fn many_generated_scenarios_agree() {
     let (seed, cases) = nightly(20_000);
     agree(seed, cases);
+}
+
+/// Searches every state: a short random walk rarely injects two given faults in a given order.
+fn divergence(scenario: &str, rules: RuleSet) -> Option<Divergence> {
+    let entry = named(scenario).expect("a scenario");
+    run_case(entry, rules, Options::default()).divergence
+}
+
+#[test]
+fn every_fault_of_a_partition_agrees_after_its_topic_is_deleted() {
+    for fault in [
+        "partition-fail-over 1",
+        "partition-fail-over 1;replication: in steps",
+        "broker-restart 1",
+        "snapshot 1",
+        "producer-eviction 1",
+        "operator-marker 1",
+        "compaction 1",
+        "promoted-replica 1;follower: yes",
+    ] {
+        let scenario = format!("P: send p0;answers: at once;faults: topic-deletion 1, {fault}");
+        for rules in [RuleSet::Tv1, RuleSet::Tv2] {
+            if let Some(divergence) = divergence(&scenario, rules) {
+                panic!("{scenario}: {divergence}");
+            }
+        }
+    }
+}
+
+/// The model is wrong under TV1: see "Where the model is not Kafka" in docs/results/kafka-violations.md.
+#[test]
+fn a_queued_duplicate_marker_of_the_offsets_partition_diverges_only_under_tv1() {
+    let scenario = "P: commit offset, 2 transactions;faults: resent-marker 1";
+    assert!(divergence(scenario, RuleSet::Tv2).is_none());
+    let found = divergence(scenario, RuleSet::Tv1).expect("the documented difference");
+    assert!(found.to_string().contains("committed offset"), "{found}");
 }
 
 #[test]
