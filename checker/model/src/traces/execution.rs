@@ -135,7 +135,7 @@ impl Step {
         let is_visible = |it: &Change| {
             let is_outcome = it.field.starts_with("transaction ")
                 && it.after.as_ref().is_some_and(|it| it.ends_with("Told"));
-            is_outcome || is_setback(it) || it.field.starts_with("offset ")
+            is_outcome || is_setback(it) || it.field.starts_with("offset ") || is_consumption(it)
         };
         self.rejection().is_some()
             || errors.any(|error| error != "NONE")
@@ -155,9 +155,19 @@ impl Step {
         ];
         self.changes.iter().filter(|change| {
             let is_major = FIELDS.iter().any(|it| change.field.contains(it));
-            is_major && !change.is_message() || is_setback(change)
+            // An elected follower keeps its records, as the partition's log.
+            let is_elected = change.field == "records"
+                && change.actor.contains("-replica/")
+                && change.after.is_none();
+            is_major && !change.is_message() && !is_elected || is_setback(change)
         })
     }
+}
+
+/// Whether a member of a consumer group processes a record, or must revoke a partition.
+fn is_consumption(change: &Change) -> bool {
+    let becomes = |word| change.after.as_ref().is_some_and(|it| it.contains(word));
+    change.before.is_none() && becomes("has processed record") || becomes(", revoking {")
 }
 
 /// Whether a producer fails, or a batch loses its verification guard.

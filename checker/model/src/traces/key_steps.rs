@@ -14,7 +14,7 @@ const ROUND_TRIP: usize = 5;
 /// How a step is related to the result, most important first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Relation {
-    /// The last step, or one that satisfies part of the condition. Never omitted.
+    /// The last step, one that satisfies part of the condition, or a commit that a duplicate repeats. Never omitted.
     Result,
     /// It introduces what the result comes from: a fault, a changed rule's first effect, or a record that the property blames.
     Origin,
@@ -35,7 +35,11 @@ enum Relation {
 pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usize> {
     let steps = 0..run.steps.len();
     let graph = CausalGraph::of(run);
-    let is_result = |at: usize| at + 1 == steps.end || !run.steps[at].satisfies.is_empty();
+    let is_result = |at: usize| {
+        at + 1 == steps.end
+            || !run.steps[at].satisfies.is_empty()
+            || property == Some(Id::S6) && commits_input(run, at)
+    };
     let to_result = graph.distances_to(steps.clone().filter(|at| is_result(*at)));
     // A liveness property is violated by the whole last state, not by the step that happens to come last.
     let is_liveness = property.is_some_and(|id| id.row().kind == Kind::Liveness);
@@ -80,8 +84,24 @@ pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usi
     ranked.sort_by_key(|(relation, at)| (*relation, distance(*at)));
     ranked.truncate(count.max(ranked.partition_point(|(it, _)| *it == Relation::Result)));
     let mut chosen: Vec<_> = ranked.into_iter().map(|(_, at)| at).collect();
+    let rejoins = Vec::from_iter(chosen.iter().filter_map(|at| rejoin_before(run, *at)));
+    chosen.extend(rejoins);
     chosen.sort_unstable();
+    chosen.dedup();
     chosen
+}
+
+/// The step in which a replica that step `at` elects rejoined the ISR. Without it, an offline replica would seem to be elected.
+fn rejoin_before(run: &Execution, at: usize) -> Option<usize> {
+    let election = Some(&run.steps[at].line).filter(|it| it.verb == "elect")?;
+    let mut earlier = run.steps[..at].iter();
+    earlier.rposition(|it| it.line.verb == "join_isr" && it.line.actor == election.actor)
+}
+
+/// Whether a member of a consumer group commits an offset. A duplicate needs two commits, and neither causes the other.
+fn commits_input(run: &Execution, at: usize) -> bool {
+    let mut changes = run.steps[at].changes.iter();
+    changes.any(|it| it.field.starts_with("committed offset of p"))
 }
 
 fn writes_blamed_record(run: &Execution, at: usize, property: Option<Id>) -> bool {
@@ -110,6 +130,28 @@ mod tests {
         let brief = text::brief(&run, Some(Id::S7));
         let note = "pending: removed (was appending CompleteAbort); this determines the outcome of step 22";
         assert!(brief.contains(note), "{brief}");
+    }
+
+    fn key_lines(name: &str, property: Id, count: usize) -> Vec<String> {
+        let trace = Trace::read(name.as_ref()).expect("a built-in trace");
+        let run = replay(&trace).expect("it replays").execution;
+        let steps = key_steps(&run, Some(property), count).into_iter();
+        steps.map(|at| run.steps[at].line.to_string()).collect()
+    }
+
+    #[test]
+    fn a_duplicate_in_a_consumer_group_shows_both_commits() {
+        for count in [5, 7] {
+            let lines = key_lines("S6_consumer_two_revocations_tv2.trace", Id::S6, count);
+            let commits = lines.iter().filter(|it| it.ends_with("end result=commit"));
+            assert_eq!(commits.count(), 2, "{lines:?}");
+        }
+    }
+
+    #[test]
+    fn an_elected_replica_is_seen_to_rejoin_the_isr() {
+        let lines = key_lines("S2_replicas_compaction_tv2.trace", Id::S2, 7);
+        assert!(lines.iter().any(|it| it.ends_with("join_isr")), "{lines:?}");
     }
 
     #[test]
