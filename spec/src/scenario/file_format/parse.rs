@@ -101,7 +101,10 @@ impl Definition {
             Some(like) => {
                 let entry = find(like.value).ok_or_else(|| Unreadable {
                     line: like.line,
-                    what: format!("no scenario `{}`", like.value),
+                    what: format!(
+                        "no scenario `{}` in the protocol model, the only one that `like` extends",
+                        like.value
+                    ),
                     expected: nearest(like.value, CATALOGUE.iter().map(|e| e.name)).join(" or "),
                 })?;
                 Self::of(entry)

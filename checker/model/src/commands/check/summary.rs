@@ -255,8 +255,22 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
             format!("FOUND: {mutant} violates {violated}, as expected of this mutant")
         }
         (false, Some(change)) => format!("FOUND: {change} violates {violated}"),
+        (false, None) if new.iter().all(|it| is_waived(it)) => {
+            format!("FOUND: violation of {violated}, as expected in this scenario")
+        }
         (false, None) => format!("FOUND: unexpected violation of {violated}"),
     }
+}
+
+/// Whether the scenario has a fault or a script under which Kafka does not promise the property.
+fn is_waived(violation: &Violation) -> bool {
+    let run = violation.target().protocol();
+    run.is_some_and(|(entry, rules)| {
+        entry
+            .scenario(rules)
+            .waiver(violation.found.property)
+            .is_some()
+    })
 }
 
 /// Whether it is the violation that the mutant's plan expects.
