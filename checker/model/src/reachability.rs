@@ -86,9 +86,21 @@ pub fn applies(condition: &Query, target: Target) -> bool {
     with_model!(target, |model| QueryModel::new(model, condition).is_some())
 }
 
+/// Rejects a condition that only a reduction would make false, if none of the targets can turn that reduction off.
+pub fn reject_reduced(condition: &Query, targets: &[Target]) -> Result<(), Failure> {
+    let is_reduced = condition.names_retriable_error() || condition.names_immediate_step();
+    if is_reduced && targets.iter().all(|it| it.protocol().is_none()) {
+        return Err(Failure::Usage(format!(
+            "`{condition:#}` names a retriable error or the delivery of a response, \
+             which only scenarios of the protocol model can be searched for"
+        )));
+    }
+    Ok(())
+}
+
 fn assumptions(condition: &Query, targets: &[Target]) -> Vec<&'static str> {
-    let runs = targets.iter().filter_map(|it| it.protocol());
-    let mut all = Vec::from_iter(runs.flat_map(|run| run::world(run, None).stated_assumptions()));
+    let of = |target: &Target| with_model!(*target, |model| Model::assumptions(&model));
+    let mut all = Vec::from_iter(targets.iter().flat_map(of));
     if condition.names_end_of_run() {
         all.push("A run ends only when no step is enabled, not even a fault; one that retries for ever has no end.");
     }
@@ -220,5 +232,43 @@ pub fn search(
     match matched.trace.target.protocol().zip(way) {
         Some((run, way)) => Ok((report, Some(Found { run, way, matched }))),
         None => Err(Failure::Internal("a match does not replay".to_owned())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::args::RulesArg;
+    use crate::model::SCENARIOS;
+
+    fn other_models() -> impl Iterator<Item = Target> {
+        let scenarios = SCENARIOS.iter().filter(|it| it.protocol().is_none());
+        scenarios.flat_map(|it| Target::all(*it, RulesArg::Tv2))
+    }
+
+    #[test]
+    fn a_model_that_cannot_lift_a_reduction_rejects_what_it_hides() {
+        for text in [
+            "P gets CONCURRENT_TRANSACTIONS",
+            "Produce returns NOT_LEADER_OR_FOLLOWER",
+            "EndTxn returns COORDINATOR_LOAD_IN_PROGRESS",
+            "send_marker happened",
+        ] {
+            let condition: Query = text.parse().expect(text);
+            for target in other_models() {
+                assert!(!applies(&condition, target), "{text}: {}", target.title());
+                assert!(reject_reduced(&condition, &[target]).is_err(), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_model_states_assumptions_and_offers_only_lines_that_it_accepts() {
+        let condition: Query = "S6 is violated".parse().expect("a condition");
+        for target in other_models() {
+            let stated = assumptions(&condition, &[target]);
+            assert!(!stated.is_empty(), "{}", target.title());
+            assert!(!stated.concat().contains("lifts this"), "{stated:?}");
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::condition::{Fact, Txn};
 use super::observable::Observable;
-use super::term::Term;
+use super::term::{MERGED, Term};
 use crate::coverage::Cell;
 use crate::replicas::{Action, Replicas, State};
 use crate::world::World;
@@ -10,8 +10,13 @@ use stateright::Model;
 
 impl Observable for Replicas {
     fn observes(&self, fact: Fact) -> bool {
-        matches!(fact, Fact::Happened("absent-replica" | "unclean-election"))
-            || self.world.observes(fact)
+        match fact {
+            Fact::Happened("absent-replica" | "unclean-election") => true,
+            // Its scenarios delay a request instead of sending a retriable error, and deliver responses at once.
+            Fact::Answered(.., error) if error.is_retriable() => false,
+            Fact::Happened(verb) if MERGED.contains(&verb) => false,
+            _ => self.world.observes(fact),
+        }
     }
 
     fn transactions(&self) -> Vec<Txn> {

@@ -67,6 +67,16 @@ impl MetadataField {
     }
 }
 
+/// The verbs of the steps that `answers: at once` merges with the one before.
+pub(super) const MERGED: [&str; 6] = [
+    "coordinator_answer",
+    "produce_answer",
+    "txn_offset_commit_answer",
+    "offset_fetch_answer",
+    "send_marker",
+    "write_txn_markers_answer",
+];
+
 impl Query {
     /// Whether it asks for a retriable error, which no client receives in a scenario that delays such requests instead.
     pub fn names_retriable_error(&self) -> bool {
@@ -76,14 +86,6 @@ impl Query {
 
     /// Whether it names a step that `answers: at once` merges with the one before.
     pub fn names_immediate_step(&self) -> bool {
-        const MERGED: [&str; 6] = [
-            "coordinator_answer",
-            "produce_answer",
-            "txn_offset_commit_answer",
-            "offset_fetch_answer",
-            "send_marker",
-            "write_txn_markers_answer",
-        ];
         let mut atoms = self.0.atoms().into_iter();
         atoms.any(|it| matches!(it, Atom::Fact(Fact::Happened(verb)) if MERGED.contains(&verb)))
     }

@@ -13,24 +13,51 @@ impl World {
     /// The assumptions and reductions that exclude some of Kafka's behaviour from this world, each as a sentence.
     #[doc(hidden)]
     pub fn stated_assumptions(&self) -> Vec<&'static str> {
+        self.assumptions(true)
+    }
+
+    /// The same inside another model, whose scenarios have no lines that could lift an assumption.
+    #[doc(hidden)]
+    pub fn fixed_assumptions(&self) -> Vec<&'static str> {
+        self.assumptions(false)
+    }
+
+    fn assumptions(&self, is_editable: bool) -> Vec<&'static str> {
+        macro_rules! liftable {
+            ($assumption:literal, $line:literal) => {
+                match is_editable {
+                    true => concat!($assumption, "; `", $line, "` lifts this."),
+                    false => concat!($assumption, "."),
+                }
+            };
+        }
         let scenario = &self.scenario;
         let has = |fault| scenario.budgets.left(fault) > 0;
         let assumptions = [
             (
                 scenario.blocking,
-                "A request waits instead of getting a retriable error; `retriable: sent` lifts this.",
+                liftable!(
+                    "A request waits instead of getting a retriable error",
+                    "retriable: sent"
+                ),
             ),
             (
                 scenario.granularity == Granularity::E2,
-                "Producers and coordinators receive responses the moment they are sent; `answers: in steps` lifts this.",
+                liftable!(
+                    "Producers and coordinators receive responses the moment they are sent",
+                    "answers: in steps"
+                ),
             ),
             (
                 !scenario.pace.replica_behind,
-                "A write is replicated as it is appended; `replication: in steps` lifts this.",
+                liftable!(
+                    "A write is replicated as it is appended",
+                    "replication: in steps"
+                ),
             ),
             (
                 scenario.resend_only.is_some(),
-                "Only one kind of request is resent; `resend: all` lifts this.",
+                liftable!("Only one kind of request is resent", "resend: all"),
             ),
             (
                 has(Fault::Election),
@@ -38,7 +65,10 @@ impl World {
             ),
             (
                 has(Fault::Election) && !scenario.stale_routing,
-                "A producer and a leader share what they know of the coordinator; `routing: stale` lifts this.",
+                liftable!(
+                    "A producer and a leader share what they know of the coordinator",
+                    "routing: stale"
+                ),
             ),
             (
                 scenario.workloads.iter().any(|it| it.max_in_flight > 1),

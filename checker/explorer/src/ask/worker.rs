@@ -6,7 +6,7 @@ use super::verdict;
 use crate::child::exit_with_parent;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
-use fencepost_model::reachability::{applies, find};
+use fencepost_model::reachability::{applies, find, reject_reduced};
 use fencepost_model::run;
 use fencepost_model::search::search;
 use maud::Markup;
@@ -31,6 +31,7 @@ fn evaluate(form: &Form) -> Result<Markup, Failure> {
         let options = run::options(&target.title(), &limits, limits.thread_count(), true);
         return verdict::of_check(target, &search(target, None, &options)?);
     };
+    reject_reduced(&condition, &[target])?;
     if !applies(&condition, target) {
         return Err(Failure::Usage(format!(
             "the scenario lacks an actor or fault that `{condition:#}` refers to"

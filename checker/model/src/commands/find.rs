@@ -6,7 +6,7 @@ use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target, with_model};
 use crate::numbers::{count, several};
 use crate::output::{bold, print_json, print_text};
-use crate::reachability::{Found, Match, Report, applies, find};
+use crate::reachability::{Found, Match, Report, applies, find, reject_reduced};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
 use crate::{idle, program, run};
@@ -113,6 +113,7 @@ fn targets(args: &Find, condition: &Query) -> Result<(Vec<Target>, Vec<Target>),
         let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
         targets.extend(scenarios.flat_map(|it| Target::all(*it, args.rules)));
     }
+    reject_reduced(condition, &targets)?;
     let Some(kind) = targets
         .iter()
         .find(|it| applies(condition, **it))

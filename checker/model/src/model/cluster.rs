@@ -46,6 +46,12 @@ impl Model for Cluster {
         Self::new(entry, target.rules, mutant)
     }
 
+    fn assumptions(&self) -> Vec<&'static str> {
+        let mut all = self.leader.assumptions();
+        all.push("Raft elects a leader that has every committed record, and conditions refer to that leader.");
+        all
+    }
+
     fn bounds(&self) -> Bounds {
         Bounds::of_cluster(&self.scenario)
     }

@@ -39,6 +39,13 @@ impl Model for ConsumerGroup {
         Self::new(entry, target.rules, mutant)
     }
 
+    fn assumptions(&self) -> Vec<&'static str> {
+        vec![
+            "A transaction ends in one step, and only S6 and S7 are checked.",
+            "`group committed offset` is the sum over both partitions.",
+        ]
+    }
+
     fn bounds(&self) -> Bounds {
         Bounds::of_consumer_group(&self.scenario, self.initial().faults().collect())
     }

@@ -46,6 +46,9 @@ pub trait Model:
 
     fn bounds(&self) -> Bounds;
 
+    /// What limits the states that a search reaches or a condition sees, beyond the bounds; one sentence each.
+    fn assumptions(&self) -> Vec<&'static str>;
+
     /// The invariants that a state violates, as a mask of [`Id::bit`]s.
     fn violations(&self, state: &Self::State) -> u32;
 

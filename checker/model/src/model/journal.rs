@@ -64,6 +64,15 @@ impl Model for Node {
         Self::new(node.scenario, node.rules)
     }
 
+    fn assumptions(&self) -> Vec<&'static str> {
+        let mut all = self.world.fixed_assumptions();
+        all.push(match self.scenario.stepwise {
+true => "A transaction log append completes in the step that starts it; conditions see no state in between.",
+false => "A request completes in one step with its verification, log appends and markers; conditions see no state in between, such as PrepareCommit.",
+});
+        all
+    }
+
     fn bounds(&self) -> Bounds {
         Bounds::of_node(&self.scenario)
     }

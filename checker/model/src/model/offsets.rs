@@ -37,6 +37,13 @@ impl Model for Group {
         entry.group(target.rules, target.mutant_id().and_then(mutants::find))
     }
 
+    fn assumptions(&self) -> Vec<&'static str> {
+        vec![
+            "A transaction ends in one step, and only properties of the group's offsets are checked.",
+            "`group committed offset` is that of the first topic, or 0 if it has none.",
+        ]
+    }
+
     fn bounds(&self) -> Bounds {
         Bounds::of_group(&self.scenario)
     }

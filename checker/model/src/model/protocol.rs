@@ -68,6 +68,10 @@ impl Model for World {
         )
     }
 
+    fn assumptions(&self) -> Vec<&'static str> {
+        self.stated_assumptions()
+    }
+
     fn bounds(&self) -> Bounds {
         Bounds::of(&self.scenario)
     }

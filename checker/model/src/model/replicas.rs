@@ -43,6 +43,14 @@ impl Model for Replicas {
         Self::new(entry, target.rules, mutant)
     }
 
+    fn assumptions(&self) -> Vec<&'static str> {
+        let mut all = self.world.fixed_assumptions();
+        all.push(
+            "A former leader stops serving at once, and conditions on a log refer to its leader.",
+        );
+        all
+    }
+
     fn bounds(&self) -> Bounds {
         Bounds::of_replicas(&self.scenario)
     }
