@@ -101,6 +101,17 @@ fn a_commit_that_gets_a_retriable_error_for_ever_is_a_livelock_and_not_a_fatal_e
     assert_eq!(violated(&format!("P: send p0;rule: {rule}"), Tv2), ["L4"]);
 }
 
+/// Not a false alarm: the error that Produce can recover from is fatal for TxnOffsetCommit.
+#[test]
+fn a_late_txn_offset_commit_clears_the_next_guard_unless_tv2_is_fixed() {
+    for fault in ["given-up-produce", "resent-request"] {
+        let scenario = format!("P: commit offset, 2 transactions;faults: {fault} 1");
+        assert_eq!(violated(&scenario, Tv2), ["S7"], "{fault}");
+        let fixed = format!("{scenario};rules: tv2-fixed");
+        assert_eq!(violated(&fixed, Tv2), [""; 0], "{fault}");
+    }
+}
+
 /// KAFKA-14359.
 #[test]
 fn an_overtaken_first_batch_is_a_waived_violation() {
