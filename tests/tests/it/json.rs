@@ -169,7 +169,7 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
 #[test]
 fn conform_claims_bisimilarity_only_if_it_compared_every_state() {
     // Production rejects keepPreparedTxn under TV1, and the model has no rule for that.
-    let cut = "P: id 0, send p0;Q: id 0, send p0, takes over P";
+    let cut = "P: id 0, send p0;Q: id 0, send p0, takes over P;rules: tv1";
     let deviation = "storage.compact_after_replicas=on";
     for (scenario, rule, is_whole) in [
         ("smoke", None, true),

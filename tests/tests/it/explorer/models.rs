@@ -48,7 +48,7 @@ fn each_known_tv2_violation_shows_its_cause() {
         ("stale-coordinator", "S7", "Fault: elects"),
         ("fsync-never-power-cut", "S1", "Fault: loses power"),
         ("group-deleted-topic-by-name", "S6", "Fault: deletes topic"),
-        ("compaction-replica", "S2", "Fault: is compacted"),
+        ("compaction-replica", "S2", "Fault: p0 is compacted"),
         ("replicas-unclean", "L1", "from outside the ISR"),
         ("replicas-compaction", "S2", "Fault: compacts its log"),
     ] {
