@@ -14,6 +14,7 @@ pub(crate) mod seed;
 
 pub use catalogue::CATALOGUE;
 pub use entry::{Entry, Profile, RuleSet};
+pub(crate) use file_format::of_trace;
 pub use file_format::{KEYS, named};
 pub use fixes::TV2_FIXED;
 pub use known_violations::{KNOWN_BREAKS, KnownBreak};

@@ -27,8 +27,8 @@ fn is_written(word: &str) -> bool {
 }
 
 /// The scenario that a header has in one line.
-fn written(word: &str, line: usize) -> Result<&'static Entry, Unreadable> {
-    scenario::named(word).map_err(|error| Unreadable { line, ..error })
+fn written(word: &str, line: usize, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
+    scenario::of_trace(word, rules).map_err(|error| Unreadable { line, ..error })
 }
 
 /// What a trace is expected to show.
@@ -69,13 +69,13 @@ impl TraceFile {
     /// unknown word.
     pub fn read(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
-        let scenarios = CATALOGUE.iter().map(|e| e.name);
-        let scenario = match parts.get("scenario")? {
-            (line, word) if is_written(word) => written(word, line)?,
-            _ => parts.named("scenario", scenario::find, scenarios)?,
-        };
         let sets = RuleSet::ALL.iter().map(|r| r.name());
         let rules = parts.named("rules", RuleSet::parse, sets)?;
+        let scenarios = CATALOGUE.iter().map(|e| e.name);
+        let scenario = match parts.get("scenario")? {
+            (line, word) if is_written(word) => written(word, line, rules)?,
+            _ => parts.named("scenario", scenario::find, scenarios)?,
+        };
         if !scenario.runs.iter().any(|(r, _)| *r == rules) {
             let names: Vec<_> = scenario.runs.iter().map(|(r, _)| r.name()).collect();
             return Err(Unreadable {

@@ -146,3 +146,18 @@ fn a_script_that_no_client_could_run_is_rejected() {
         assert!(error.contains(cause), "{scenario}: {error}");
     }
 }
+
+#[test]
+fn a_stored_trace_opens_although_a_search_rejects_its_scenario_or_rules() {
+    for scenario in [
+        "P: no id, send p0, commit offset",
+        "P: commit offset, fetch offset",
+        "P: id 0, send p0;Q: id 0, send p0, takes over P",
+    ] {
+        let text = format!(
+            "story: s\nscenario: {scenario}\nrules: tv1\nmutant: none\nexpect: holds\n\nP start\n"
+        );
+        let trace = fencepost_spec::trace::TraceFile::read(&text).expect(scenario);
+        assert_eq!(trace.rules, Tv1);
+    }
+}

@@ -12,8 +12,17 @@ type Beyond = (&'static [&'static str], String, String);
 
 const PRODUCERS: &[&str] = &["P", "Q", "R", "S", "like"];
 
+/// What a scenario is read for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// No verdict is given on clients that cannot exist.
+    Search,
+    /// A stored trace opens whatever its clients do.
+    Replay,
+}
+
 /// Whether a scenario can be run.
-pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
+pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond> {
     let Scenario {
         workloads,
         ids,
@@ -28,6 +37,9 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     let check = |ok: bool, keys: &'static [&'static str], what: &str, expected: &str| match ok {
         true => Ok(()),
         false => Err((keys, what.to_owned(), expected.to_owned())),
+    };
+    let check_clients = |ok: bool, keys, what: &str, expected: &str| {
+        check(ok || purpose == Purpose::Replay, keys, what, expected)
     };
     let all = u32::from(*partitions) + u32::from(*offsets);
     check(
@@ -63,13 +75,13 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
             .items
             .iter()
             .skip_while(|it| **it != Item::CommitOffset);
-        check(
+        check_clients(
             workload.transactional_id.is_some() || from_commit.clone().next().is_none(),
             PRODUCERS,
             "a producer without a transactional ID cannot send TxnOffsetCommit",
             "`id 0` or `id 1` with `commit offset`",
         )?;
-        check(
+        check_clients(
             !from_commit.any(|it| *it == Item::FetchOffset),
             PRODUCERS,
             "a producer would wait for its own pending offset for ever",
@@ -160,7 +172,7 @@ pub(super) fn within(scenario: &Scenario) -> Result<(), Beyond> {
     } = seed
     {
         let is_later = client.producer_id != ongoing.producer_id || client >= ongoing;
-        check(
+        check_clients(
             is_later && client.producer_epoch.max(ongoing.producer_epoch) < ProducerEpoch::MAX,
             &["start"],
             "no takeover leads to these epochs",

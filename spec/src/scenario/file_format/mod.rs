@@ -22,6 +22,8 @@ mod print;
 
 pub use fields::KEYS;
 
+use bounds::Purpose;
+
 use super::entry::{Definition, Entry, RuleSet};
 use super::fixes::TV2_FIXED;
 use super::lookup::find;
@@ -39,6 +41,24 @@ const SEPARATOR: char = ';';
 /// # Errors
 /// [`Unreadable`], with the line number, if the text is invalid.
 pub fn named(text: &str) -> Result<&'static Entry, Unreadable> {
+    read(text, Purpose::Search)
+}
+
+/// The scenario of a trace under these rules, which need not be one that a search accepts.
+pub(crate) fn of_trace(text: &str, rules: RuleSet) -> Result<&'static Entry, Unreadable> {
+    let entry = read(text, Purpose::Replay)?;
+    let is_only_tv2 =
+        !entry.has_line("rules") && parse::has_takeover(&entry.scenario(RuleSet::Tv2));
+    match is_only_tv2 && rules != RuleSet::Tv2 {
+        true => read(
+            &format!("{text}{SEPARATOR}rules: {}", rules.name()),
+            Purpose::Replay,
+        ),
+        false => Ok(entry),
+    }
+}
+
+fn read(text: &str, purpose: Purpose) -> Result<&'static Entry, Unreadable> {
     if let Some(entry) = find(text.trim()) {
         return Ok(entry);
     }
@@ -57,8 +77,8 @@ pub fn named(text: &str) -> Result<&'static Entry, Unreadable> {
         .collect::<Vec<_>>()
         .join(" ");
     let draft = match is_file {
-        true => Definition::read_file(&text)?,
-        false => Definition::read(&text)?,
+        true => Definition::read_file(&text, purpose)?,
+        false => Definition::read(&text, purpose)?,
     };
     // `Entry::rules` cannot return this error.
     let rules = Rules::kafka(TransactionVersion::Tv2).with(&draft.settings);

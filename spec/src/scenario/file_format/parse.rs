@@ -1,6 +1,6 @@
 //! Builds a scenario from its lines.
 
-use super::bounds::within;
+use super::bounds::{Purpose, within};
 use super::clauses::{self, Wrong, number, partition, producer};
 use super::fields::{Field, fields};
 use crate::client::{Item, Workload};
@@ -34,7 +34,7 @@ impl Definition {
     }
 
     /// Parses and validates a scenario.
-    pub(crate) fn read(text: &str) -> Result<Self, Unreadable> {
+    pub(super) fn read(text: &str, purpose: Purpose) -> Result<Self, Unreadable> {
         let fields = fields(text)?;
         let last = text.lines().count().max(1);
         let mut draft = Self::base(&fields, last)?;
@@ -45,7 +45,7 @@ impl Definition {
                 expected,
             })?;
         }
-        within(&draft.scenario).map_err(|(keys, what, expected)| {
+        within(&draft.scenario, purpose).map_err(|(keys, what, expected)| {
             let of_it = fields.iter().rfind(|it| keys.contains(&it.key));
             Unreadable {
                 line: of_it.map_or(last, |it| it.line),
@@ -61,7 +61,7 @@ impl Definition {
     }
 
     /// Like [`Self::read`], but rejects contradictory rules.
-    pub(crate) fn read_file(text: &str) -> Result<Self, Unreadable> {
+    pub(super) fn read_file(text: &str, purpose: Purpose) -> Result<Self, Unreadable> {
         let mut settings = Vec::new();
         for it in fields(text)?.iter().filter(|it| it.key == "rule") {
             let invalid = |NoSetting { what, expected }| Unreadable {
@@ -73,7 +73,7 @@ impl Definition {
             setting.agrees_with(&settings).map_err(invalid)?;
             settings.push(setting);
         }
-        Self::read(text)
+        Self::read(text, purpose)
     }
 
     /// The starting point: the scenario that `like` names, or only the producers.
@@ -282,7 +282,7 @@ impl Definition {
 }
 
 /// KIP-939 identifies a prepared transaction by its epoch, so a takeover needs TV2.
-fn has_takeover(scenario: &Scenario) -> bool {
+pub(super) fn has_takeover(scenario: &Scenario) -> bool {
     matches!(scenario.seed, Seed::TakenOver { .. })
         || scenario.workloads.iter().any(|it| it.takes_over.is_some())
 }
