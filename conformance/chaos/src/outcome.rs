@@ -123,9 +123,12 @@ impl Outcome {
         let examples = [("first", difference.lost.first()), ("second", extra)].into_iter();
         let examples =
             examples.filter_map(|(run, it)| Some(format!("\n  extra in the {run}: {:.200}", it?)));
+        // Each run may lose other records. Timestamps would change most records, and not their number.
+        let differ_in_few = first.output.len() != self.output.len()
+            && difference.lost.len() * 2 < first.output.len();
         let cause = if first.output.iter().all_unique() != self.output.iter().all_unique() {
             "One run has duplicated records, although no fault was injected. Check the offsets that the application commits."
-        } else if difference.lost.is_empty() || !difference.has_surplus() {
+        } else if difference.lost.is_empty() || !difference.has_surplus() || differ_in_few {
             "One run has only some of the other's records. The runs have different batch boundaries, so the application may lose \
              records there. If it is an aggregation that skips intermediate results, pass --compare latest."
         } else {
