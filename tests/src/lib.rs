@@ -2,7 +2,9 @@
 
 pub mod clients;
 pub mod cluster;
+pub mod cpu;
 pub mod crashes;
+pub mod port;
 pub mod program;
 pub mod serve;
 pub mod setup;

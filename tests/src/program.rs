@@ -51,7 +51,7 @@ fn build(binary: &str) -> PathBuf {
         }
     }
 
-    build.args(["build", "--bin", binary]);
+    build.args(["build", "--quiet", "--bin", binary]);
     let here = std::env::current_exe().expect("a test has a path");
     let profile = here
         .ancestors()

@@ -31,16 +31,21 @@ pub fn folder() -> PathBuf {
 /// If the download or the build fails: that is no reason to skip a test.
 pub fn install(part: &str) -> Result<(), Missing> {
     static INSTALLED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    let mut installed = INSTALLED.lock().unwrap_or_else(PoisonError::into_inner);
-    if installed.contains(part) {
+    let installed = || INSTALLED.lock().unwrap_or_else(PoisonError::into_inner);
+    if installed().contains(part) {
         return Ok(());
     }
-    // Other test processes share the directory.
+    // Other threads and other test processes share the directory.
     fs::create_dir_all(folder()).expect("target/ is writable");
     let lock = File::create(folder().join("install.lock")).expect("target/ is writable");
     lock.lock().expect("the file system supports locks");
+    if installed().contains(part) {
+        return Ok(());
+    }
 
-    let mut script = Command::new(root().join("tests/clients/install"));
+    // A compiler must not take the CPU from concurrent tests, whose clients have deadlines.
+    let mut script = Command::new("nice");
+    script.arg(root().join("tests/clients/install"));
     let output = script.arg(part).output().expect("the script starts");
     let stdout = String::from_utf8_lossy(&output.stdout);
     if output.status.code() == Some(RUNTIME_ABSENT) {
@@ -51,7 +56,7 @@ pub fn install(part: &str) -> Result<(), Missing> {
         "`tests/clients/install {part}` failed (its first run needs the network):\n{stdout}{}",
         String::from_utf8_lossy(&output.stderr)
     );
-    installed.insert(part.to_owned());
+    installed().insert(part.to_owned());
     Ok(())
 }
 

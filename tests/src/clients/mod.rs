@@ -58,8 +58,7 @@ pub struct Row {
 /// Runs the clients concurrently. Returns each one's results or missing runtime, in order.
 #[must_use]
 pub fn run(clients: &[&'static Client], broker: SocketAddr) -> Vec<Result<Row, Missing>> {
-    // Install first: a compiler would take the CPU from the clients that already run, which have deadlines.
-    // `Client::run` reports an absent runtime.
+    // Install first, so that no program's deadline includes a build. `Client::run` reports an absent runtime.
     for client in clients {
         let _ = client.runtime.command();
     }

@@ -1,14 +1,16 @@
 //! Runs a client's test program with a timeout, and parses its output.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Read};
 use std::net::SocketAddr;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+use tempfile::NamedTempFile;
+
 use super::Outcome;
 use super::runtime::Runtime;
-use crate::setup::{Missing, folder};
+use crate::setup::Missing;
 
 /// The timeout for all steps together; each program times out a single step sooner.
 const ALL_STEPS_WITHIN: Duration = Duration::from_secs(240);
@@ -61,9 +63,8 @@ impl Client {
         steps: &[&str],
     ) -> Result<Vec<Outcome>, Missing> {
         let mut command = self.runtime.command()?;
-        // Its verbose log goes to a file.
-        let log = folder().join(format!("{}.log", self.name.replace(' ', "-")));
-        let stderr = File::create(&log).expect("target/clients/ can be written");
+        let log = NamedTempFile::new().expect("a temporary file");
+        let stderr = log.reopen().expect("a temporary file");
         let program = command
             .envs(environment.iter().copied())
             .arg(bootstrap)
@@ -73,11 +74,14 @@ impl Client {
             .stderr(stderr)
             .spawn()
             .unwrap_or_else(|problem| panic!("{}: {problem}", self.name));
-        let said = said(program).unwrap_or_else(|problem| panic!("{}: {problem}", self.name));
+        let text = output_of(program).unwrap_or_else(|problem| panic!("{}: {problem}", self.name));
+        let logged = fs::read(&log).expect("a temporary file");
+        let logged = String::from_utf8_lossy(&logged);
+        // The test runner shows this only if the test fails.
+        eprintln!("--- the log of {}\n{logged}", self.name);
         let outcomes = steps.iter().map(|step| {
-            let outcome = said.lines().find_map(|line| outcome(line, step));
+            let outcome = text.lines().find_map(|line| outcome(line, step));
             outcome.unwrap_or_else(|| {
-                let logged = fs::read_to_string(&log).unwrap_or_default();
                 let last = logged.lines().last().unwrap_or("nothing was logged");
                 Outcome::Failed(format!(
                     "the program printed no result for it; its log ends: {last}"
@@ -89,11 +93,11 @@ impl Client {
 }
 
 /// The program's output until it exited or was killed.
-fn said(mut program: Child) -> io::Result<String> {
+fn output_of(mut program: Child) -> io::Result<String> {
     let mut output = program.stdout.take().expect("stdout is piped");
     let reader = std::thread::spawn(move || {
-        let mut said = String::new();
-        output.read_to_string(&mut said).map(|_| said)
+        let mut text = String::new();
+        output.read_to_string(&mut text).map(|_| text)
     });
     let end = Instant::now() + ALL_STEPS_WITHIN;
     while program.try_wait()?.is_none() {

@@ -14,9 +14,10 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::port::free_address;
 use crate::program::program;
 use crate::serve::Serve;
-pub use network::{Network, free_address};
+pub use network::Network;
 
 /// Bounds each wait. Only a failing test waits this long.
 pub const TIMEOUT: Duration = Duration::from_secs(90);

@@ -2,6 +2,7 @@
 //!
 //! Without java or mvn it is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
+use fencepost_tests::cpu;
 use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
 use serde_json::Value;
@@ -17,6 +18,7 @@ fn refused(arguments: &[&str], expected: &str) {
 
 /// The report for this load; `None` if the benchmark cannot run here.
 fn measured(load: &[&str]) -> Option<Value> {
+    let _cores = cpu::reserve(1);
     let output = fencepost(&[&["bench", "broker", "--json"], load].concat());
     let said = stderr(&output);
     if code(&output) == 3 && said.contains("cannot run here") {

@@ -3,6 +3,7 @@
 //! Without Node.js or Chromium it is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` it fails.
 
 use crate::support::{program, root};
+use fencepost_tests::cpu;
 use fencepost_tests::setup::{Missing, install, skip};
 use std::env;
 use std::path::PathBuf;
@@ -34,6 +35,7 @@ fn set_up() -> Result<PathBuf, Missing> {
 
 #[test]
 fn the_explorer_works_in_a_browser() {
+    let _cores = cpu::reserve(1);
     let chromium = match set_up() {
         Ok(chromium) => chromium,
         Err(Missing(reason)) => return skip("the Explorer in a browser", &reason),

@@ -8,6 +8,7 @@ use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use fencepost_tests::cpu;
 use fencepost_tests::setup::{self, Missing};
 use fencepost_tls::rustls::{ClientConnection, Connection, ServerConnection};
 use fencepost_tls::{ClientAuth, SslConfig, describe};
@@ -340,6 +341,7 @@ fn kafkas(handshakes: &[(String, Handshake)]) -> Vec<String> {
 
 #[test]
 fn we_accept_the_certificates_that_kafka_accepts_and_no_others() {
+    let _cores = cpu::reserve(1);
     let has_openssl = Command::new("openssl")
         .arg("version")
         .output()

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Stdio};
 
+use fencepost_tests::cpu;
 use fencepost_tests::setup::{install, java, skip};
 
 use crate::support::{command, stderr};
@@ -92,6 +93,7 @@ impl Drop for Broker<'_> {
 #[test]
 #[rustfmt::skip]
 fn kafkas_tools_manage_users_acls_and_configs_across_a_crash() {
+    let _cores = cpu::reserve(1);
     if let Err(missing) = install("kafka-tools") {
         return skip("Kafka's tools", &missing.0);
     }

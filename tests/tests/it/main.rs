@@ -1,27 +1,36 @@
-//! End-to-end tests of the command line, its exit codes and JSON, the saved traces, and source code conventions.
+//! End-to-end tests of the command line, the manual, real clients and clusters, and the source code conventions.
+//!
+//! They share one binary, so that some compute while others wait. Select a module by its name, such as `--test it cluster::`.
 
-mod ask;
+mod applications;
 mod bad_input;
 mod bench;
 mod browser;
 mod certificates;
+mod clients;
+mod cluster;
 mod command_config;
+mod conform;
+mod crashes;
+mod docs;
+mod evidence;
 mod explorer;
 mod fixed;
 mod json;
-mod judged;
 mod kafka_tools;
+mod managed_broker;
 mod model_binary;
 mod modes;
+mod output;
 mod pairs;
 mod prove;
+mod queries;
 mod recordings;
 mod saved_traces;
 mod serve;
-mod simulated;
-mod started;
+mod simulate;
 mod stateright;
 mod support;
+mod syscalls;
 mod tidy;
-mod told;
 mod txn;

@@ -3,6 +3,8 @@
 mod addresses;
 mod faults;
 
+use fencepost_tests::port::free_address;
+
 use crate::support::{code, command, fencepost, json, stderr};
 use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Producer, TestBroker};
@@ -123,12 +125,6 @@ fn the_recorder_exits_when_piped_stdin_closes_but_ignores_null_stdin() {
     Recorder::start(broker.address(), Stdio::piped()).finish();
 }
 
-/// A local port without a listener: one that was free a moment ago.
-fn nobody() -> SocketAddr {
-    let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    taken.local_addr().expect("it has an address")
-}
-
 #[test]
 fn a_recorder_that_cannot_listen_keeps_the_existing_file() {
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -137,7 +133,7 @@ fn a_recorder_that_cannot_listen_keeps_the_existing_file() {
     let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let listen = taken.local_addr().expect("an address").to_string();
     let out = keep.display().to_string();
-    let broker = nobody().to_string();
+    let broker = free_address().to_string();
     let arguments = [
         "record",
         "--bootstrap",
@@ -158,7 +154,7 @@ fn a_recorder_that_cannot_listen_keeps_the_existing_file() {
 fn the_recorder_saves_an_earlier_recording() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let out = folder.path().join("run.jsonl").display().to_string();
-    let bootstrap = nobody().to_string();
+    let bootstrap = free_address().to_string();
     for run in ["1", "2"] {
         fs::write(&out, run).expect("the file is writable");
         let mut recorder = command(&["record", "--bootstrap", &bootstrap, "--out", &out])
@@ -180,26 +176,28 @@ fn the_recorder_saves_an_earlier_recording() {
 fn the_recorder_warns_at_startup_if_the_broker_is_unreachable() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let out = folder.path().join("run.jsonl").display().to_string();
-    let said_before = |broker: SocketAddr| {
+    let warnings = |broker: SocketAddr| {
         let bootstrap = broker.to_string();
         let mut recorder = command(&["record", "--bootstrap", &bootstrap, "--out", &out])
             .stdin(Stdio::piped())
-            .stdout(Stdio::null())
+            .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
             .expect("the program runs");
-        // Longer than the recorder takes to detect whether stdin is open.
-        sleep(Duration::from_secs(1));
+        // The recorder prints its address once it has seen that stdin is open.
+        let stdout = recorder.stdout.as_mut().expect("stdout is piped");
+        let address = BufReader::new(stdout).lines().next();
+        assert!(address.is_some(), "the recorder printed nothing");
         drop(recorder.stdin.take());
         let ended = recorder.wait_with_output().expect("the process exits");
         assert_eq!(code(&ended), 0);
         stderr(&ended)
     };
-    let nobody = nobody();
-    let warned = said_before(nobody);
-    let expected = format!("warning: cannot connect to {nobody}");
+    let unreachable = free_address();
+    let warned = warnings(unreachable);
+    let expected = format!("warning: cannot connect to {unreachable}");
     assert!(warned.starts_with(&expected), "{warned}");
-    assert_eq!(said_before(broker().address()), "");
+    assert_eq!(warnings(broker().address()), "");
 }
 
 /// Transactions of one ID over four partitions, recorded on Apache Kafka: two commits and an abort.

@@ -10,7 +10,8 @@ use fencepost_conformance::suite::wire::{
     Batch, Connection, CoordinatorKey, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
     TransactionResult,
 };
-use fencepost_tests::serve::Serve;
+use fencepost_harness::process::LogForwarder;
+use fencepost_tests::serve::{Serve, restartable};
 use serde_json::Value;
 
 use crate::support::{code, fencepost, program};
@@ -24,7 +25,7 @@ fn json(arguments: &[&str]) -> Value {
 /// The operator lists an open transaction and aborts it, and the abort survives `kill -9`.
 #[test]
 fn txn_abort_aborts_an_open_transaction_durably() {
-    let mut serve = Serve::start(program(), &[]).expect("the broker starts");
+    let mut serve = restartable(&[]);
     let bootstrap = serve.address().to_string();
     let mut client = Connection::open(serve.address(), Duration::from_secs(10)).expect("a port");
     let topic = TopicSpec {
@@ -239,8 +240,10 @@ fn serve_with_orders_exits_when_stdin_closes() {
         .arg(data.path())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
         .spawn()
         .expect("the broker starts");
+    let _log = LogForwarder::start(broker.stderr.take().expect("a pipe"));
     let mut line = String::new();
     let output = broker.stdout.take().expect("a pipe");
     let mut output = BufReader::new(output);

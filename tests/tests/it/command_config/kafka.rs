@@ -11,6 +11,7 @@ use fencepost_conformance::suite::kafka_server::{KafkaConfig, KafkaServer, Start
 use fencepost_conformance::suite::wire::{
     Batch, ClientConfig, Connection, Endpoint, IsolationLevel, Producer,
 };
+use fencepost_tests::cpu;
 use fencepost_tests::setup::skip;
 use fencepost_tls::{ClientAuth, SslConfig, rustls};
 use kafka_protocol::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
@@ -64,6 +65,7 @@ struct Listeners {
 
 #[test]
 fn the_tools_work_against_a_secured_kafka() {
+    let _cores = cpu::reserve(1);
     let server = expand(SERVER);
     let properties = server.lines().filter_map(|it| it.split_once('='));
     let config = KafkaConfig {

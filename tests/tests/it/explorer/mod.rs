@@ -1,9 +1,9 @@
 //! `fencepost explore` over HTTP, without a browser.
 
-mod ask;
 mod hostile;
 mod models;
 mod pages;
 #[cfg(target_os = "linux")]
 mod processes;
+mod queries;
 pub(crate) mod server;

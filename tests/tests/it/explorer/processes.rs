@@ -1,7 +1,7 @@
 //! Each opened model is a process; it ends when idle, when there are too many, and with its
 //! parent.
 
-use super::ask::{LARGE, Search};
+use super::queries::{LARGE, Search};
 use super::server::Explorer;
 use std::fs;
 use std::process::Command;

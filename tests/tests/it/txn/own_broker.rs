@@ -5,10 +5,9 @@ use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Api, ErrorCode, TestBroker};
 use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Order};
 use fencepost_conformance::suite::wire::Producer;
-use fencepost_tests::serve::Serve;
+use fencepost_tests::serve::restartable;
 
 use super::fixture::Fixture;
-use crate::support::program;
 
 const ABORT_NOW: &str = "hanging --abort --min-age 0 --timeout 0";
 
@@ -108,7 +107,7 @@ fn a_later_epoch_does_not_make_a_commit_safe_to_abort() {
 
 #[test]
 fn hanging_is_inconclusive_if_acls_hide_every_topic() {
-    let mut broker = Serve::start(program(), &[]).expect("the broker starts");
+    let mut broker = restartable(&[]);
     let cluster = Fixture(broker.address());
     cluster.topic("orders", 1);
     cluster.expect(0, "hanging");
@@ -149,7 +148,7 @@ fn abort_retries_and_reports_the_coordinators_decision() {
 
 #[test]
 fn abort_works_after_the_maximum_timeout_was_lowered() {
-    let mut broker = Serve::start(program(), &[]).expect("the broker starts");
+    let mut broker = restartable(&[]);
     let cluster = Fixture(broker.address());
     let producer = cluster.init("shop");
     broker.kill().expect("the broker runs");

@@ -1,0 +1,254 @@
+//! A pass needs faults that could have exposed a bug, and an accusation needs proof.
+
+use std::fs;
+use std::net::TcpListener;
+
+use fencepost_tests::cpu;
+
+use super::fixture::{Fixture, assert_mentions, for_each, python, runs, script};
+
+/// The application's habit, the options, the exit code, and what the report or the error mentions.
+type Case = (&'static str, &'static str, i32, &'static [&'static str]);
+
+fn variant(habit: &str) -> Option<Vec<String>> {
+    python("python", &format!("shapes-python/variants.py {habit}"))
+}
+
+fn check(&(habit, options, code, expected): &Case) {
+    if let Some(command) = variant(habit) {
+        let (report, error) =
+            Fixture::copier().run(&format!("--stall-timeout 20s {options}"), &command, code);
+        assert_mentions(&format!("{report}{error}"), expected);
+    }
+}
+
+#[test]
+fn correct_applications_are_not_accused() {
+    let _cores = cpu::reserve(1);
+    #[rustfmt::skip]
+    let cases: [Case; 4] = [
+        ("metadata", "--fault aborted-input", 0, &[]),
+        ("latest", "--group shapes --fault kill@Produce:first", 0, &["offset 0 was committed"]),
+        ("latest", "", 2, &["--group"]),
+        ("own_input", "", 2, &["writes to its own input"]),
+    ];
+    for_each(&cases, check);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn finds_bugs_that_need_a_particular_fault() {
+    #[rustfmt::skip]
+    let cases: [Case; 13] = [
+        ("commit_on_sigterm", "--fault sigterm", 1, &["lost-output", "after SIGTERM"]),
+        ("unstable_offsets", "--fault pending-offsets", 1, &["duplicate-output", "require_stable (KIP-447)"]),
+        ("no_generation", "--partitions 1 --fault takeover@AddPartitionsToTxn", 1, &["no group generation"]),
+        ("plain_audit", "--output audit --fault to", 1, &["kill@Produce:to=audit", "(no transaction)", "transactional producer"]),
+        ("uncommitted_payments", "--input payments --fault kill@EndTxn:default", 1, &["duplicate-output", "every topic"]),
+        ("uncommitted_payments", "--fault kill@EndTxn:default", 0, &["payments"]),
+        ("", "--fault held-response@Produce --require-complete", 0, &[r#""complete":true"#]),
+        ("numbered rewind", "--fault abortable-error@Produce:default --partitions 1", 1, &["Roll back"]),
+        ("drop_last", "--partitions 1", 2, &["batch boundaries"]),
+        ("filter", "--fault kill@EndTxn:default,kill@Produce:default,takeover@Produce", 0, &["leaves records uncommitted"]),
+        ("numbered", "--fault kill@EndTxn:default", 2, &["--partitions 1"]),
+        ("numbered", "--fault kill@EndTxn:default --partitions 1", 1, &["unexpected-output"]),
+        ("", "--fault kill@EndTxn:default,held-response@Produce --hold 1s --require-complete", 2, &[r#""complete":false"#]),
+    ];
+    cases.chunks(3).for_each(|it| for_each(it, check));
+}
+
+#[test]
+fn advice_follows_from_the_requests() {
+    let _cores = cpu::reserve(1);
+    #[rustfmt::skip]
+    let cases: [Case; 2] = [
+        ("assign", "--fault takeover@AddOffsetsToTxn", 1, &["same transactional.id"]),
+        ("skip_one", "--partitions 1 --fault kill@EndTxn:default", 1, &["had not fetched"]),
+    ];
+    for_each(&cases, check);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_commit_that_only_the_second_run_sees_is_late() {
+    let Some(sink) = python("python", "shapes-python/sink.py") else {
+        return;
+    };
+    let dump = shlex::try_join(sink.iter().map(String::as_str)).unwrap() + " dump";
+    let dump = shlex::try_quote(&dump).unwrap();
+    let options =
+        format!("--input input --verify {dump} --stall-timeout 20s --fault aborted-input");
+    let command = script(r#"mkdir started && exec "$@" silent; exec "$@""#, &sink);
+    let warnings = Fixture::new().run(&options, &command, 0).0["warnings"].to_string();
+    assert!(
+        warnings.contains(" late, ") && !warnings.contains("no offset commit"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn a_pass_names_what_it_has_not_tested() {
+    let _cores = cpu::reserve(1);
+    let Some(command) = variant("") else { return };
+    let fixture = Fixture::copier();
+    let options = "--fault kill@EndTxn:default,OffsetCommit --keep-going --require-complete \
+        --compare-with 'sed s/.*/null/' --html report.html";
+    let (report, _) = fixture.run(options, &command, 2);
+    assert_mentions(runs(&report, "untested")[0], &["sends no OffsetCommit"]);
+    assert_mentions(&report["warnings"], &["wrong values cannot show"]);
+    let page = fs::read_to_string(fixture.0.path().join("report.html")).unwrap();
+    assert_mentions(&page, &["--fault OffsetCommit --keep-going"]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_replay_names_the_topic_that_the_fault_hit() {
+    let Some(command) = variant("skip_one plain_audit") else {
+        return;
+    };
+    #[rustfmt::skip]
+    let cases = [
+        // The first Produce after a quarter of the input is for `output`.
+        ("--fault kill@Produce:default", ":default:on=output"),
+        ("--fault kill@Produce:default:on=audit", "Produce 1 to audit-"),
+    ];
+    for_each(&cases, |(fault, expected)| {
+        let options = format!("--output audit --partitions 1 --stall-timeout 20s {fault}");
+        let (report, _) = Fixture::copier().run(&options, &command, 1);
+        let failed = runs(&report, "failed")[0];
+        let events = failed["events"].as_array().unwrap().iter();
+        let hit = events.skip_while(|it| it["is_fault"] == false).nth(1);
+        assert_mentions(
+            &format!("{}{}", failed["replay"], hit.unwrap()),
+            &[expected],
+        );
+    });
+}
+
+#[test]
+#[ignore = "nightly"]
+fn runs_are_concurrent_unless_copies_of_the_application_interfere() {
+    let Some(command) = variant("") else { return };
+    let exclusive = script(r#"exec flock -n lock-{instance} "$@""#, &command);
+    for (command, jobs) in [(&command, 3), (&exclusive, 1)] {
+        let options = "--fault retriable-error,lost-response";
+        assert_eq!(Fixture::copier().run(options, command, 0).0["jobs"], jobs);
+    }
+}
+
+#[test]
+fn binary_records_from_a_file_or_a_command_reach_an_application_at_a_fixed_address() {
+    let _cores = cpu::reserve(1);
+    let Some(command) = variant("metadata") else {
+        return;
+    };
+    let interpreter = shlex::try_quote(&command[0]).unwrap().into_owned();
+    let seed = "import sys\nfrom confluent_kafka import Producer\n\
+        producer = Producer({'bootstrap.servers': sys.argv[1], 'compression.type': 'gzip'})\n\
+        producer.produce('input', b'\\x00\\xff', b'\\xfe', timestamp=5000, headers={'h': b'\\x01'})\nproducer.flush()";
+    let record = r#"{"key_base64": "/g==", "value_base64": "AP8=", "timestamp": 5000, "headers_base64": {"h": "AQ=="}}"#;
+    for_each(&[true, false], |is_file| {
+        let fixture = Fixture::copier();
+        let address = TcpListener::bind("127.0.0.1:0")
+            .unwrap()
+            .local_addr()
+            .unwrap();
+        fs::write(
+            fixture.0.path().join("source"),
+            if *is_file { record } else { seed },
+        )
+        .unwrap();
+        let source = match is_file {
+            true => "--records-from source --records-format json".to_owned(),
+            false => format!("--records-command \"{interpreter} source {address}\""),
+        };
+        let command = script(
+            &format!(r#"KAFKA_BOOTSTRAP_SERVERS={address} exec "$@""#),
+            &command,
+        );
+        let options = format!(
+            "{source} --listen {address} --compare-with 'tee seen' --fault kill@EndTxn:default"
+        );
+        fixture.run(&options, &command, 0);
+        let seen = fs::read_to_string(fixture.0.path().join("seen")).unwrap();
+        assert_eq!(seen, "(0, 5000, [('h', b'\\x01')], b'\\x00\\xff')\n");
+    });
+}
+
+#[test]
+fn a_test_that_could_not_fail_is_rejected() {
+    let _cores = cpu::reserve(1);
+    let Some(command) = variant("") else { return };
+    let address = TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr()
+        .unwrap();
+    let direct = script(
+        &format!(r#"KAFKA_BOOTSTRAP_SERVERS={address} exec "$@""#),
+        &command,
+    );
+    let old_client = "import os, socket, struct\n\
+        host, port = os.environ['KAFKA_BOOTSTRAP_SERVERS'].split(':')\n\
+        broker = socket.create_connection((host, int(port)))\n\
+        broker.sendall(struct.pack('>ihhihii', 18, 2, 0, 1, -1, -1, 0))\n\
+        exit(1 + len(broker.recv(1)))";
+    let old_client = [command[0].as_str(), "-c", old_client]
+        .map(String::from)
+        .to_vec();
+    let cases = [
+        (
+            format!("--output output --set listeners={address}"),
+            &direct,
+            "bypassed the proxy",
+        ),
+        ("--verify true".to_owned(), &command, "cannot detect loss"),
+        (
+            "--verify 'echo no table; false'".to_owned(),
+            &command,
+            "| no table",
+        ),
+        ("--output output".to_owned(), &old_client, "ListOffsets v0"),
+    ];
+    for_each(&cases, |(options, command, expected)| {
+        let options = format!("--input input --stall-timeout 20s {options}");
+        assert_mentions(&Fixture::new().run(&options, command, 2).1, &[expected]);
+    });
+}
+
+#[test]
+fn the_html_report_has_the_evidence_as_text() {
+    let _cores = cpu::reserve(1);
+    let Some(command) = variant("commit_on_sigterm") else {
+        return;
+    };
+    let fixture = Fixture::copier();
+    let records: String = (0..8).map(|it| format!("<img src={it}>\n")).collect();
+    fs::write(fixture.0.path().join("records"), records).unwrap();
+    let command = script(r#"echo '<script>alert(1)</script>'; exec "$@""#, &command);
+    let (report, _) = fixture.run(
+        "--records-from records --fault sigterm --html report.html",
+        &command,
+        1,
+    );
+    assert_mentions(&report["warnings"], &["no key repeats"]);
+    let page = fs::read_to_string(fixture.0.path().join("report.html")).unwrap();
+    let fault = format!(
+        "--fault {}",
+        runs(&report, "failed")[0]["fault"].as_str().unwrap()
+    );
+    assert_mentions(
+        &page.replace('\'', ""),
+        &[
+            "<table",
+            "&lt;img src=",
+            "<svg",
+            "after SIGTERM",
+            &fault,
+            "<pre>&lt;script&gt;alert(1)",
+        ],
+    );
+    assert!(
+        !page.contains("<script") && !page.contains("<img"),
+        "{page}"
+    );
+}

@@ -1,0 +1,114 @@
+//! The eight clients and the conformance suite on a cluster.
+
+use std::fs::File;
+use std::process::Command;
+use std::sync::mpsc;
+use std::thread;
+use std::time::Duration;
+
+use fencepost_tests::clients::{self, CLIENTS, Client, Missing, Outcome, unexpected};
+use fencepost_tests::cluster::Cluster;
+use fencepost_tests::cpu;
+use fencepost_tests::program::program;
+use fencepost_tests::setup::skip;
+use tempfile::TempDir;
+
+use crate::cluster::support::{SLOW_ELECTIONS, followers};
+
+const SETTINGS: [&str; 2] = [
+    "group.initial.rebalance.delay.ms=0",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
+];
+
+/// Kills the leader while the step `isolation` has a transaction open and a consumer waiting for it.
+fn fail_over(client: &Client) -> Result<Vec<Outcome>, Missing> {
+    let mut cluster = Cluster::start(3, &SETTINGS);
+    let directory = TempDir::new().unwrap();
+    let pipe = directory.path().join("pause").display().to_string();
+    assert!(
+        Command::new("mkfifo")
+            .arg(&pipe)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let (bootstrap, path, (sender, paused)) = (cluster.bootstrap(), pipe.clone(), mpsc::channel());
+    // Opening blocks until the step reads the pipe, and the step continues when it is closed.
+    thread::spawn(move || sender.send(File::create(path).unwrap()));
+    thread::scope(|scope| {
+        let step =
+            scope.spawn(|| client.run_with(&bootstrap, &[("TEST_PAUSE", &pipe)], &["isolation"]));
+        while !step.is_finished() {
+            if let Ok(pause) = paused.recv_timeout(Duration::from_millis(100)) {
+                // kafka-python discards its request if the coordinator refuses the connection (docs/guides/test-an-application.md).
+                match client.name.starts_with("kafka-python") {
+                    true => cluster.network.isolate(&[cluster.leader()]),
+                    false => cluster.destroy(cluster.leader()),
+                }
+                drop(pause);
+                return step.join().unwrap();
+            }
+        }
+        let outcomes = step.join().unwrap()?;
+        panic!("{} did not pause: {outcomes:?}", client.name)
+    })
+}
+
+#[test]
+fn every_client_commits_an_open_transaction_after_a_fail_over() {
+    let _cores = cpu::reserve(1);
+    for client in &CLIENTS {
+        match fail_over(client) {
+            Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{}", client.name),
+            Err(Missing(what)) => skip(client.name, &what),
+        }
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn every_client_passes_every_step_when_it_bootstraps_from_a_follower() {
+    let cluster = Cluster::start(3, &SETTINGS);
+    let follower = cluster
+        .addresses(followers(&cluster, cluster.leader())[0])
+        .client;
+    let rows = clients::run(&CLIENTS.each_ref(), follower);
+    let rows: Vec<_> = rows.into_iter().map(Result::unwrap).collect();
+    assert_eq!(unexpected(&rows, &[]), [""; 0]);
+}
+
+#[test]
+fn the_conformance_suite_passes() {
+    let _cores = cpu::reserve(1);
+    for version in ["1", "2"] {
+        let cluster = Cluster::start(
+            3,
+            &[
+                SETTINGS[0],
+                SLOW_ELECTIONS,
+                &format!("transaction.version={version}"),
+            ],
+        );
+        let follower = cluster
+            .addresses(followers(&cluster, cluster.leader())[0])
+            .client;
+        let output = Command::new(program())
+            .args([
+                "conform",
+                "--level",
+                "full",
+                "--parallel",
+                "4",
+                "--transaction-version",
+                version,
+            ])
+            .args(["--bootstrap", &follower.to_string()])
+            .output()
+            .unwrap();
+        println!(
+            "{}",
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+        );
+        assert!(output.status.success());
+    }
+}

@@ -1,0 +1,202 @@
+//! Moving members, and recovering from the loss of a majority.
+
+use std::path::Path;
+use std::process::{Command, Output};
+use std::time::Duration;
+
+use fencepost_broker::testing::{Producer, TransactionVersion};
+use fencepost_conformance::suite::wire::{Connection, ErrorCode, TopicSpec};
+use fencepost_tests::cluster::{Cluster, TIMEOUT, eventually};
+use fencepost_tests::program::program;
+
+use crate::cluster::support::{
+    SLOW_ELECTIONS, TOPIC, begin, commit, committed, followers, transfer_leader,
+};
+
+fn recover(directory: &Path, voters: &str) -> Output {
+    let mut command = Command::new(program());
+    command
+        .args([
+            "cluster",
+            "recover",
+            "--accept-data-loss",
+            "--voters",
+            voters,
+            "--data-dir",
+        ])
+        .arg(directory);
+    command.output().unwrap()
+}
+
+fn last_entry(directory: &Path) -> [u64; 2] {
+    let mut command = Command::new(program());
+    command.args(["cluster", "recover", "--dry-run", "--json", "--data-dir"]);
+    let output = command.arg(directory).output().unwrap();
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    ["last_term", "last_index"].map(|it| report[it].as_u64().unwrap())
+}
+
+/// Stops a follower, runs `meanwhile` on the others, loses them, and recovers the follower.
+pub(crate) fn lose_writes(cluster: &mut Cluster, meanwhile: impl FnOnce()) {
+    let survivor = followers(cluster, cluster.leader())[0];
+    cluster.await_replicas();
+    cluster.process(survivor).kill().unwrap();
+    meanwhile();
+    for node in followers(cluster, survivor) {
+        cluster.destroy(node);
+    }
+    let directory = cluster.process(survivor).data().to_owned();
+    let output = recover(&directory, &cluster.member(survivor));
+    assert!(output.status.success(), "{output:?}");
+    cluster.process(survivor).restart().unwrap();
+}
+
+/// Each producer is in another state in the recovered log, and has gone on since. None may commit what the log has of it.
+#[test]
+fn recovery_fences_every_producer() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    commit(&cluster, "before");
+    let connect = |(version, id): (TransactionVersion, String)| {
+        Producer::connect(cluster.leader_address(), version, &id).unwrap()
+    };
+    let versions = [TransactionVersion::V1, TransactionVersion::V2];
+    let mut producers = ["idle", "continued", "aborted"]
+        .map(|name| versions.map(|it| connect((it, format!("{name}-{it:?}")))));
+    let write = |producer: &mut Producer, value| {
+        producer.begin().unwrap();
+        producer.send(TOPIC, 0, value).unwrap();
+    };
+    let [idle, continued, aborted] = &mut producers;
+    continued
+        .iter_mut()
+        .chain(&mut *aborted)
+        .for_each(|it| write(it, "first"));
+    lose_writes(&mut cluster, || {
+        aborted.iter_mut().for_each(|it| it.abort().unwrap());
+        idle.iter_mut()
+            .chain(aborted)
+            .for_each(|it| write(it, "lost"));
+        continued
+            .iter_mut()
+            .for_each(|it| it.send(TOPIC, 0, "lost").unwrap());
+    });
+    commit(&cluster, "after");
+    for producer in producers.iter_mut().flatten() {
+        let mut other =
+            Producer::connect(cluster.leader_address(), TransactionVersion::V2, "other").unwrap();
+        producer.take_connection(&mut other);
+        let error = producer.commit().unwrap_err();
+        assert!(
+            format!("{error:?}").contains("InvalidProducerIdMapping"),
+            "{error:?}"
+        );
+    }
+    assert_eq!(committed(&cluster), ["before", "after"]);
+
+    // Only the first leader fences.
+    let mut producer = begin(cluster.leader_address(), "last").unwrap();
+    let survivor = cluster.leader();
+    cluster.process(survivor).kill().unwrap();
+    cluster.process(survivor).restart().unwrap();
+    let mut other = eventually(|| {
+        Ok(Producer::connect(
+            cluster.leader_address(),
+            TransactionVersion::V2,
+            "other",
+        )?)
+    });
+    producer.take_connection(&mut other);
+    producer.commit().unwrap();
+}
+
+#[test]
+fn a_recovered_member_rejects_writes_that_need_two_replicas() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    let mut topic = TopicSpec::one_partition("safe");
+    topic.configs = vec![("min.insync.replicas".to_owned(), "2".to_owned())];
+    let created = eventually(|| {
+        Ok(Connection::open(cluster.leader_address(), TIMEOUT)?.create_topic(&topic)?)
+    });
+    assert_eq!(created, ErrorCode::NONE);
+    lose_writes(&mut cluster, || {});
+    let mut producer = eventually(|| begin(cluster.leader_address(), "value"));
+    producer.set_patience(Duration::from_secs(1));
+    let error = producer.send("safe", 0, "value").unwrap_err();
+    assert!(
+        format!("{error:?}").contains("NotEnoughReplicas"),
+        "{error:?}"
+    );
+}
+
+#[test]
+fn a_member_that_has_moved_can_lead_after_a_restart() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    commit(&cluster, "before");
+    let moved = followers(&cluster, cluster.leader())[0];
+    cluster.process(moved).kill().unwrap();
+    cluster.move_peer_address(moved);
+    cluster.process(moved).restart().unwrap();
+    cluster.add(moved);
+    cluster.process(moved).kill().unwrap();
+    cluster.process(moved).restart().unwrap();
+    cluster.await_replicas();
+    transfer_leader(&cluster, moved);
+    commit(&cluster, "after");
+    assert_eq!(committed(&cluster), ["before", "after"]);
+}
+
+#[test]
+fn the_last_member_is_recovered_at_a_new_address_and_the_old_ones_stay_out() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    commit(&cluster, "before");
+    let survivor = cluster.leader();
+    let others = followers(&cluster, survivor);
+    let directory = cluster.process(survivor).data().to_owned();
+    assert_eq!(
+        recover(&directory, &cluster.member(survivor)).status.code(),
+        Some(2),
+        "the member runs"
+    );
+
+    cluster.await_replicas();
+    cluster.process(survivor).kill().unwrap();
+    commit(&cluster, "lost");
+    others
+        .iter()
+        .for_each(|it| cluster.process(*it).kill().unwrap());
+
+    let last_entries =
+        [survivor, others[0], others[1]].map(|it| last_entry(cluster.process(it).data()));
+    assert!(
+        last_entries[0] < last_entries[1].min(last_entries[2]),
+        "{last_entries:?}"
+    );
+
+    cluster.move_peer_address(survivor);
+    assert_eq!(
+        recover(&directory, &cluster.member(others[0]))
+            .status
+            .code(),
+        Some(2),
+        "another node's ID"
+    );
+    let output = recover(&directory, &cluster.member(survivor));
+    assert!(output.status.success(), "{output:?}");
+    cluster.process(survivor).restart().unwrap();
+    commit(&cluster, "after");
+
+    cluster.process(others[0]).restart().unwrap();
+    let error = cluster
+        .admin(&["add", &cluster.member(others[0])])
+        .unwrap_err();
+    assert!(
+        error.to_string().contains("a cluster of its own"),
+        "{error}"
+    );
+    for node in &others {
+        cluster.join(*node);
+        cluster.add(*node);
+    }
+    cluster.destroy(survivor);
+    assert_eq!(committed(&cluster), ["before", "after"]);
+}

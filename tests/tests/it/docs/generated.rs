@@ -1,0 +1,192 @@
+//! The blocks between `<!-- generated: NAME -->` and `<!-- end -->`, which come from the code.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::process::Command;
+use std::time::Duration;
+use std::{env, fs};
+
+use fencepost_broker::{Broker, Settings};
+use fencepost_conformance::suite::wire::{
+    Batch, Connection, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
+};
+use fencepost_spec::properties::PROPERTIES;
+use fencepost_spec::scenario::KEYS;
+use fencepost_tests::program::program;
+use kafka_protocol::messages::ApiKey;
+use serde_json::Value;
+
+use crate::docs::page::check_pages;
+
+const START: &str = "<!-- generated: ";
+const END: &str = "<!-- end -->";
+const UPDATE: &str = "FENCEPOST_UPDATE_DOCS";
+
+#[test]
+fn generated_blocks_are_current() {
+    check_pages(|page| {
+        let current = regenerate(&page.text);
+        if current == page.text {
+            return Vec::new();
+        }
+        if env::var_os(UPDATE).is_some() {
+            fs::write(&page.path, current).expect("a writable page");
+            return Vec::new();
+        }
+        vec![format!("out of date; rerun this test with {UPDATE}=1")]
+    });
+}
+
+fn regenerate(text: &str) -> String {
+    let mut result = String::new();
+    let mut lines = text.split_inclusive('\n');
+    while let Some(line) = lines.next() {
+        result += line;
+        if let Some(name) = line.strip_prefix(START) {
+            result += &generate(name.trim_end().trim_end_matches(" -->"));
+            result += lines.find(|it| it.starts_with(END)).expect("an end marker");
+        }
+    }
+    result
+}
+
+fn generate(name: &str) -> String {
+    match name {
+        "apis" => with_broker(apis),
+        "commands" => fenced("text", &stdout(&["--help"])),
+        "metrics" => with_broker(metrics),
+        "pairs" => pair_grid(),
+        "properties" => table(
+            ["ID", "Name", "Statement", "Source"],
+            PROPERTIES
+                .iter()
+                .map(|it| [it.id.name(), it.name, it.says, it.source].map(str::to_owned)),
+        ),
+        "rust-example" => fenced("rust", include_str!("example.rs")),
+        "scenario-keys" => table(
+            ["Key", "Example"],
+            KEYS.iter().map(|(key, example)| [code(key), code(example)]),
+        ),
+        "settings" => settings(),
+        _ => panic!("no generator named {name}"),
+    }
+}
+
+/// The grid and its legend. The list of runs that follows them is left to the command.
+fn pair_grid() -> String {
+    let report = stdout(&["coverage", "--pairs"]);
+    let (grid, _) = report
+        .split_once("Violations that need both faults")
+        .expect("a list of violations");
+    fenced("text", grid)
+}
+
+fn settings() -> String {
+    let report: Value =
+        serde_json::from_str(&stdout(&["serve", "--settings", "--json"])).expect("JSON");
+    let rows = report["settings"]
+        .as_array()
+        .expect("settings")
+        .iter()
+        .map(|setting| {
+            let field = |name: &str| setting[name].as_str().expect("a string");
+            [
+                code(field("key")),
+                code(field("value")),
+                field("says").to_owned(),
+            ]
+        });
+    table(["Setting", "Default", "Description"], rows)
+}
+
+fn connect(broker: &Broker) -> Connection {
+    Connection::open(broker.address(), Duration::from_secs(60)).expect("a connection")
+}
+
+fn apis(broker: &Broker) -> String {
+    let response = connect(broker).api_versions().expect("a response");
+    let rows = response.apis.iter().map(|(key, versions)| {
+        let api = ApiKey::try_from(*key).expect("a Kafka API");
+        [
+            format!("{api:?}"),
+            format!("{}–{}", versions.min, versions.max),
+        ]
+    });
+    table(["API", "Versions"], rows)
+}
+
+fn open_transaction(broker: &Broker) {
+    let mut client = connect(broker);
+    client
+        .create_topic(&TopicSpec::one_partition("orders"))
+        .expect("a response");
+    let session = client
+        .init_producer_id(5, InitProducerId::plain("shop"))
+        .expect("a response");
+    let batch = Batch::transactional(session.producer, 0, "one");
+    let response = client.produce(12, Some("shop"), &TopicPartition::new("orders", 0), &batch);
+    assert_eq!(response.expect("a response").error, ErrorCode::NONE);
+}
+
+fn metrics(broker: &Broker) -> String {
+    // A labelled metric is exported only once it has a sample.
+    open_transaction(broker);
+    let address = broker.metrics().expect("a metrics listener");
+    let mut stream = TcpStream::connect(address).expect("a connection");
+    let request = format!("GET /metrics HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
+    stream.write_all(request.as_bytes()).expect("a request");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("a response");
+    let comments = |prefix: &'static str| {
+        response
+            .lines()
+            .filter_map(move |it| it.strip_prefix(prefix)?.split_once(' '))
+    };
+    let rows = comments("# HELP ")
+        .zip(comments("# TYPE "))
+        .map(|((name, help), (_, kind))| [code(name), kind.to_owned(), help.to_owned()]);
+    table(["Metric", "Type", "Description"], rows)
+}
+
+fn with_broker(query: fn(&Broker) -> String) -> String {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let mut settings = Settings::default();
+    for key in ["listeners", "metrics.listener"] {
+        settings
+            .set(key, "127.0.0.1:0", "the test")
+            .expect("a valid setting");
+    }
+    settings.data_dir = Some(directory.path().to_owned());
+    let broker = Broker::start(&settings).expect("a broker");
+    query(&broker)
+}
+
+/// The environment is cleared because it can override settings and enable colours.
+fn stdout(arguments: &[&str]) -> String {
+    let output = Command::new(program())
+        .args(arguments)
+        .env_clear()
+        .output()
+        .expect("the program runs");
+    assert!(output.status.success(), "{arguments:?}: {output:?}");
+    String::from_utf8(output.stdout).expect("UTF-8")
+}
+
+fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+    let mut text = format!("| {} |\n|{}\n", header.join(" | "), "---|".repeat(N));
+    for row in rows {
+        text += &format!("| {} |\n", row.map(|it| it.replace('|', "\\|")).join(" | "));
+    }
+    text
+}
+
+fn fenced(language: &str, text: &str) -> String {
+    format!("```{language}\n{}\n```\n", text.trim_end())
+}
+
+fn code(text: &str) -> String {
+    match text {
+        "" => String::new(),
+        _ => format!("`{text}`"),
+    }
+}

@@ -1,0 +1,83 @@
+//! Generates valid recordings, segments and tool output, and corrupts them. `validate`, `txn audit` and `explain` must accept the
+//! originals. Whenever a corruption changes what consumers read, they must report it or say that they cannot tell.
+//!
+//! `FENCEPOST_SEED` is the first seed of the ignored tests, which run `FENCEPOST_SCALE` (100) times as many cases.
+
+mod corruption;
+mod history;
+mod logs;
+mod oracle;
+mod pasted;
+mod recording;
+mod regressions;
+mod segments;
+mod tools;
+mod validate;
+mod wide;
+mod windows;
+
+use std::ops::Range;
+
+/// Runs `case` for each seed, and fails with all the seeds for which it fails. A case returns whether it tested its subject, so
+/// that a generator cannot pass by producing nothing.
+fn for_seeds(seeds: Range<u64>, case: fn(&mut fastrand::Rng) -> Result<bool, String>) {
+    let (mut failed, mut effective) = (Vec::new(), 0);
+    for seed in seeds.clone() {
+        match case(&mut fastrand::Rng::with_seed(seed)) {
+            Ok(is_effective) => effective += u64::from(is_effective),
+            Err(why) => failed.push((seed, why)),
+        }
+    }
+    println!(
+        "seeds {seeds:?}: {effective} effective, {} failed",
+        failed.len()
+    );
+    if let Some((seed, why)) = failed.iter().min_by_key(|(_, why)| why.len()) {
+        let all: Vec<_> = failed.iter().map(|(seed, _)| seed).collect();
+        panic!("seeds {all:?} fail; seed {seed}: {why}");
+    }
+    assert!(effective * 5 >= seeds.end - seeds.start);
+}
+
+fn nightly_seeds(count: u64) -> Range<u64> {
+    let setting = |name, default: u64| {
+        std::env::var(name).map_or(default, |it| it.parse().expect("a number"))
+    };
+    let first = setting("FENCEPOST_SEED", 1_000);
+    first..first + count * setting("FENCEPOST_SCALE", 100)
+}
+
+/// Defines a quick test and a long one for each case function.
+macro_rules! generated {
+    ($($module:ident::$case:ident: $count:literal,)*) => {
+        mod quick {
+            $(#[test]
+            fn $case() {
+                crate::evidence::for_seeds(0..$count, crate::evidence::$module::$case);
+            })*
+        }
+        mod long {
+            $(#[test]
+            #[ignore = "nightly"]
+            fn $case() {
+                crate::evidence::for_seeds(crate::evidence::nightly_seeds($count), crate::evidence::$module::$case);
+            })*
+        }
+    };
+}
+
+generated! {
+    validate::a_valid_recording_is_accepted: 60,
+    validate::a_recording_of_a_corrupt_log_is_not_accepted: 120,
+    validate::a_corrupt_fetch_response_is_not_accepted: 100,
+    validate::a_damaged_recording_is_not_blamed_on_the_broker: 40,
+    wide::a_valid_run_over_many_partitions_is_accepted: 40,
+    wide::a_violation_on_any_partition_is_found: 40,
+    wide::a_written_batch_needs_an_attempt_that_was_not_rejected: 20,
+    windows::a_period_includes_the_transactions_that_end_in_it: 8,
+    pasted::a_pasted_command_is_read_as_the_shell_would: 40,
+    logs::a_missing_segment_is_not_blamed_on_the_broker: 60,
+    logs::a_valid_log_has_no_findings: 40,
+    logs::a_corrupt_log_is_reported_by_both_tools: 120,
+    logs::a_truncated_file_is_reported: 30,
+}

@@ -1,0 +1,232 @@
+//! The smallest evidence of each kind that a tool once misjudged.
+
+use crate::evidence::history::{Batch, History, Step};
+use crate::evidence::pasted::session;
+use crate::evidence::recording::{Recording, Response};
+use crate::evidence::segments::{dump, later_segment, segment};
+use crate::evidence::tools::{Report, audit, explain, validate};
+use crate::evidence::wide::Run;
+
+/// Batches of one record by producer 7, each given as its epoch and, for a marker, its result.
+fn log(batches: &[(i16, Option<bool>)]) -> Vec<Batch> {
+    let batch = |(name, &(epoch, marker)): (usize, &(i16, Option<bool>))| Batch {
+        name,
+        offset: name as i64,
+        count: 1,
+        producer: (7, epoch),
+        sequence: if marker.is_some() { -1 } else { 0 },
+        marker,
+    };
+    batches.iter().enumerate().map(batch).collect()
+}
+
+/// One record is committed, and a consumer then fetches these batches of the log from offset 0.
+fn commit_then_fetch(served: std::ops::Range<usize>) -> Report {
+    let log = log(&[(0, None), (1, Some(true))]);
+    let history = History {
+        is_tv2: true,
+        steps: vec![
+            Step::Init((7, 0)),
+            Step::Produce(log[0]),
+            Step::End((7, 0), true),
+        ],
+        log,
+    };
+    let mut recording = Recording::of(&history, &history.log, None);
+    recording.fetch(0, &Response::of(&history.log[served], 0, 2));
+    validate(&recording.lines.join("\n"), true, false)
+}
+
+#[test]
+fn a_commit_marker_without_its_record_violates_s1() {
+    assert_eq!(commit_then_fetch(0..2).code, 0);
+    let report = commit_then_fetch(1..2);
+    assert_eq!((report.code, report.mentions("(S1)")), (1, true));
+}
+
+#[test]
+fn an_empty_log_after_a_commit_is_inconclusive() {
+    let report = commit_then_fetch(0..0);
+    assert_eq!(report.code, 2);
+    assert_eq!(report.json["limitations"][0]["kind"], "unreached-records");
+}
+
+#[test]
+fn a_commit_that_still_blocks_consumers_is_noted() {
+    let report = commit_then_fetch(0..1);
+    assert_eq!(report.code, 0);
+    assert_eq!(report.json["limitations"][0]["kind"], "awaited-marker");
+}
+
+#[test]
+fn a_fenced_transaction_that_still_blocks_consumers_is_noted() {
+    let log = log(&[(0, None)]);
+    let history = History {
+        is_tv2: true,
+        steps: vec![
+            Step::Init((7, 0)),
+            Step::Produce(log[0]),
+            Step::Fence((7, 0)),
+            Step::Init((7, 2)),
+        ],
+        log,
+    };
+    let mut recording = Recording::of(&history, &history.log, None);
+    recording.fetch(0, &Response::of(&history.log, 0, 1));
+    let report = validate(&recording.lines.join("\n"), true, false);
+    assert_eq!(report.json["limitations"][0]["kind"], "awaited-marker");
+}
+
+#[test]
+fn a_transaction_that_no_request_explains_is_noted_if_it_blocks_consumers() {
+    let log = log(&[(0, None), (1, Some(false)), (0, None)]);
+    let history = History {
+        is_tv2: true,
+        steps: vec![
+            Step::Init((7, 0)),
+            Step::Produce(log[0]),
+            Step::Fence((7, 0)),
+        ],
+        log,
+    };
+    let mut recording = Recording::of(&history, &history.log, None);
+    recording.fetch(0, &Response::of(&history.log, 0, 2));
+    let report = validate(&recording.lines.join("\n"), true, false);
+    assert_eq!(report.json["limitations"][0]["kind"], "unknown-transaction");
+}
+
+fn both(log: &[Batch]) -> [Report; 2] {
+    [audit(&[segment(log)]), explain(&dump(log, true))]
+}
+
+#[test]
+fn a_marker_two_epochs_after_its_records_is_suspect() {
+    for report in both(&log(&[(0, None), (1, Some(false))])) {
+        assert_eq!(report.verdict(), 0);
+    }
+    for report in both(&log(&[(0, None), (2, Some(false))])) {
+        assert_eq!(report.verdict(), 2);
+        assert_eq!(report.json["findings"][0]["kind"], "suspect-marker");
+    }
+}
+
+#[test]
+fn two_transactions_with_one_marker_are_a_finding() {
+    for report in both(&log(&[(2, None), (3, None), (4, Some(false))])) {
+        assert_eq!(report.verdict(), 1);
+        assert_eq!(report.json["findings"][0]["kind"], "no-marker");
+    }
+}
+
+#[test]
+fn an_empty_log_is_inconclusive() {
+    assert_eq!(both(&[]).map(|it| it.verdict()), [2, 2]);
+}
+
+#[test]
+fn a_dumped_batch_with_a_wrong_checksum_is_not_evidence() {
+    let text = dump(&log(&[(0, None), (1, Some(true))]), false);
+    assert_eq!(
+        explain(&text.replacen("isvalid: true", "isvalid: false", 1)).verdict(),
+        2
+    );
+}
+
+#[test]
+fn transactions_over_many_partitions_conform() {
+    for (is_tv2, count) in [(false, 6), (false, 50), (true, 12), (true, 300)] {
+        let mut run = Run::new(is_tv2, count);
+        for commit in [true, false, true] {
+            run.write(&Vec::from_iter(0..count), 1, 1, false);
+            run.end(commit, false);
+        }
+        run.consume();
+        assert_eq!(run.validate().code, 0, "{count} partitions");
+    }
+}
+
+#[test]
+fn a_lost_response_in_each_transaction_stays_conclusive() {
+    for is_tv2 in [false, true] {
+        let mut run = Run::new(is_tv2, 1);
+        for round in 0..12 {
+            run.write(&[0], 1, 2, round % 2 == 0);
+            run.end(true, round % 2 == 1);
+        }
+        run.consume();
+        assert_eq!(run.validate().code, 0, "{is_tv2}");
+    }
+}
+
+#[test]
+fn a_zombies_rejected_batch_is_not_blamed_on_its_successor() {
+    let mut run = Run::new(false, 2);
+    run.write(&[1], 1, 1, false);
+    run.restart();
+    run.reject_zombie((7, 0), 1);
+    run.write(&[1], 1, 1, false);
+    run.end(true, false);
+    let report = run.validate();
+    assert_eq!((report.code, report.has("/warnings")), (0, false));
+}
+
+#[test]
+fn a_rejected_batch_that_is_served_is_a_violation() {
+    let mut run = Run::new(false, 1);
+    run.commit_rejected(0, 87);
+    run.consume();
+    let report = run.validate();
+    assert_eq!(
+        (report.code, report.mentions("but the log has it")),
+        (1, true)
+    );
+}
+
+#[test]
+fn a_commit_that_no_consumer_fetches_is_noted() {
+    let mut run = Run::new(true, 1);
+    run.write(&[0], 1, 1, false);
+    run.end(true, false);
+    assert_eq!(
+        run.validate().json["limitations"][0]["kind"],
+        "unfetched-records"
+    );
+}
+
+#[test]
+fn a_quoted_or_unknown_partition_does_not_make_a_transaction_hang() {
+    for arguments in [
+        "--topic \"orders\" --partition 0",
+        "--topic $TOPIC --partition 0",
+        "--topic orders --partition $p",
+        "--topic orders --partition 0\n$ kafka-transactions.sh describe-producers --topic orders --partition 1",
+    ] {
+        assert_eq!(
+            session(arguments, "orders-0").0.json["open"][0]["hangs"],
+            false,
+            "{arguments}"
+        );
+    }
+}
+
+#[test]
+fn a_marker_is_certainly_missing_only_if_no_segment_can_have_it() {
+    let log = log(&[(0, None), (1, Some(true)), (1, None), (2, Some(true))]);
+    let (first, last) = (segment(&log[..1]), segment(&log[2..]));
+    assert_eq!(audit(&[[&first[..], &last].concat()]).code, 1);
+    assert_eq!(audit(&[first, last]).code, 2);
+}
+
+#[test]
+fn a_producer_that_starts_again_after_expiry_repeats_no_batch() {
+    let log = log(&[(0, None), (0, Some(true)), (0, None), (0, Some(true))]);
+    let code = |delay| audit(&[segment(&log[..2]), later_segment(&log[2..], delay)]).code;
+    assert_eq!([code(0), code(90_000_000)], [1, 0]);
+    // A retry gets a new timestamp too if the broker sets it.
+    let text = dump(&log[..2], false) + &dump(&log[2..], false).replace("Time: 17", "Time: 18");
+    assert_eq!(explain(&text).verdict(), 0);
+    assert_eq!(
+        explain(&text.replace("CreateTime", "LogAppendTime")).verdict(),
+        2
+    );
+}
