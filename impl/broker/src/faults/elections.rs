@@ -5,6 +5,7 @@ use fencepost::group::{self, GroupCoordinator};
 use fencepost::partition::{Event, Partition, PartitionConfig, Role, Verifications};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
+use super::restart::recover_truncated;
 use crate::state::State;
 use crate::state::queue::Work;
 use crate::state::replicas::{Groups, Replicas};
@@ -133,11 +134,16 @@ fn lead(replica: &mut Partition, now: Timestamp) {
 /// A replica that has followed `leader`. Each fetch repeats one batch and carries a lagging high watermark, and is followed by a
 /// truncation that removes nothing.
 fn follower(config: PartitionConfig, leader: &Partition, now: Timestamp) -> Partition {
-    let mut replica = Partition::new(config);
+    // Deleted records cannot be fetched again.
+    let is_whole = leader.log().start_offset() == Offset::ZERO;
+    let mut replica = match is_whole {
+        true => Partition::new(config),
+        false => recover_truncated(config, leader),
+    };
     let leader_epoch = known(leader.role());
     replica.handle(Event::BecomeFollower { leader_epoch }, now);
-    let log = leader.log();
-    let batches: Vec<RecordBatch> = log.batches_from(log.start_offset()).cloned().collect();
+    let missing = leader.log().batches_from(replica.log().end_offset());
+    let batches: Vec<RecordBatch> = missing.cloned().collect();
     let mut had = 0;
     while had < batches.len() {
         let fetched = batches[had.saturating_sub(1)..batches.len().min(had + NEW)].to_vec();

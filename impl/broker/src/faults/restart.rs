@@ -6,9 +6,9 @@ use bytes::Bytes;
 use fencepost::batch::{RecordBatch, ScanEnd, scan};
 use fencepost::coordinator::{Coordinator, LogRecord};
 use fencepost::partition::{
-    AbortedIndex, AbortedTxn, Event, Partition, PartitionConfig, Snapshot, Stored,
+    AbortedIndex, AbortedTxn, Event, Partition, PartitionConfig, Recovery, Snapshot, Stored,
 };
-use fencepost::types::Timestamp;
+use fencepost::types::{Offset, Timestamp};
 use itertools::Itertools;
 
 use super::aborted_index;
@@ -42,7 +42,10 @@ pub(super) fn restart(state: &mut State, injector: &mut Injector, is_clean: bool
     *txn_log = TxnLog::new(replicas, txn_log.coordinator_epoch);
     let leader_epoch = topics.leader_epoch;
     for replica in topics.partitions_mut() {
-        *replica = recover(config, stored(replica, is_clean));
+        *replica = match replica.log().start_offset() == Offset::ZERO {
+            true => recover(config, stored(replica, is_clean)),
+            false => recover_truncated(config, replica),
+        };
         replica.handle(Event::BecomeLeader { leader_epoch }, state.timers.now());
     }
     let replicas = groups
@@ -110,6 +113,25 @@ fn recover(config: PartitionConfig, stored: Option<Stored>) -> Partition {
     stored
         .and_then(|stored| Partition::recover(config, stored).ok())
         .unwrap_or_else(|| Partition::new(config))
+}
+
+/// Deleted records cannot be replayed, so the state comes from a checkpoint even after a crash, as it does from a disk.
+pub(super) fn recover_truncated(config: PartitionConfig, of: &Partition) -> Partition {
+    let (checkpoint, start) = (of.checkpoint(), of.log().start_offset());
+    let batches = of.log().batches_from(start).cloned().collect_vec();
+    if batches.is_empty() {
+        return Recovery::begin(config, checkpoint).finish();
+    }
+    let stored = Stored {
+        batches,
+        snapshot: checkpoint.snapshot,
+        aborted: checkpoint.aborted,
+        high_watermark: checkpoint.high_watermark,
+    };
+    let mut replica = recover(config, Some(stored));
+    // The log may start inside its first batch. An unreadable log has come up empty, and stays so.
+    let _ = replica.advance_log_start(start);
+    replica
 }
 
 /// Compacts the non-transactional batches of one record.
