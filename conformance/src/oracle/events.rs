@@ -40,9 +40,16 @@ impl Oracle {
                 .budgets
                 .with(Fault::CoordinatorCrash, 1)
                 .with(Fault::Restart, partitions);
-            actions
+            let committed = state.group.as_ref().map(|it| it.committed);
+            let mut after = actions
                 .iter()
-                .try_fold(state, |state, action| world.take(&state, action))
+                .try_fold(state, |state, action| world.take(&state, action))?;
+            if self.has_plain_commit
+                && let Some((group, committed)) = after.group.as_mut().zip(committed)
+            {
+                group.committed = committed;
+            }
+            Some(after)
         });
         self.states = restarted.collect();
     }
@@ -120,6 +127,7 @@ impl Oracle {
 
     /// A plain OffsetCommit of the group, which the model has no message for.
     pub(crate) fn commit_plainly(&mut self, offset: u8) {
+        self.has_plain_commit = true;
         for state in &mut self.states {
             if let Some(group) = state.group.as_mut() {
                 group.committed = Payload(offset);

@@ -60,6 +60,8 @@ pub(crate) struct Oracle {
     bound: BTreeMap<ProducerId, i64>,
     number: u8,
     held: Held,
+    /// Whether the group's offset has changed outside a transaction, which the model's log does not record.
+    has_plain_commit: bool,
 }
 
 impl Oracle {
@@ -79,6 +81,7 @@ impl Oracle {
             bound: BTreeMap::new(),
             number: 0,
             held: Held::Nothing,
+            has_plain_commit: false,
         }
     }
 

@@ -63,7 +63,7 @@ pub const MUTATION: [InProcessRun; 13] = [
     whole(TransactionVersion::V2, Level::Admin),
     whole(TransactionVersion::V2, Level::TwoPhase),
     InProcessRun {
-        walked: 600,
+        walked: 1200,
         ..whole(TransactionVersion::V2, Level::Fault)
     },
     InProcessRun {
@@ -84,7 +84,7 @@ pub const MUTATION: [InProcessRun; 13] = [
     whole(TransactionVersion::V1, Level::Admin),
     whole(TransactionVersion::V1, Level::TwoPhase),
     InProcessRun {
-        walked: 600,
+        walked: 1200,
         ..whole(TransactionVersion::V1, Level::Fault)
     },
     InProcessRun {

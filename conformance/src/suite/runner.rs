@@ -132,6 +132,7 @@ pub(super) fn run_cases(
             .clone()
             .unwrap_or_else(|| rules_of(answer.transaction_version())),
         judge: options.judge.clone(),
+        verifications: Default::default(),
     };
     let begun = Instant::now();
     let watchdog = Watchdog::new(at_once);

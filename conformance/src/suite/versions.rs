@@ -3,7 +3,7 @@
 use fencepost_wire::VersionRange;
 
 /// The lowest version that has the same semantics as `version`, apart from error codes.
-pub(super) const fn lowest_alike(key: i16, version: i16) -> i16 {
+const fn lowest_alike(key: i16, version: i16) -> i16 {
     match (key, version) {
         // Produce, until it adds its partition by itself.
         (0, 3..=11) => 3,

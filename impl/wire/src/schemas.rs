@@ -31,6 +31,7 @@ pub(crate) fn response_shape(api_key: i16, version: i16) -> Option<&'static Shap
         18 => &API_VERSIONS,
         19 => &CREATE_TOPICS,
         20 => &DELETE_TOPICS,
+        21 => &DELETE_RECORDS,
         22 => &INIT_PRODUCER_ID,
         24 if version <= 3 => &ADD_PARTITIONS_TO_TXN,
         24 => &ADD_PARTITIONS_TO_TXN_BATCHED,
@@ -291,6 +292,14 @@ static DELETE_TOPICS: Shape = Shape {
             INT16,
             Field::since(5, Text),
         ])),
+    ],
+};
+
+static DELETE_RECORDS: Shape = Shape {
+    flexible_from: 2,
+    fields: &[
+        INT32,
+        Field::always(Array(&[TEXT, Field::always(Array(&[INT32, INT64, INT16]))])),
     ],
 };
 

@@ -1,6 +1,7 @@
 //! What the runner fixes for every case.
 
 use std::collections::BTreeMap;
+use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
 use fencepost_spec::rules::Rules;
@@ -28,6 +29,8 @@ pub(crate) struct RunConfig {
     pub rules: Rules,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
+    /// Concurrent walks hold it during requests that a leader may verify.
+    pub verifications: Arc<RwLock<()>>,
 }
 
 impl RunConfig {

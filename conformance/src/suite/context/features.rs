@@ -6,15 +6,13 @@ use std::ops::RangeInclusive;
 use fencepost_wire::VersionRange;
 
 use super::outcome::Stop;
-use crate::suite::versions::{lowest_alike, negotiate};
+use crate::suite::versions::negotiate;
 
 /// The broker's API versions and the cluster's finalized `transaction.version`.
 #[derive(Debug)]
 pub(crate) struct Features {
     apis: BTreeMap<i16, VersionRange>,
     transaction_version: i16,
-    /// The version that is sent in place of each of these.
-    preferred: BTreeMap<(i16, i16), i16>,
 }
 
 impl Features {
@@ -22,24 +20,15 @@ impl Features {
         Self {
             apis,
             transaction_version,
-            preferred: BTreeMap::new(),
         }
     }
 
-    /// From now on, sends the version that `choose` picks among those with the same rules as `version`, as an older client would.
-    pub(crate) fn prefer_alike(
-        &mut self,
-        key: i16,
-        version: i16,
-        choose: impl FnOnce(RangeInclusive<i16>) -> i16,
-    ) {
-        if let Some(range) = self.apis.get(&key)
-            && let Some(highest) = negotiate(key, version, *range)
-        {
-            let lowest = lowest_alike(key, version).max(range.min);
-            self.preferred
-                .insert((key, version), choose(lowest..=highest));
-        }
+    /// Those of `versions` that the broker supports.
+    pub(crate) fn supported(&self, key: i16, versions: RangeInclusive<i16>) -> Vec<i16> {
+        let range = self.apis.get(&key);
+        let is_supported =
+            |version: &i16| range.is_some_and(|it| (it.min..=it.max).contains(version));
+        versions.filter(is_supported).collect()
     }
 
     /// True on a cluster whose finalized `transaction.version` is 2.
@@ -65,14 +54,11 @@ impl Features {
         let Some(range) = self.apis.get(&key) else {
             return Err(Stop::Skip(format!("the broker does not support {name}")));
         };
-        let preferred = self.preferred.get(&(key, version)).copied();
-        preferred
-            .or_else(|| negotiate(key, version, *range))
-            .ok_or_else(|| {
-                Stop::Skip(format!(
-                    "{name} v{version} is required, but the broker supports {} to {}",
-                    range.min, range.max
-                ))
-            })
+        negotiate(key, version, *range).ok_or_else(|| {
+            Stop::Skip(format!(
+                "{name} v{version} is required, but the broker supports {} to {}",
+                range.min, range.max
+            ))
+        })
     }
 }

@@ -15,6 +15,7 @@ mod topics;
 mod transcript;
 
 use std::collections::BTreeSet;
+use std::sync::{Arc, RwLock};
 use std::time::{Duration, Instant};
 
 use fencepost_spec::coverage::Cell;
@@ -60,6 +61,7 @@ pub(super) struct TestContext {
     pub group: Group,
     pub faults: Faults,
     pub transcript: Transcript,
+    pub verifications: Arc<RwLock<()>>,
     mode: SendMode,
     cells: BTreeSet<Cell>,
 }
@@ -93,6 +95,7 @@ impl TestContext {
             group: Group::new(&name),
             faults: Faults::new(config.judge.clone()),
             transcript: Transcript::default(),
+            verifications: Arc::clone(&config.verifications),
             mode: SendMode::Retrying,
             cells: BTreeSet::new(),
         }
@@ -288,6 +291,14 @@ impl TestContext {
         } else {
             Err(Stop::Wrong(format!("{request}: {answer}")))
         }
+    }
+
+    /// Adds an event without a response to the transcript.
+    pub(super) fn note(&mut self, event: String) {
+        self.transcript.push(Exchange {
+            request: event,
+            ..Exchange::default()
+        });
     }
 
     /// A step that the model has no cell for: the response is one of those written in the case.

@@ -13,6 +13,7 @@ pub(crate) struct Topics {
     name: String,
     /// The partition that requests name, 0 or 1.
     partition: u8,
+    log_starts: [i64; 2],
     others: Vec<String>,
     /// Topics that the group coordinator may not know yet.
     unpropagated: Vec<String>,
@@ -24,6 +25,7 @@ impl Topics {
         Self {
             name: name.to_owned(),
             partition: 0,
+            log_starts: [0; 2],
             others: Vec::new(),
             unpropagated: vec![name.to_owned()],
             names: BTreeMap::new(),
@@ -48,6 +50,16 @@ impl Topics {
     /// The selected partition.
     pub(crate) fn partition(&self) -> TopicPartition {
         TopicPartition::new(&self.name, i32::from(self.partition))
+    }
+
+    /// The log start offset of the selected partition.
+    pub(crate) fn log_start(&self) -> i64 {
+        self.log_starts[usize::from(self.partition)]
+    }
+
+    /// Records a DeleteRecords for the selected partition.
+    pub(crate) fn delete_below(&mut self, offset: i64) {
+        self.log_starts[usize::from(self.partition)] = self.log_start().max(offset);
     }
 
     /// Records a created topic, and whether the next heartbeat must wait until the group coordinator knows it.

@@ -1,6 +1,7 @@
 //! Compares Fetch and describe responses with the model's state.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use fencepost_spec::partition::{RecordKind, read_committed_view};
 use fencepost_spec::types::{Offset, TransactionResult};
@@ -10,7 +11,7 @@ use fencepost_wire::{
 };
 
 use crate::suite::context::format::{letter, producer_text};
-use crate::suite::context::{Outcome, TestContext};
+use crate::suite::context::{Outcome, Stop, TestContext};
 
 /// Bounds a Fetch loop, far above what a case needs.
 const MAX_FETCHES: usize = 200;
@@ -18,11 +19,57 @@ const MAX_FETCHES: usize = 200;
 /// Fetches the active partition at both levels and compares the log, its bounds, the aborted
 /// list and what a read_committed consumer delivers.
 pub(crate) fn log(s: &mut TestContext) -> Outcome {
-    let partition = s.topics.partition();
+    read_log(s).map(drop)
+}
+
+/// A partition that agrees with the model.
+pub(crate) struct PartitionLog {
+    pub start: i64,
+    pub stable: i64,
+    pub end: i64,
+    batches: Vec<BatchView>,
+    /// Producer IDs and first offsets, in ascending order.
+    aborted: Vec<(i64, i64)>,
+}
+
+impl PartitionLog {
+    /// Whether a fetch may begin at this offset.
+    pub(crate) fn contains(&self, offset: i64) -> bool {
+        (self.start..=self.end).contains(&offset)
+    }
+
+    pub(crate) const fn end_for(&self, level: IsolationLevel) -> i64 {
+        match level {
+            IsolationLevel::ReadUncommitted => self.end,
+            IsolationLevel::ReadCommitted => self.stable,
+        }
+    }
+
+    /// The batches that a fetch from this offset may return.
+    pub(crate) fn readable(&self, from: i64, level: IsolationLevel) -> &[BatchView] {
+        let index = |offset| self.batches.partition_point(|it| it.last_offset < offset);
+        let batches = self.batches.get(index(from)..index(self.end_for(level)));
+        batches.filter(|_| self.contains(from)).unwrap_or_default()
+    }
+
+    /// The aborted transactions that overlap these offsets, both included.
+    pub(crate) fn aborted_between(&self, from: i64, to: i64) -> Vec<(i64, i64)> {
+        let overlaps = |(producer, first): &(i64, i64)| {
+            let mut markers = self.batches.iter().filter(|it| it.control.is_some());
+            let marker = markers.find(|it| it.producer.id == *producer && it.base_offset > *first);
+            *first <= to && marker.is_some_and(|it| it.base_offset >= from)
+        };
+        self.aborted.iter().copied().filter(overlaps).collect()
+    }
+}
+
+/// As [`log`], and returns what it has read.
+pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
+    let (partition, start) = (s.topics.partition(), s.topics.log_start());
     let leader = s.router.leader(&partition)?;
     let (_, stable) = leader.latest_offset(&partition, IsolationLevel::ReadCommitted)?;
-    let all = fetch_all(leader, &partition, IsolationLevel::ReadUncommitted)?;
-    let committed = fetch_all(leader, &partition, IsolationLevel::ReadCommitted)?;
+    let all = fetch_all(leader, &partition, start, IsolationLevel::ReadUncommitted)?;
+    let committed = fetch_all(leader, &partition, start, IsolationLevel::ReadCommitted)?;
     let answer = format!(
         "{} hw {} lso {stable} {} aborted [{}] delivered [{}]",
         log_text(&all.batches, |id| name_of(s, id)),
@@ -32,13 +79,21 @@ pub(crate) fn log(s: &mut TestContext) -> Outcome {
         } else {
             "Fetch and ListOffsets differ"
         },
-        aborted_text(&committed.aborted, stable, |id| name_of(s, id)),
+        aborted_text(&committed.aborted, start..stable, |id| name_of(s, id)),
         delivered(&committed).join(" ")
     );
     let at = usize::from(s.topics.index());
     let request = format!("Fetch and ListOffsets, both levels, partition {at}");
     let rule = "KIP-98: last stable offset, aborted list, read_committed";
-    s.compare(&request, &answer, |state| partition_text(state, at), rule)
+    let shows = |state: &State| partition_text(state, at, Offset(start as u8));
+    s.compare(&request, &answer, shows, rule)?;
+    Ok(PartitionLog {
+        start,
+        stable,
+        end: all.high_watermark,
+        batches: all.batches,
+        aborted: committed.aborted,
+    })
 }
 
 /// DescribeTransactions of the active ID. It is skipped if unsupported, because most cases do not depend on it.
@@ -166,12 +221,13 @@ struct Fetched {
 fn fetch_all(
     leader: &mut Connection,
     partition: &TopicPartition,
+    start: i64,
     level: IsolationLevel,
 ) -> Result<Fetched, WireError> {
     let mut batches: Vec<BatchView> = Vec::new();
     let mut aborted = BTreeSet::new();
     for _ in 0..MAX_FETCHES {
-        let from = batches.last().map_or(0, |batch| batch.last_offset + 1);
+        let from = batches.last().map_or(start, |batch| batch.last_offset + 1);
         let answer = leader.fetch(partition, from, level)?;
         if answer.error != fencepost_wire::ErrorCode::NONE {
             return Err(WireError::Malformed(format!("Fetch: {}", answer.error)));
@@ -215,10 +271,14 @@ fn log_text(batches: &[BatchView], name: impl Fn(i64) -> String) -> String {
 }
 
 /// The aborted list below the last stable offset. Brokers may list later entries, which consumers never reach.
-fn aborted_text(aborted: &[(i64, i64)], stable: i64, name: impl Fn(i64) -> String) -> String {
+fn aborted_text(
+    aborted: &[(i64, i64)],
+    readable: Range<i64>,
+    name: impl Fn(i64) -> String,
+) -> String {
     let mut words: Vec<String> = aborted
         .iter()
-        .filter(|(_, first)| *first < stable)
+        .filter(|(_, first)| *first < readable.end && !readable.is_empty())
         .map(|(producer, first)| format!("{first} {}", name(*producer)))
         .collect();
     words.sort();
@@ -257,12 +317,11 @@ fn delivered(fetched: &Fetched) -> Vec<String> {
 }
 
 /// The model's partition in the same format.
-fn partition_text(state: &State, at: usize) -> String {
+fn partition_text(state: &State, at: usize, start: Offset) -> String {
     let partition = &state.partitions[at];
     let stable = partition.last_stable_offset();
-    let log: Vec<String> = partition
-        .log
-        .iter()
+    let retained = || partition.log.iter().filter(|record| record.offset >= start);
+    let log: Vec<String> = retained()
         .map(|record| {
             let kind = match record.kind {
                 RecordKind::Marker(TransactionResult::Commit) => 'C',
@@ -278,13 +337,14 @@ fn partition_text(state: &State, at: usize) -> String {
             )
         })
         .collect();
-    let listed = partition.aborted_in(Offset(0), stable);
+    let listed = partition.aborted_in(start, stable);
     let mut aborted: Vec<String> = listed
         .iter()
+        .filter(|_| start < stable)
         .map(|it| format!("{} {}", it.first.0, letter(it.producer_id)))
         .collect();
     aborted.sort();
-    let below = partition.log.iter().filter(|record| record.offset < stable);
+    let below = retained().filter(|record| record.offset < stable);
     let values: Vec<String> = read_committed_view(below, &listed)
         .iter()
         .map(|record| record.payload.0.to_string())

@@ -10,6 +10,8 @@ use crate::oracle::OFFSETS;
 use crate::suite::context::format::pair;
 use crate::suite::context::{Observed, Outcome, Stop, TestContext};
 
+const DEFAULT_TIMEOUT_MS: i32 = wire::InitProducerId::plain("").timeout_ms;
+
 /// InitProducerId without an expected epoch, in the highest plain version.
 pub(crate) fn init(s: &mut TestContext) -> Result<Option<Identity>, Stop> {
     init_version(s, 4, None)
@@ -29,6 +31,16 @@ pub(crate) fn init_version(
     version: i16,
     expected: Option<Identity>,
 ) -> Result<Option<Identity>, Stop> {
+    init_timed(s, version, expected, DEFAULT_TIMEOUT_MS)
+}
+
+/// The same with a transaction timeout that the broker accepts.
+pub(crate) fn init_timed(
+    s: &mut TestContext,
+    version: i16,
+    expected: Option<Identity>,
+    timeout_ms: i32,
+) -> Result<Option<Identity>, Stop> {
     s.features.require(22, "InitProducerId", version)?;
     let message = Message::InitProducerId(message::InitProducerId {
         expected,
@@ -37,11 +49,19 @@ pub(crate) fn init_version(
     let sent = expected.map_or(Producer::NONE, |it| s.wire(it));
     let id = s.producers.id();
     let expecting = expected.map_or(String::new(), |it| format!(" expecting {}", pair(it)));
-    let request = format!("InitProducerId v{version}{expecting}");
+    let timeout = match timeout_ms {
+        DEFAULT_TIMEOUT_MS => String::new(),
+        _ => format!(", timeout {timeout_ms} ms"),
+    };
+    let request = format!("InitProducerId v{version}{expecting}{timeout}");
+    let init = wire::InitProducerId {
+        timeout_ms,
+        ..wire::InitProducerId::plain(&id).expecting(sent)
+    };
     let observed = s.check(&request, &message, fenced_below(version, 4), |router| {
         let answer = router
             .coordinator(CoordinatorKey::Transaction(&id))?
-            .init_producer_id(version, wire::InitProducerId::plain(&id).expecting(sent))?;
+            .init_producer_id(version, init)?;
         Ok(Observed {
             producer: answer.producer,
             ..Observed::error(answer.error)
@@ -185,6 +205,16 @@ pub(crate) fn init_rejected(
 
 /// AddPartitionsToTxn as clients send it, v0 to v3.
 pub(crate) fn add(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
+    check_add(s, version, who, None)
+}
+
+/// The same, unless a batched request has already returned a result for the active partition. A retry is sent alone.
+pub(crate) fn check_add(
+    s: &mut TestContext,
+    version: i16,
+    who: Identity,
+    mut received: Option<ErrorCode>,
+) -> Outcome {
     let version = s.features.require(24, "AddPartitionsToTxn", version)?;
     let message = Message::AddPartitionsToTxn(addition(s, who, PartitionIndex(s.topics.index())));
     let (id, sent, partition) = (s.producers.id(), s.wire(who), s.topics.partition());
@@ -194,6 +224,9 @@ pub(crate) fn add(s: &mut TestContext, version: i16, who: Identity) -> Outcome {
         s.topics.index()
     );
     s.check(&request, &message, fenced_below(version, 2), |router| {
+        if let Some(error) = received.take() {
+            return Ok(Observed::error(error));
+        }
         let errors = router
             .coordinator(CoordinatorKey::Transaction(&id))?
             .add_partitions_to_txn(version, &id, sent, std::slice::from_ref(&partition))?;

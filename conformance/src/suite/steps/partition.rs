@@ -3,7 +3,7 @@
 use fencepost_spec::error_code::ErrorCode as ModelError;
 use fencepost_spec::message::{self, Message};
 use fencepost_spec::types::*;
-use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Marker, timed_out};
+use fencepost_wire::{Batch, ErrorCode, IsolationLevel, Marker, TopicPartition, timed_out};
 
 use super::coordinator::on_wire;
 use crate::oracle::OUR_ROUND;
@@ -52,48 +52,91 @@ fn produce_batch(
             "Produce v12 cannot add its partition at transaction.version 0".to_owned(),
         ));
     }
-    let payload = s.producers.next_payload();
-    let message = Message::Produce(message::Produce {
-        correlation: s.oracle.correlation(),
-        transactional_id: transactional.then_some(s.producers.model_id()),
-        identity: who,
-        partition: PartitionIndex(s.topics.index()),
-        sequence: Sequence(sequence),
-        transactional,
-        version: if version >= 12 {
-            TransactionVersion::Tv2
+    Write::new(s, version, who, sequence, transactional).check(s, None)
+}
+
+/// A batch of one record, for the broker and for the model.
+pub(crate) struct Write {
+    pub batch: Batch,
+    version: i16,
+    partition: TopicPartition,
+    message: Message,
+    description: String,
+}
+
+impl Write {
+    /// For the active ID and partition.
+    pub(crate) fn new(
+        s: &mut TestContext,
+        version: i16,
+        who: Identity,
+        sequence: i32,
+        transactional: bool,
+    ) -> Self {
+        let payload = s.producers.next_payload();
+        let message = Message::Produce(message::Produce {
+            correlation: s.oracle.correlation(),
+            transactional_id: transactional.then_some(s.producers.model_id()),
+            identity: who,
+            partition: PartitionIndex(s.topics.index()),
+            sequence: Sequence(sequence),
+            transactional,
+            version: if version >= 12 {
+                TransactionVersion::Tv2
+            } else {
+                TransactionVersion::Tv1
+            },
+            payload: Payload(payload),
+            ghost: Ghost::NONE,
+        });
+        let batch = Batch {
+            transactional,
+            ..Batch::transactional(s.wire(who), sequence, &payload.to_string())
+        };
+
+        let plain = if transactional {
+            ""
         } else {
-            TransactionVersion::Tv1
-        },
-        payload: Payload(payload),
-        ghost: Ghost::NONE,
-    });
-    let batch = Batch {
-        transactional,
-        ..Batch::transactional(s.wire(who), sequence, &payload.to_string())
-    };
-    let (id, partition) = (s.producers.id(), s.topics.partition());
-    let plain = if transactional {
-        ""
-    } else {
-        " not transactional"
-    };
-    let request = format!(
-        "Produce v{version} {} sequence {sequence}{plain} partition {}",
-        pair(who),
-        s.topics.index()
-    );
-    s.check(&request, &message, abortable_since(version, 11), |router| {
-        let id = transactional.then_some(id.as_str());
-        let answer = router
-            .leader(&partition)?
-            .produce(version, id, &partition, &batch)?;
-        Ok(Observed {
-            offset: answer.base_offset,
-            ..Observed::error(answer.error)
-        })
-    })?;
-    Ok(())
+            " not transactional"
+        };
+        let description = format!(
+            "Produce v{version} {} sequence {sequence}{plain} partition {}",
+            pair(who),
+            s.topics.index()
+        );
+        Self {
+            batch,
+            version,
+            partition: s.topics.partition(),
+            message,
+            description,
+        }
+    }
+
+    /// Sends the batch, unless a batched request has already returned its result. A retry is sent alone.
+    pub(crate) fn check(&self, s: &mut TestContext, mut received: Option<Observed>) -> Outcome {
+        let id = self.batch.transactional.then(|| s.producers.id());
+        // Version 13 differs only in its topic IDs.
+        let version = self.version.min(12);
+        s.check(
+            &self.description,
+            &self.message,
+            abortable_since(version, 11),
+            |router| {
+                if let Some(observed) = received.take() {
+                    return Ok(observed);
+                }
+                let leader = router.leader(&self.partition)?;
+                let response =
+                    leader.produce(version, id.as_deref(), &self.partition, &self.batch)?;
+                Ok(Observed {
+                    offset: response.base_offset,
+                    ..Observed::error(response.error)
+                })
+            },
+        )?;
+        Ok(())
+    }
 }
 
 /// WriteTxnMarkers, as a coordinator of `coordinator_epoch` (below 200) sends it.

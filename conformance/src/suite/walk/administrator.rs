@@ -1,0 +1,145 @@
+//! Administration between a walk's requests. The broker must have no internal step left.
+
+use fencepost_spec::types::Payload;
+use fencepost_storage::Random;
+use fencepost_wire::{CoordinatorKey, ErrorCode};
+use kafka_protocol::messages::DeleteRecordsRequest;
+use kafka_protocol::messages::delete_records_request::{
+    DeleteRecordsPartition, DeleteRecordsTopic,
+};
+
+use super::client::Client;
+use super::{shuffled, topic_name};
+use crate::suite::context::{Outcome, TRANSIENT, TestContext};
+use crate::suite::steps::group;
+
+pub(super) struct Administrator {
+    partitions: i32,
+}
+
+impl Administrator {
+    pub(super) const fn new() -> Self {
+        Self { partitions: 2 }
+    }
+
+    /// A request that the broker does not support is left out.
+    pub(super) fn act(
+        &mut self,
+        s: &mut TestContext,
+        client: &mut Client,
+        random: &mut Random,
+    ) -> Outcome {
+        match random.below(10) {
+            0..5 => delete_records(s, client, random),
+            5 => self.grow_topic(s),
+            _ => change_offset(s, random),
+        }
+    }
+
+    /// New partitions do not affect the others.
+    fn grow_topic(&mut self, s: &mut TestContext) -> Outcome {
+        // An automatically created topic has an unknown number of partitions.
+        if s.features.require(37, "", 3).is_err() || s.features.require(19, "", 5).is_err() {
+            return Ok(());
+        }
+        self.partitions += 1;
+        let error = s
+            .router
+            .any()?
+            .grow_topic(s.topics.name(), self.partitions)?;
+        let request = format!("CreatePartitions v3 to {}", self.partitions);
+        s.expect(&request, &error.to_string(), &["NONE"], "KIP-195")
+    }
+}
+
+/// Deletes records of both partitions, up to the last stable offset at most. Producer state and aborted transactions must survive.
+fn delete_records(s: &mut TestContext, client: &mut Client, random: &mut Random) -> Outcome {
+    let order = shuffled(random, vec![0, 1]).into_iter();
+    let parts = Vec::from_iter(order.map(|index: u8| {
+        let state = s.oracle.any_state();
+        let stable = state.map_or(0, |it| {
+            it.partitions[usize::from(index)].last_stable_offset().0
+        });
+        (index, random.below(u64::from(stable) + 1) as i64)
+    }));
+    let Some(version) = client.version(s, 21, 0..=2) else {
+        return Ok(());
+    };
+    let partitions = parts.iter().map(|(index, offset)| {
+        DeleteRecordsPartition::default()
+            .with_partition_index((*index).into())
+            .with_offset(*offset)
+    });
+    let topic = DeleteRecordsTopic::default()
+        .with_name(topic_name(s))
+        .with_partitions(partitions.collect());
+    let request = DeleteRecordsRequest::default()
+        .with_topics(vec![topic])
+        .with_timeout_ms(10_000);
+    let leader = s.router.leader(&s.topics.partition())?;
+    let topics = leader.call(version, &request)?.topics.into_iter();
+    let results = Vec::from_iter(topics.flat_map(|it| it.partitions));
+    for (index, offset) in parts {
+        let result = results
+            .iter()
+            .find(|it| it.partition_index == i32::from(index));
+        if result.is_some_and(|it| TRANSIENT.contains(&it.error_code)) {
+            continue;
+        }
+        s.topics.select(index);
+        s.topics.delete_below(offset);
+        let response = result.map_or("no result".to_owned(), |it| {
+            format!(
+                "{} low watermark {}",
+                ErrorCode(it.error_code),
+                it.low_watermark
+            )
+        });
+        let expected = format!("NONE low watermark {}", s.topics.log_start());
+        let request = format!("DeleteRecords v{version} partition {index} below {offset}");
+        s.expect(&request, &response, &[&expected], "KIP-107")?;
+    }
+    Ok(())
+}
+
+/// Resets or deletes the group's offset, unless one is pending: the model does not order the two.
+fn change_offset(s: &mut TestContext, random: &mut Random) -> Outcome {
+    let (choice, offset) = (random.below(3), 100 + random.below(100) as u8);
+    let state = s.oracle.any_state();
+    let stored = state
+        .and_then(|it| it.group.as_deref().cloned())
+        .unwrap_or_default();
+    if !stored.staged.is_empty() {
+        return Ok(());
+    }
+    s.topics.select(0);
+    let (id, partition) = (s.group.id(), s.topics.partition());
+    let supports = |key, version| s.features.require(key, "", version).is_ok();
+    let key = CoordinatorKey::Group(&id);
+    let (request, error) = match choice {
+        _ if stored.committed == Payload(0) || choice == 0 => {
+            if supports(8, 7) {
+                group::offset_commit(s, offset)?;
+            }
+            return group::fetch_offset(s, true);
+        }
+        1 if supports(47, 0) => {
+            let coordinator = s.router.coordinator(key)?;
+            (
+                "OffsetDelete v0",
+                coordinator.offset_delete(&id, &partition)?,
+            )
+        }
+        2 if supports(42, 1) => (
+            "DeleteGroups",
+            s.router.coordinator(key)?.delete_group(&id)?,
+        ),
+        _ => return Ok(()),
+    };
+    if TRANSIENT.contains(&error.0) {
+        return Ok(());
+    }
+    s.expect(request, &error.to_string(), &["NONE"], "KIP-229, KIP-496")?;
+    s.oracle.commit_plainly(0);
+    group::fetch_offset(s, true)
+}
