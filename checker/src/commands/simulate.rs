@@ -299,6 +299,14 @@ mod tests {
         assert_eq!(json["violations"], serde_json::json!([]));
     }
 
+    /// The seed loses acknowledged writes, as `fsync=never` allows. The model has no such step.
+    #[test]
+    fn validation_ends_at_a_power_loss_without_fsync() {
+        let (seed, _) = one(7_700_000_000, 1);
+        assert!(seed.counts.power_losses > 0 && seed.judged.judged > 0);
+        assert_eq!(seed.violations, []);
+    }
+
     #[test]
     fn a_single_node_report_counts_faults_and_commits() {
         let report = report(0, 12, 1, Pace::of(false)).expect("the simulation runs");

@@ -177,8 +177,11 @@ pub fn explain(plan: &Plan, property: &str, simulate: impl Fn(&Plan) -> Outcome)
 
 #[cfg(test)]
 mod tests {
+    use fencepost_broker::node::{Position, Unwatched, Watch};
+    use fencepost_storage::Fsync::{Group, Never};
+
     use super::*;
-    use crate::{Coverage, CoverageItems};
+    use crate::{Coverage, CoverageItems, Fault, FaultKind, Observer};
 
     #[test]
     fn a_seed_determines_the_run() {
@@ -189,6 +192,39 @@ mod tests {
                 (second.history, second.coverage),
                 "seed {seed}"
             );
+        }
+    }
+
+    /// Reports a violation from the start of a process on.
+    #[derive(Debug)]
+    struct FailsAtStart(u32);
+
+    impl Observer for FailsAtStart {
+        fn begins(&mut self, _: Position) -> Box<dyn Watch> {
+            self.0 = self.0.saturating_sub(1);
+            Box::new(Unwatched)
+        }
+
+        fn appended(&mut self, _: Position) {}
+
+        fn written(&mut self, _: Position) {}
+
+        fn refused(&self) -> Option<String> {
+            (self.0 == 0).then(String::new)
+        }
+    }
+
+    #[test]
+    fn an_observer_counts_only_until_a_power_loss_without_fsync() {
+        for (fsync, start, violations) in [(Never, 1, 1), (Never, 2, 0), (Group, 2, 1)] {
+            let mut plan = Plan::new(0);
+            plan.workload.fsync = fsync;
+            plan.workload.faults = vec![Fault {
+                at: Duration::from_millis(500),
+                kind: FaultKind::PowerLoss,
+            }];
+            let outcome = simulate(&plan, Some(Rc::new(RefCell::new(FailsAtStart(start)))));
+            assert_eq!(outcome.violations.len(), violations, "{fsync:?} {start}");
         }
     }
 

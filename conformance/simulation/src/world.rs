@@ -63,6 +63,8 @@ pub(crate) struct World {
     frozen_until: Duration,
     /// Whether the broker has stopped for a corrupt file, as it may.
     has_stopped: bool,
+    /// The observer's verdict before a power loss with `fsync=never`. Afterwards it expects writes that may be lost.
+    observed_before_loss: Option<String>,
 }
 
 impl World {
@@ -89,6 +91,7 @@ impl World {
             term: 0,
             frozen_until: Duration::ZERO,
             has_stopped: false,
+            observed_before_loss: None,
         }
     }
 
@@ -165,7 +168,9 @@ impl World {
         let mut violations = history::check(&history);
         violations.extend(self.refused.take());
         let mut counts = self.machine.counts;
+        let mut observed = self.observer.borrow().refused();
         if self.plan.fsync == Fsync::Never && counts.power_losses > 0 {
+            observed = self.observed_before_loss;
             let is_promised = |it: &Violation| {
                 matches!(
                     it.property,
@@ -174,7 +179,7 @@ impl World {
             };
             violations.retain(is_promised);
         }
-        violations.extend(self.observer.borrow().refused().map(|says| Violation {
+        violations.extend(observed.map(|says| Violation {
             property: Property::NotInModel,
             says,
         }));
@@ -412,6 +417,9 @@ impl World {
             Ending::Killed => "kill",
             Ending::PowerLoss => "power-loss",
         });
+        if self.machine.counts.power_losses == 0 {
+            self.observed_before_loss = self.observer.borrow().refused();
+        }
         let ended = self.machine.end(how);
         let away = Duration::from_micros(1000 + self.random.below(AWAY_MICROS));
         let mut shared = self.shared.borrow_mut();
