@@ -120,7 +120,8 @@ impl Connection {
     ) -> Result<T, Cut> {
         let response = self.receive(sent, decode).await;
         if response.is_err() {
-            self.refresh_metadata().await;
+            // As real clients do, it backs off from the node that has failed.
+            self.refresh_metadata_except(Some(self.node)).await;
         }
         response
     }
@@ -152,11 +153,16 @@ impl Connection {
 
     /// Sends Metadata to a random node of the cluster.
     pub(super) async fn refresh_metadata(&self) {
+        self.refresh_metadata_except(None).await;
+    }
+
+    async fn refresh_metadata_except(&self, failed: Option<i32>) {
         let context = &self.context;
         let Some(nodes) = context.shared.borrow().leaders.as_ref().map(|it| it.nodes) else {
             return;
         };
-        let connection = Self::to(context, 1 + context.below(nodes as u64) as i32);
+        let nodes = Vec::from_iter((1..=nodes).filter(|it| Some(*it) != failed));
+        let connection = Self::to(context, nodes[context.below(nodes.len() as u64) as usize]);
         let request = MetadataRequest::default().with_topics(None);
         let sent = connection.send(CLIENT.encode(12, &request));
         let decode = |frame| decode::<MetadataRequest>(12, frame);
