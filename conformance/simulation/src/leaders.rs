@@ -19,6 +19,8 @@ pub(crate) struct Leaders {
     /// Node IDs run from 1 to this.
     pub(crate) nodes: i32,
     terms: BTreeMap<u64, Term>,
+    /// The leader that DescribeQuorum has reported for each term. It may not be serving yet.
+    described: BTreeMap<u64, i32>,
     /// The first violation: a property's name and the evidence.
     pub(crate) violation: Option<(&'static str, String)>,
 }
@@ -28,6 +30,7 @@ impl Leaders {
         Self {
             nodes,
             terms: BTreeMap::new(),
+            described: BTreeMap::new(),
             violation: None,
         }
     }
@@ -68,6 +71,12 @@ impl Leaders {
             .entry(term)
             .and_modify(|it| it.committed = position);
         self.check_completeness();
+    }
+
+    /// Records a DescribeQuorum response, and returns whether it agrees with what is known of the term.
+    pub(crate) fn described(&mut self, term: u64, leader: i32) -> bool {
+        *self.described.entry(term).or_insert(leader) == leader
+            && self.terms.get(&term).is_none_or(|it| it.node == leader)
     }
 
     /// A node sent a leader's response to a request that was sent after `term` had begun.

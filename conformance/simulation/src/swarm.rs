@@ -36,6 +36,8 @@ pub(crate) enum Role {
     Committer,
     Member,
     Probe,
+    SecurityAdministrator,
+    QuorumAdministrator,
 }
 
 /// The kinds of producers.
@@ -107,7 +109,7 @@ impl Swarm {
         let clients = (400..)
             .zip(roles)
             .filter(|(_, (percent, _))| random.chance(*percent));
-        let swarm = Self {
+        let mut swarm = Self {
             is_enabled: true,
             clients: clients.map(|(number, (_, role))| (number, role)).collect(),
             varies_versions: random.chance(70),
@@ -123,6 +125,12 @@ impl Swarm {
             ),
             padding: pick(random, &[1, 100, 100, 100, 1000, 1000, 12_000]),
         };
+        // Their own stream leaves the other choices of a seed as they are without them.
+        let own = &mut plan.random(8);
+        let administrators = (420..).zip([Role::SecurityAdministrator, Role::QuorumAdministrator]);
+        swarm
+            .clients
+            .extend(administrators.filter(|_| own.chance(30)));
         // The history checker takes an expired offset for a lost one.
         if swarm.expiry.is_some() || random.chance(50) {
             plan.processors.clear();
@@ -137,6 +145,10 @@ impl Swarm {
             plan.readers = 0;
         }
         swarm
+    }
+
+    pub(crate) fn has(&self, role: Role) -> bool {
+        self.clients.iter().any(|it| it.1 == role)
     }
 
     pub(crate) fn expiry(&self) -> Expiry {

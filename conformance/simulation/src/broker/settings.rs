@@ -8,7 +8,7 @@ use fencepost_broker::node::NodeConfig;
 use fencepost_storage::{Background, Options};
 
 use crate::plan::Plan;
-use crate::swarm::Swarm;
+use crate::swarm::{Role, Swarm};
 
 /// How often timeouts and short expiration times are checked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -35,6 +35,9 @@ impl Settings {
         node.producer_id_block = 3;
         node.held_bytes = plan.held_bytes;
         node.tamper = plan.tamper;
+        if swarm.has(Role::SecurityAdministrator) {
+            node.enable_authorizer("User:ANONYMOUS");
+        }
         let mut storage = Options {
             fsync: plan.fsync,
             journal_file_bytes: 48 << 10,

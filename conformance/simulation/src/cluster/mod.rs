@@ -63,13 +63,21 @@ mod tests {
         }
     }
 
+    /// Its last client drew the frozen node for five metadata requests in a row.
+    #[test]
+    fn a_client_leaves_a_leader_whose_disk_is_frozen() {
+        assert_eq!(simulate(&Plan::new(8_800_000_093, 3)).violations, []);
+    }
+
     /// API versions, journal entries and the other behaviours do not depend on replication, and a single broker's seeds cover them.
     #[test]
     fn the_default_seeds_reach_every_fault_and_degradation() {
         let mut coverage = crate::Coverage::default();
         let missed = |coverage: &crate::Coverage| {
             let missed = coverage.missed();
-            let is_degradation = |name: &&str| plan::DEGRADATIONS.iter().any(|it| it.name == *name);
+            let is_degradation = |name: &&str| {
+                *name == run::VOTER_REPLACED || plan::DEGRADATIONS.iter().any(|it| it.name == *name)
+            };
             Vec::from_iter(
                 missed
                     .faults

@@ -63,6 +63,7 @@ impl Nodes {
         mut migrated: Option<SimDisk>,
     ) -> Self {
         shared.borrow_mut().leaders = Some(Leaders::new(plan.nodes));
+        shared.borrow_mut().monitor.conditions.is_cluster = true;
         shared.borrow_mut().monitor.conditions.has_stale_nodes = true;
         shared.borrow_mut().monitor.conditions.is_fast = false;
         let mut nodes = Self {

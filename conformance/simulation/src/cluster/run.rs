@@ -12,12 +12,15 @@ use super::plan::{DEGRADATIONS, Degradation, Fault, FaultKind, Plan, Trigger};
 use crate::coverage::Category;
 use crate::history::{self, Event, Property, What};
 use crate::observer::NoObserver;
+use crate::swarm::Role;
 use crate::workload::{DEADLINE, Workload};
 use crate::world::World;
 use crate::{client, panics};
 
 /// How long a commit may take in a degraded cluster.
 const DEGRADED_DEADLINE: Duration = Duration::from_secs(20);
+
+pub(super) const VOTER_REPLACED: &str = "voter removed and added by request";
 
 /// Runs a plan. A panic in a node is reported as a violation.
 #[must_use]
@@ -28,12 +31,14 @@ pub fn simulate(plan: &Plan) -> Outcome {
         let mut coverage = shared.monitor.coverage.borrow_mut();
         coverage.expect(Category::Fault, &FaultKind::NAMES);
         coverage.expect(Category::Behaviour, &DEGRADATIONS.map(|it| it.name));
+        coverage.expect(Category::Behaviour, &[VOTER_REPLACED]);
     }
     let mut outcome = Outcome::default();
     let result = panics::caught(|| {
         let mut cluster = found(plan, &mut workload)?;
         let result = exercise(&mut workload, &mut cluster)
-            .and_then(|()| compare_replicas(&mut workload, &mut cluster));
+            .and_then(|()| compare_replicas(&mut workload, &mut cluster))
+            .and_then(|()| replace_voter(&mut workload, &mut cluster));
         outcome = std::mem::take(&mut cluster.nodes.outcome);
         result
     });
@@ -208,6 +213,24 @@ fn compare_replicas(workload: &mut Workload, cluster: &mut Injector) -> Result<(
                 evidence: format!("only one of nodes 1 and {node} has {item}"),
             });
         }
+    }
+    Ok(())
+}
+
+fn replace_voter(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
+    let nodes = &cluster.nodes;
+    // A node with a corrupt file may still stop, and the remaining voter would have no quorum.
+    let is_healthy =
+        nodes.operator.has_all_voters() && !nodes.machines.iter().any(|it| it.is_corrupt);
+    if is_healthy && nodes.plan.swarm.has(Role::QuorumAdministrator) {
+        progress(
+            workload.run_client(cluster, client::scratch::replace_voter, 320),
+            "a voter cannot be removed and added again",
+        )?;
+        cluster
+            .nodes
+            .monitor()
+            .reach(Category::Behaviour, VOTER_REPLACED);
     }
     Ok(())
 }

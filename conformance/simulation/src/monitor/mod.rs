@@ -5,6 +5,8 @@
 //!
 //! So clients need no expectations of their own, and may send any request in any version. Times are in wall-clock milliseconds.
 
+mod acls;
+mod credentials;
 mod fetch;
 mod journal;
 mod lookups;
@@ -14,7 +16,10 @@ mod records;
 mod request;
 mod response;
 mod retention;
+#[cfg(test)]
+mod tests;
 mod topics;
+mod transaction_log;
 mod transactions;
 mod view;
 
@@ -23,11 +28,11 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use fencepost_broker::node::{ConnectionId, Reply};
-use fencepost_storage::{Entry, Metadata, PartitionId, Position};
+use fencepost_storage::{Entry, METADATA_TOPIC_ID, Metadata, PartitionId, Position};
 
 use crate::coverage::{Category, Coverage};
-use crate::reference::{Batch, OFFSETS_TOPIC, Reference, TRANSACTIONS_TOPIC};
-use crate::swarm::Swarm;
+use crate::reference::{Batch, OFFSETS_TOPIC, Reference, SecurityChange, TRANSACTIONS_TOPIC};
+use crate::swarm::{Role, Swarm};
 use fetch::FetchSession;
 use journal::{JOURNAL_ENTRIES, Journal, Proposed, entry_type};
 pub(crate) use journal::{Proposal, proposal};
@@ -36,7 +41,10 @@ use transactions::Transactions;
 pub(crate) use view::{Conditions, EARLY, Failure, LATE, SLACK, WRONG_RESPONSE};
 use view::{UNREQUESTED, Verdict, View, ensure};
 
-const BEHAVIOURS: [&str; 13] = [
+const BEHAVIOURS: [&str; 16] = [
+    "ACL deleted",
+    "ACLs of an earlier term described",
+    "credentials of an earlier term described",
     "duplicate batch",
     "incremental fetch",
     "marker compacted",
@@ -101,11 +109,14 @@ impl Monitor {
             conditions: Conditions {
                 expiry: swarm.expiry(),
                 fetch_max_bytes: swarm.sizes.map_or(usize::MAX, |it| it.fetch_max_bytes),
+                has_authorizer: swarm.has(Role::SecurityAdministrator),
+                is_cluster: false,
                 has_stale_nodes: false,
                 is_fast: false,
                 has_clock_stepped: false,
                 is_corrupt: false,
                 leader_epoch: 0,
+                term_start: Position(0),
                 stable_since: 0,
             },
             coverage: RefCell::new(coverage),
@@ -167,6 +178,7 @@ impl Monitor {
         }
         self.journal.begin_term(term, now);
         self.conditions.leader_epoch = term as i32 - 1;
+        self.conditions.term_start = loaded;
         self.disturb(now);
     }
 
@@ -256,6 +268,9 @@ impl Monitor {
                 return self.transactions.logged(&view, batch).map(|()| None);
             }
             (None, OFFSETS_TOPIC) => (offsets::appended(&view, &self.joined, batch)?, None),
+            (None, _) if at.topic == METADATA_TOPIC_ID => {
+                return check_metadata_batch(&view, batch).map(|()| None);
+            }
             (None, _) if topic.is_internal() => (None, None),
             (None, _) => {
                 let request = produce::appended(&view, topic, at.partition, log, batch)?;
@@ -320,6 +335,7 @@ impl Monitor {
                 format!("{:?} v{}", request.key, request.version)
             });
         }
+        produce::resolved(&view!(self, self.conditions, now), &request);
     }
 
     /// Checks that everything has expired that should have. No client has been active since `quiet_since`.
@@ -334,6 +350,15 @@ impl Monitor {
             .and_then(|()| retention::check_deadlines(&view, quiet_since));
         self.conclude(verdict, now, || "after the workload".to_owned());
     }
+}
+
+fn check_metadata_batch(view: &View<'_>, batch: &Batch) -> Verdict {
+    let mut changes = batch.records().iter().filter_map(SecurityChange::decode);
+    changes.try_for_each(|change| match change {
+        SecurityChange::AclCreated(acl) => acls::logged(view, &acl, true),
+        SecurityChange::AclDeleted(acl) => acls::logged(view, &acl, false),
+        SecurityChange::Credential(key, value) => credentials::logged(view, &(key, value)),
+    })
 }
 
 fn unknown(at: PartitionId) -> Failure {

@@ -87,6 +87,27 @@ pub(super) fn appended<'a>(
     Ok(request)
 }
 
+/// A request has its reply. If an identical one is pending, an append that was attributed to that one may have been this one's.
+pub(super) fn resolved(view: &View<'_>, request: &Request) {
+    let Body::Produce(writes) = &request.body else {
+        return;
+    };
+    for write in writes.iter().filter(|it| !it.is_appended.get()) {
+        let mut pending = view.requests().flat_map(|it| match &it.body {
+            Body::Produce(writes) => writes.as_slice(),
+            _ => &[],
+        });
+        let copy = pending.find(|it| {
+            it.is_appended.get()
+                && it.partition == write.partition
+                && it.batch.raw.bytes() == write.batch.raw.bytes()
+        });
+        if let Some(copy) = copy {
+            copy.is_appended.set(false);
+        }
+    }
+}
+
 fn obeys(config: &Config, batch: &Batch) -> bool {
     let value = |name| config.get(name).map(String::as_str);
     let codec = match value("compression.type") {

@@ -61,6 +61,14 @@ pub(super) enum Body {
     DeleteRecords(DeleteRecordsRequest),
     AlterConfigs(AlterConfigsRequest),
     IncrementalAlterConfigs(IncrementalAlterConfigsRequest),
+    DescribeTopicPartitions(DescribeTopicPartitionsRequest),
+    DescribeTransactions(DescribeTransactionsRequest),
+    ListTransactions(ListTransactionsRequest),
+    CreateAcls(CreateAclsRequest),
+    DeleteAcls(DeleteAclsRequest),
+    DescribeAcls(DescribeAclsRequest),
+    AlterCredentials(AlterUserScramCredentialsRequest),
+    DescribeCredentials(DescribeUserScramCredentialsRequest),
     Other,
 }
 
@@ -157,6 +165,14 @@ impl Body {
             ApiKey::DeleteRecords => Self::DeleteRecords(read!()),
             ApiKey::AlterConfigs => Self::AlterConfigs(read!()),
             ApiKey::IncrementalAlterConfigs => Self::IncrementalAlterConfigs(read!()),
+            ApiKey::DescribeTopicPartitions => Self::DescribeTopicPartitions(read!()),
+            ApiKey::DescribeTransactions => Self::DescribeTransactions(read!()),
+            ApiKey::ListTransactions => Self::ListTransactions(read!()),
+            ApiKey::CreateAcls => Self::CreateAcls(read!()),
+            ApiKey::DeleteAcls => Self::DeleteAcls(read!()),
+            ApiKey::DescribeAcls => Self::DescribeAcls(read!()),
+            ApiKey::AlterUserScramCredentials => Self::AlterCredentials(read!()),
+            ApiKey::DescribeUserScramCredentials => Self::DescribeCredentials(read!()),
             _ => Self::Other,
         })
     }

@@ -8,7 +8,7 @@ use super::fetch::FetchSession;
 use super::request::{Body, Request};
 use super::transactions::Transactions;
 use super::view::{Verdict, View, WRONG_RESPONSE};
-use super::{lookups, offsets, produce, retention, topics};
+use super::{acls, credentials, lookups, offsets, produce, retention, topics, transaction_log};
 use crate::reference::TopicRef;
 
 fn decode<R: Decodable + HeaderVersion>(version: i16, frame: &Bytes) -> Verdict<R> {
@@ -124,6 +124,37 @@ pub(super) fn check(
         Body::DeleteRecords(it) => {
             retention::records_deleted(view, request, it, &response!(DeleteRecordsResponse))
         }
+        Body::DescribeTransactions(it) => {
+            let response = response!(DescribeTransactionsResponse);
+            transactions.described(view, request, &response)?;
+            transaction_log::described(view, request, it, &response)
+        }
+        Body::DescribeTopicPartitions(it) => topics::page_described(
+            view,
+            request,
+            it,
+            &response!(DescribeTopicPartitionsResponse),
+        ),
+        Body::ListTransactions(it) => {
+            transaction_log::listed(view, request, it, &response!(ListTransactionsResponse))
+        }
+        Body::CreateAcls(it) => acls::created(view, request, it, &response!(CreateAclsResponse)),
+        Body::DeleteAcls(it) => acls::deleted(view, request, it, &response!(DeleteAclsResponse)),
+        Body::DescribeAcls(it) => {
+            acls::described(view, request, it, &response!(DescribeAclsResponse))
+        }
+        Body::AlterCredentials(it) => credentials::altered(
+            view,
+            request,
+            it,
+            &response!(AlterUserScramCredentialsResponse),
+        ),
+        Body::DescribeCredentials(it) => credentials::described(
+            view,
+            request,
+            it,
+            &response!(DescribeUserScramCredentialsResponse),
+        ),
         Body::Add(..) | Body::Join(_) | Body::Other => match request.key {
             ApiKey::Metadata => topics::listed(view, request, &response!(MetadataResponse)),
             ApiKey::DescribeConfigs => {
@@ -131,9 +162,6 @@ pub(super) fn check(
             }
             ApiKey::DescribeProducers => {
                 produce::described(view, request, &response!(DescribeProducersResponse))
-            }
-            ApiKey::DescribeTransactions => {
-                transactions.described(view, request, &response!(DescribeTransactionsResponse))
             }
             _ => Ok(()),
         },

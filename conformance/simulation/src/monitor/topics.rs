@@ -1,8 +1,12 @@
 //! Topics and configs: every change was requested, every acknowledged change was made, and descriptions are current.
 
 use fencepost_storage::{Config, METADATA_TOPIC_ID, Metadata};
+use itertools::Itertools;
 use kafka_protocol::messages::incremental_alter_configs_request::AlterableConfig;
-use kafka_protocol::messages::{DescribeConfigsResponse, MetadataResponse};
+use kafka_protocol::messages::{
+    DescribeConfigsResponse, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
+    MetadataResponse,
+};
 use kafka_protocol::protocol::StrBytes;
 
 use super::request::{Body, Request};
@@ -178,6 +182,59 @@ pub(super) fn configs_described(
             topic.configs.latest()
         );
     }
+    Ok(())
+}
+
+/// KIP-966: a page has the requested partitions from the cursor on, in order and up to the limit.
+pub(super) fn page_described(
+    view: &View<'_>,
+    request: &Request,
+    describe: &DescribeTopicPartitionsRequest,
+    response: &DescribeTopicPartitionsResponse,
+) -> Verdict {
+    let names = describe.topics.iter().map(|it| it.name.as_str()).sorted();
+    let names = names.map(TopicRef::named).collect_vec();
+    let topics = names
+        .iter()
+        .flat_map(|it| view.reference.incarnations(it, request.since));
+    let topics = topics.collect_vec();
+    let has_changed = topics
+        .iter()
+        .any(|it| it.deleted.is_some() || it.logs.iter().any(|it| it.created > request.since));
+    if has_changed || view.conditions.has_stale_nodes {
+        return Ok(());
+    }
+    let cursor = describe.cursor.as_ref();
+    let from = cursor.map_or(("", 0), |it| (it.topic_name.as_str(), it.partition_index));
+    let mut remaining = topics
+        .iter()
+        .flat_map(|it| (0..it.logs.len() as i32).map(|index| (it.name.as_str(), index, it.id)))
+        .filter(|it| (it.0, it.1) >= from);
+    let expected = Vec::from_iter(
+        remaining
+            .by_ref()
+            .take(describe.response_partition_limit as usize),
+    );
+    let page = response.topics.iter().flat_map(|topic| {
+        let name = topic.name.as_ref().map_or("", |it| it.as_str());
+        topic
+            .partitions
+            .iter()
+            .map(move |it| (name, it.partition_index, topic.topic_id))
+    });
+    let (page, cursor) = (page.collect_vec(), response.next_cursor.as_ref());
+    let cursor = cursor.map(|it| (it.topic_name.as_str(), it.partition_index));
+    // The cursor may name a topic that does not exist.
+    let is_after_page = |cursor| expected.last().is_some_and(|it| (it.0, it.1) < cursor);
+    let is_cursor_right = match remaining.next() {
+        Some(next) => cursor.is_some_and(|it| is_after_page(it) && it <= (next.0, next.1)),
+        None => cursor.is_none_or(is_after_page),
+    };
+    ensure!(
+        page == expected && is_cursor_right,
+        WRONG_RESPONSE,
+        "the page from {from:?} has {page:?} and the cursor {cursor:?}, instead of {expected:?}"
+    );
     Ok(())
 }
 

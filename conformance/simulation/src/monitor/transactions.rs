@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencepost::records::transaction_log::TransactionLogKey;
 use kafka_protocol::messages::{
     DescribeTransactionsResponse, EndTxnRequest, EndTxnResponse, InitProducerIdRequest,
     InitProducerIdResponse,
@@ -11,7 +10,7 @@ use kafka_protocol::messages::{
 
 use super::request::{Body, Request};
 use super::view::{EARLY, LATE, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure};
-use crate::reference::{Appended, Batch, Log, Producer};
+use crate::reference::{Appended, Batch, Log, Producer, transactional_id};
 
 const WRONG_OUTCOME: &str = "wrong-outcome";
 /// No simulated client requests more.
@@ -252,12 +251,7 @@ impl Transactions {
             view.conditions.expiry.transactional_id_ms,
         );
         for record in batch.records() {
-            let key = TransactionLogKey::decode(record.key.as_deref().unwrap_or_default());
-            let id = key
-                .expect("a key can be decoded")
-                .transactional_id
-                .as_str()
-                .to_owned();
+            let id = transactional_id(record);
             if record.value.is_some() {
                 self.logged.insert(id, time);
             } else if let Some(last) = self.logged.remove(&id) {

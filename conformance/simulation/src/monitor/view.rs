@@ -44,6 +44,8 @@ pub(super) use ensure;
 pub(crate) struct Conditions {
     pub expiry: Expiry,
     pub fetch_max_bytes: usize,
+    pub has_authorizer: bool,
+    pub is_cluster: bool,
     /// Whether a node may respond from outdated metadata.
     pub has_stale_nodes: bool,
     /// Whether responses wait for nothing but a fast disk.
@@ -51,6 +53,8 @@ pub(crate) struct Conditions {
     pub has_clock_stepped: bool,
     pub is_corrupt: bool,
     pub leader_epoch: i32,
+    /// The journal position that the leader loaded.
+    pub term_start: Position,
     /// Since when the leader has run without a pause.
     pub stable_since: i64,
 }

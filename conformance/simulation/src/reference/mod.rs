@@ -4,8 +4,12 @@
 mod batch;
 mod log;
 mod offsets;
+mod security;
 mod timeline;
 
+use std::collections::BTreeMap;
+
+use fencepost::records::transaction_log::{TransactionLogKey, TransactionLogValue};
 use fencepost_storage::{
     Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId, Position,
 };
@@ -14,6 +18,7 @@ use uuid::Uuid;
 pub(crate) use batch::{Batch, Producer, Record};
 pub(crate) use log::{Appended, Bounds, Log, ProducerState};
 pub(crate) use offsets::{Committed, OffsetKey, Offsets, decode_offset};
+pub(crate) use security::{Acl, Credential, CredentialKey, Security, SecurityChange};
 use timeline::Timeline;
 
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -81,6 +86,13 @@ pub(crate) fn number(config: &Config, name: &str) -> Option<i64> {
     config.get(name)?.parse().ok()
 }
 
+/// The key of a record of the transaction log.
+pub(crate) fn transactional_id(record: &Record) -> String {
+    let key = TransactionLogKey::decode(record.key.as_deref().unwrap_or_default());
+    let id = key.expect("a key can be decoded").transactional_id;
+    id.as_str().to_owned()
+}
+
 /// What a partition has been since some journal position.
 #[derive(Clone, Copy)]
 pub(crate) enum Partition<'a> {
@@ -97,6 +109,9 @@ pub(crate) struct Reference {
     /// The broker's dynamic defaults of topic configs.
     pub defaults: Timeline<Config>,
     pub offsets: Offsets,
+    pub security: Timeline<Security>,
+    /// The last record of each transactional ID.
+    pub transaction_log: BTreeMap<String, Timeline<Option<TransactionLogValue>>>,
     pub next_producer_id: i64,
 }
 
@@ -117,6 +132,8 @@ impl Reference {
             topics: Vec::new(),
             defaults: Timeline::new(Config::new()),
             offsets: Offsets::default(),
+            security: Timeline::new(Security::default()),
+            transaction_log: BTreeMap::new(),
             next_producer_id: 0,
         }
     }
@@ -167,8 +184,14 @@ impl Reference {
         position: Position,
         time: i64,
     ) {
-        if self.topic_mut(at.topic).name == OFFSETS_TOPIC {
-            self.offsets.apply(at.partition, &batch, position);
+        match self.topic_mut(at.topic).name.as_str() {
+            OFFSETS_TOPIC => self.offsets.apply(at.partition, &batch, position),
+            TRANSACTIONS_TOPIC => self.log_transactions(&batch, position),
+            _ if at.topic == METADATA_TOPIC_ID => {
+                let next = self.security.latest().after(batch.records());
+                self.security.push(position, next);
+            }
+            _ => {}
         }
         self.topic_mut(at.topic).logs[at.partition as usize].append(
             batch,
@@ -176,6 +199,16 @@ impl Reference {
             position,
             time,
         );
+    }
+
+    fn log_transactions(&mut self, batch: &Batch, position: Position) {
+        for record in batch.records() {
+            let value = record.value.as_deref().map(TransactionLogValue::decode);
+            self.transaction_log
+                .entry(transactional_id(record))
+                .or_insert_with(|| Timeline::new(None))
+                .push(position, value.transpose().expect("a value can be decoded"));
+        }
     }
 
     pub(crate) fn change(&mut self, change: Metadata, position: Position, time: i64) {

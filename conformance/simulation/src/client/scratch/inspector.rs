@@ -15,10 +15,12 @@ pub(super) async fn run(mut caller: Caller) {
     while caller.rest(100).await {
         let partitions = caller.partitions(5);
         match caller.context.below(100) {
-            0..40 => list_offsets(&mut caller, &partitions).await,
+            0..35 => list_offsets(&mut caller, &partitions).await,
+            35..40 => describe_page(&mut caller, &partitions).await,
             40..50 => find_epoch_ends(&mut caller, &partitions).await,
-            50..70 => describe_producers(&mut caller, &partitions).await,
-            70..85 => describe_transactions(&mut caller).await,
+            50..65 => describe_producers(&mut caller, &partitions).await,
+            65..73 => list_transactions(&mut caller).await,
+            73..85 => describe_transactions(&mut caller).await,
             85..90 => describe_configs(&mut caller, &partitions).await,
             _ => list_topics(&mut caller).await,
         }
@@ -33,6 +35,8 @@ pub(super) async fn inspect_everything(caller: &mut Caller) {
     find_epoch_ends(caller, &partitions).await;
     describe_producers(caller, &partitions).await;
     describe_transactions(caller).await;
+    list_transactions(caller).await;
+    describe_page(caller, &partitions).await;
     describe_configs(caller, &partitions).await;
 }
 
@@ -142,14 +146,58 @@ async fn describe_producers(caller: &mut Caller, partitions: &Selection) {
 }
 
 async fn describe_transactions(caller: &mut Caller) {
-    let request = DescribeTransactionsRequest::default()
-        .with_transactional_ids((0..MOST_IDS).map(transactional_id).collect());
+    let basic = ["producer-0", "processor-0"].map(|it| text(it).into());
+    let ids = (0..MOST_IDS).map(transactional_id).chain(basic);
+    let request = DescribeTransactionsRequest::default().with_transactional_ids(ids.collect());
     let version = caller.version::<DescribeTransactionsRequest>(..);
     caller
         .call(version, &request, |it| {
             worst(it.transaction_states.iter().map(|it| it.error_code))
         })
         .await;
+}
+
+async fn list_transactions(caller: &mut Caller) {
+    let version = caller.version::<ListTransactionsRequest>(..);
+    let (mut request, filters) = (ListTransactionsRequest::default(), || caller.chance(30));
+    if filters() {
+        let states = [
+            "Empty",
+            "Ongoing",
+            "CompleteCommit",
+            "CompleteAbort",
+            "Open",
+        ];
+        let states = states.into_iter().filter(|_| caller.chance(50));
+        request.state_filters = states.map(text).collect();
+    }
+    if filters() {
+        let ids = (0..12).filter(|_| caller.chance(50));
+        request.producer_id_filters = ids.map(ProducerId).collect();
+    }
+    if version >= 1 && filters() {
+        request.duration_filter = caller.pick(&[0, 200, 2000]);
+    }
+    if version >= 2 && filters() {
+        request.transactional_id_pattern = Some(text(caller.pick(&["", "pro.*", "s.*", "r.*"])));
+    }
+    caller.call(version, &request, |it| it.error_code).await;
+}
+
+async fn describe_page(caller: &mut Caller, partitions: &Selection) {
+    use describe_topic_partitions_request::{Cursor, TopicRequest};
+    let topics = partitions
+        .iter()
+        .map(|it| TopicRequest::default().with_name(topic_name(it.0)));
+    let (name, indexes) = caller.pick(partitions);
+    let cursor = Cursor::default()
+        .with_topic_name(topic_name(name))
+        .with_partition_index(caller.pick(&indexes));
+    let request = DescribeTopicPartitionsRequest::default()
+        .with_topics(topics.collect())
+        .with_response_partition_limit(caller.pick(&[1, 2, 3, 2000]))
+        .with_cursor(caller.chance(50).then_some(cursor));
+    caller.call(0, &request, |_| 0).await;
 }
 
 async fn describe_configs(caller: &mut Caller, partitions: &Selection) {

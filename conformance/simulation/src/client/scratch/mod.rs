@@ -8,6 +8,8 @@ mod consumer;
 mod inspector;
 mod member;
 mod probe;
+mod quorum;
+mod security;
 mod transactional;
 mod writer;
 
@@ -28,6 +30,8 @@ pub(crate) async fn run(context: Context, role: Role) {
         Role::Committer => committer::run(caller).await,
         Role::Member => member::run(caller).await,
         Role::Probe => probe::run(caller).await,
+        Role::SecurityAdministrator => security::run(caller).await,
+        Role::QuorumAdministrator => quorum::run(caller).await,
     }
 }
 
@@ -55,4 +59,10 @@ pub(crate) async fn audit(context: Context) {
     consumer::read_everything(&mut caller).await;
     inspector::inspect_everything(&mut caller).await;
     committer::fetch_everything(&mut caller).await;
+    security::describe_everything(&mut caller).await;
+}
+
+/// Removes a voter and adds it again.
+pub(crate) async fn replace_voter(context: Context) {
+    quorum::replace_voter(&mut Caller::new(context)).await;
 }

@@ -1,0 +1,58 @@
+use fencepost::batch::{NewBatch, NewRecord};
+use fencepost::types::{LeaderEpoch, Offset, Timestamp};
+use fencepost_broker::protocol::client::Encoder;
+use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use kafka_protocol::messages::{ProduceRequest, TopicName};
+use uuid::Uuid;
+
+use super::*;
+
+const AT: PartitionId = PartitionId {
+    topic: Uuid::from_u128(7),
+    partition: 0,
+};
+
+fn batch(offset: u64) -> fencepost::batch::RecordBatch {
+    let batch = NewBatch {
+        base_offset: Offset::from_wire(offset as i64).expect("an offset"),
+        leader_epoch: Some(LeaderEpoch::new(0)),
+        producer: None,
+        is_transactional: false,
+        is_control: false,
+        records: vec![NewRecord::new(Timestamp::from_millis(0), None, None)],
+    };
+    batch.write().expect("a valid batch")
+}
+
+fn commit(monitor: &mut Monitor, offset: u64) {
+    let (batch, position) = (batch(offset), Position(offset + 1));
+    monitor.proposed(1, (vec![Entry::Batch { at: AT, batch }], position), 0);
+    monitor.committed(1, position, 0);
+}
+
+#[test]
+fn a_request_and_its_retry_justify_one_append_each() {
+    let mut monitor = Monitor::new(&Swarm::default());
+    let topic = Metadata::TopicCreated {
+        id: AT.topic,
+        name: "topic".to_owned(),
+        partitions: 1,
+        config: Default::default(),
+    };
+    monitor.reference.change(topic, Position(0), 0);
+    monitor.elected(1, Position(0), 0);
+    let data = PartitionProduceData::default().with_records(Some(batch(0).bytes().clone()));
+    let topic = TopicProduceData::default()
+        .with_name(TopicName("topic".into()))
+        .with_partition_data(vec![data]);
+    let request = ProduceRequest::default().with_topic_data(vec![topic]);
+    let frame = Encoder("test").encode(9, &request).expect("a request");
+    monitor.request(ConnectionId(1), frame.clone(), 0);
+    monitor.request(ConnectionId(2), frame, 0);
+    commit(&mut monitor, 0);
+    monitor.reply(ConnectionId(1), &Reply::Nothing, 0);
+    commit(&mut monitor, 1);
+    assert_eq!(monitor.violation, None);
+    commit(&mut monitor, 2);
+    assert_eq!(monitor.violation.map(|it| it.0), Some(UNREQUESTED));
+}
