@@ -3,22 +3,50 @@
 use super::Replicas;
 use super::action::Topic;
 use super::state::State;
-use crate::client::Outcome;
+use crate::client::{Outcome, Phase, Producer};
+use crate::error_code::ErrorCode::InvalidProducerIdMapping;
+use crate::message::Message;
 use crate::partition::{Record, RecordKind, decided};
 use crate::properties::{self, Id};
 use crate::types::{Ghost, TransactionResult};
 use crate::world;
+use crate::world::exemptions::is_rejected_without_cause;
 
 impl Replicas {
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
-        let violated = properties::violated(&self.world, &state.world);
+        let mut violated = properties::violated(&self.world, &state.world);
+        if state.ghost_excused != 0 {
+            violated &= properties::violated(&self.world, &without_excused(state)) | !Id::S7.bit();
+        }
         let is_compacted =
             self.scenario.topic == Topic::Data && self.scenario.faults.compactions > 0;
         if is_compacted && violated & Id::S1.bit() != 0 {
             return properties::violated(&self.world, &self.without_overwritten(&state.world));
         }
         violated
+    }
+
+    /// S7 derives from the transaction log whether a fatal error was justified. An election can roll that log back, but must not
+    /// change the verdict on an error that the coordinator has already sent.
+    pub(super) fn retain_exemptions(&self, before: &State, after: &mut State) {
+        if before.world.log.committed == after.world.log.committed {
+            return;
+        }
+        let is_rejection_in_flight = before.world.network.iter().any(|it| {
+            matches!(it, Message::VerifyAnswer { error, .. } if *error == InvalidProducerIdMapping)
+        });
+        for (at, producer) in before.world.producers.iter().enumerate() {
+            let mut stopped = Producer::clone(producer);
+            stopped.phase = Phase::Fatal;
+            let is_unjustified = |state| is_rejected_without_cause(&self.world, state, &stopped);
+            if (producer.phase == Phase::Fatal || is_rejection_in_flight)
+                && !is_unjustified(&before.world)
+                && is_unjustified(&after.world)
+            {
+                after.ghost_excused |= 1 << at;
+            }
+        }
     }
 
     /// The properties that `state` violates if it is terminal.
@@ -46,4 +74,16 @@ impl Replicas {
         }
         state
     }
+}
+
+/// The state as if the excused producers had finished without an error.
+fn without_excused(state: &State) -> world::State {
+    let mut world = state.world.clone();
+    for (at, producer) in world.producers.iter_mut().enumerate() {
+        if state.ghost_excused & (1 << at) != 0 {
+            producer.phase = Phase::Done;
+            producer.ghost_refused = 0;
+        }
+    }
+    world
 }

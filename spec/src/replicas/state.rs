@@ -21,10 +21,12 @@ pub struct State {
     pub(super) txn: ReplicaSet<TxnLog>,
     /// The leader's transaction log, while it has followers. The protocol model keeps only each ID's last record.
     pub(super) txn_leader: TxnLog,
+    /// One bit for each producer whose fatal error, received or in flight, was justified by a transaction log that has since been rolled back.
+    pub(super) ghost_excused: u8,
 }
 
 clone_in_place!(State {
-    values: [faults],
+    values: [faults, ghost_excused],
     lists: [],
     others: [world, data, txn, txn_leader],
 });
@@ -37,6 +39,7 @@ impl State {
             data: ReplicaSet::new(&*world.partitions[0], followers(Topic::Data)),
             txn: ReplicaSet::new(&TxnLog::EMPTY, followers(Topic::TransactionState)),
             txn_leader: TxnLog::EMPTY,
+            ghost_excused: 0,
             world,
         }
     }

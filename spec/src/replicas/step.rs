@@ -40,7 +40,7 @@ impl Replicas {
         note: impl FnOnce(Cell),
     ) -> bool {
         next.clone_from(state);
-        match *action {
+        let is_enabled = match *action {
             Action::Step(step) => {
                 let is_enabled = self
                     .world
@@ -53,7 +53,11 @@ impl Replicas {
             Action::Replica(topic, number, event) => self
                 .replica_step(state, topic, (number, event), next)
                 .is_some(),
+        };
+        if is_enabled {
+            self.retain_exemptions(state, next);
         }
+        is_enabled
     }
 
     /// Copies what a protocol step has committed to the members of the ISR.

@@ -1,6 +1,8 @@
 //! The replicas model: pinned state counts and verdicts. `fencepost mutants` checks its mutants.
 
 use fencepost_search::{Checks, Options, run_bfs};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::Message;
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::replicas::{CATALOGUE, Replicas};
 
@@ -23,6 +25,21 @@ fn counts_and_verdicts_are_pinned() {
             let run = format!("{:<27}{}", entry.name, rules.name());
             let violated = found.violations.iter().filter_map(|it| Id::parse(&it.name));
             assert_eq!(Vec::from_iter(violated), *known, "{run}");
+            if let Some(hit) = found.violation("S7") {
+                let [.., before, after] = &hit.trace.states[..] else {
+                    panic!("{run}: S7 is violated initially");
+                };
+                let (before, after) = (&before.world, &after.world);
+                assert!(
+                    before.producers != after.producers || before.partitions != after.partitions,
+                    "{run}: S7 is violated by a step that no client can observe"
+                );
+                let is_exempt = |it: &Message| matches!(it, Message::VerifyAnswer { error, .. } if *error == ErrorCode::InvalidProducerIdMapping);
+                assert!(
+                    entry.name != "replicas-tombstone" || !before.network.iter().any(is_exempt),
+                    "{run}: S7 is violated by the error that an expired ID must get"
+                );
+            }
             table += &format!(
                 "{run}{:>7} distinct {:>5} terminal\n",
                 found.distinct, found.terminal
