@@ -31,6 +31,16 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Vec<&'a 
     ranked.into_iter().map(|(_, other)| other).collect()
 }
 
+/// What an error expects in place of `word`: `kind` with suggestions, or every known word where none is near.
+pub(crate) fn expected<'a>(kind: &str, word: &str, known: impl Iterator<Item = &'a str>) -> String {
+    let known: BTreeSet<_> = known.collect();
+    let near = nearest(word, known.iter().copied());
+    match near.len() == known.len() {
+        true => near.join(" or "),
+        false => format!("{kind}; did you mean `{}`?", near.join("` or `")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -43,5 +53,12 @@ mod tests {
         assert_eq!(near("committ"), ["commit", "committed"]);
         assert_eq!(near("abotr"), ["abort"]);
         assert_eq!(near("zzzzzz").len(), 4);
+    }
+
+    #[test]
+    fn a_suggestion_is_not_worded_as_the_only_choice() {
+        let of = |word| expected("a result", word, ["commit", "abort"].into_iter());
+        assert_eq!(of("comit"), "a result; did you mean `commit`?");
+        assert_eq!(of("zzzzzz"), "abort or commit");
     }
 }

@@ -9,6 +9,7 @@ mod compile;
 mod condition;
 mod consumer_group;
 mod consumers;
+mod diagnosis;
 mod examples;
 mod journal;
 mod key_steps;

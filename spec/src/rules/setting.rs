@@ -3,7 +3,7 @@
 use super::Rules;
 use super::compat::TooManyTables;
 use super::editable::{EditableRules, Field};
-use crate::spelling::nearest;
+use crate::spelling;
 use std::fmt;
 use thiserror::Error;
 
@@ -79,7 +79,7 @@ impl Setting {
         let rule = known().find(|rule| rule.key.eq_ignore_ascii_case(key));
         let rule = rule.ok_or_else(|| NoSetting {
             what: format!("no rule `{key}`"),
-            expected: nearest(key, known().map(|rule| rule.key)).join(" or "),
+            expected: spelling::expected("a rule's key", key, known().map(|rule| rule.key)),
         })?;
         let mut scratch = EditableRules::kafka();
         let mut field = (rule.field)(&mut scratch);

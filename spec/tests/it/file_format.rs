@@ -2,6 +2,7 @@
 
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
+use fencepost_spec::fault::Fault;
 use fencepost_spec::mutants;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, find, named};
@@ -68,5 +69,19 @@ fn a_mutant_written_as_rules_has_the_same_states() {
         let counts = counted(&mutated);
         assert!(counts.is_some(), "{id} is not quick");
         assert_eq!(counted(&world(by_hand, set)), counts, "{id}");
+    }
+}
+
+#[test]
+fn a_byte_order_mark_is_ignored() {
+    let word = |text| named(text).expect(text).word();
+    assert_eq!(word("\u{feff}P: send p0\r\n"), word("P: send p0"));
+}
+
+#[test]
+fn the_manual_lists_every_fault() {
+    let page = include_str!("../../../docs/reference/file-formats.md");
+    for fault in Fault::ALL {
+        assert!(page.contains(&format!("`{}`", fault.name())), "{fault:?}");
     }
 }

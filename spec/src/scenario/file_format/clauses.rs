@@ -3,7 +3,7 @@
 use crate::client::{Item, Workload};
 use crate::message::RequestKind;
 use crate::scenario::seed::Seed;
-use crate::spelling::nearest;
+use crate::spelling;
 use crate::syntax::request_word;
 use crate::types::*;
 
@@ -33,6 +33,17 @@ const REQUESTS: [RequestKind; 6] = [
     RequestKind::EndTxn,
     RequestKind::OffsetFetch,
 ];
+
+/// The comma-separated clauses of a value.
+pub(super) fn split(value: &str) -> impl Iterator<Item = &str> {
+    value.split(',').map(str::trim).filter(|it| !it.is_empty())
+}
+
+/// `timer 2`: a fault's name and its budget, which defaults to 1.
+pub(super) fn budget(clause: &str) -> (&str, &str) {
+    let split = clause.rsplit_once(char::is_whitespace);
+    split.map_or((clause, "1"), |(name, count)| (name.trim(), count))
+}
 
 /// A small number.
 pub(super) fn number(text: &str) -> Result<u8, Wrong> {
@@ -93,7 +104,7 @@ fn identity(text: &str) -> Result<Identity, Wrong> {
 /// What a producer does: `id 0, 2 transactions, send p0, commit offset`.
 pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
     let mut workload = Workload::sending(&[], 1);
-    for clause in value.split(',').map(str::trim).filter(|it| !it.is_empty()) {
+    for clause in split(value) {
         let lower = clause.to_ascii_lowercase();
         let words: Vec<_> = lower.split_whitespace().collect();
         match words.as_slice() {
@@ -109,7 +120,7 @@ pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
             ["takes", "over", p] => workload.takes_over = Some(producer(p)?),
             ["after", "crash", "of", p] => workload.starts_after_crash_of = Some(producer(p)?),
             _ => {
-                let near = nearest(clause, CLAUSES.into_iter()).join(" or ");
+                let near = spelling::expected("a clause", clause, CLAUSES.into_iter());
                 return Err((format!("`{clause}` is not a producer clause"), near));
             }
         }
@@ -207,7 +218,7 @@ pub(super) fn resend(value: &str) -> Result<Option<RequestKind>, Wrong> {
     let at = words
         .iter()
         .position(|word| word.eq_ignore_ascii_case(value));
-    let near = || nearest(value, words.into_iter()).join(" or ");
+    let near = || spelling::expected("a request or `all`", value, words.into_iter());
     let at = at.ok_or_else(|| (format!("no request `{value}`"), near()))?;
     Ok(Some(REQUESTS[at]))
 }

@@ -1,6 +1,6 @@
 //! Splits a scenario into its `key: value` lines.
 
-use crate::spelling::nearest;
+use crate::spelling;
 use crate::syntax::{Unreadable, header_line, lines};
 
 /// The keys of a scenario, each with an example value.
@@ -60,8 +60,12 @@ pub(super) fn fields(text: &str) -> Result<Vec<Field<'_>>, Unreadable> {
             )
         })?;
         let known = keys().find(|known| known.eq_ignore_ascii_case(key));
-        let known = known
-            .ok_or_else(|| wrong(format!("no key `{key}`"), nearest(key, keys()).join(" or ")))?;
+        let known = known.ok_or_else(|| {
+            wrong(
+                format!("no key `{key}`"),
+                spelling::expected("a scenario's key", key, keys()),
+            )
+        })?;
         Ok((line, known, value.len()))
     };
     let mut fields = Vec::new();

@@ -16,6 +16,7 @@
 
 mod bounds;
 mod clauses;
+mod contradictions;
 mod fields;
 mod parse;
 mod print;
@@ -59,6 +60,8 @@ pub(crate) fn of_trace(text: &str, rules: RuleSet) -> Result<&'static Entry, Unr
 }
 
 fn read(text: &str, purpose: Purpose) -> Result<&'static Entry, Unreadable> {
+    // A shell's `$(cat FILE)` keeps the byte order mark.
+    let text = text.trim_start_matches('\u{feff}');
     if let Some(entry) = find(text.trim()) {
         return Ok(entry);
     }
@@ -116,7 +119,11 @@ impl Entry {
         }
         let base = self.text_without(&[]);
         let none = format!("{base}{SEPARATOR}faults: none");
-        named(&format!("{none}{SEPARATOR}faults: {budgets}")).unwrap_or(self)
+        let text = match budgets.iter().next() {
+            Some(_) => format!("{none}{SEPARATOR}faults: {budgets}"),
+            None => none,
+        };
+        named(&text).unwrap_or(self)
     }
 
     /// This scenario without its rule changes.

@@ -12,7 +12,7 @@ use crate::scenario::fixes::{TV2_FIXED, fix_routing};
 use crate::scenario::lookup::find;
 use crate::scenario::seed::Seed;
 use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
-use crate::spelling::nearest;
+use crate::spelling;
 use crate::syntax::Unreadable;
 use crate::types::IsolationLevel;
 
@@ -105,7 +105,11 @@ impl Definition {
                         "no scenario `{}` in the protocol model, the only one that `like` extends",
                         like.value
                     ),
-                    expected: nearest(like.value, CATALOGUE.iter().map(|e| e.name)).join(" or "),
+                    expected: spelling::expected(
+                        "one of its scenarios",
+                        like.value,
+                        CATALOGUE.iter().map(|e| e.name),
+                    ),
                 })?;
                 Self::of(entry)
             }
@@ -230,7 +234,10 @@ impl Definition {
             .filter(|word| !word.is_empty());
         let set = rule_set(words.next().unwrap_or_default())?;
         let ids = words.map(|word| {
-            let known = || nearest(word, PROPERTIES.iter().map(|row| row.id.name())).join(" or ");
+            let known = || {
+                let names = Vec::from_iter(PROPERTIES.iter().map(|row| row.id.name()));
+                format!("one of {}", names.join(", "))
+            };
             Id::parse(word).ok_or_else(|| (format!("no property `{word}`"), known()))
         });
         let ids = ids.collect::<Result<Vec<_>, _>>()?;
@@ -264,14 +271,15 @@ impl Definition {
             self.scenario.budgets = Budgets::default();
             return Ok(());
         }
-        for clause in value.split(',').map(str::trim).filter(|it| !it.is_empty()) {
-            let (name, count) = clause
-                .rsplit_once(char::is_whitespace)
-                .unwrap_or((clause, "1"));
-            let is_it = |fault: &&Fault| fault.name().eq_ignore_ascii_case(name.trim());
+        for clause in clauses::split(value) {
+            let (name, count) = clauses::budget(clause);
+            let is_it = |fault: &&Fault| fault.name().eq_ignore_ascii_case(name);
             let fault = Fault::ALL.iter().find(is_it).ok_or_else(|| {
-                let known = nearest(name, Fault::ALL.iter().map(|fault| fault.name()));
-                (format!("no fault `{name}`"), known.join(" or "))
+                let known = Fault::ALL.iter().map(|fault| fault.name());
+                (
+                    format!("no fault `{name}`"),
+                    spelling::expected("a fault", name, known),
+                )
             })?;
             let brokers = self.scenario.brokers;
             self.scenario = self.scenario.clone().fault(*fault, number(count)?);
