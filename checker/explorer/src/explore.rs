@@ -10,7 +10,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{self, Target};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{Trace, replay};
-use fencepost_model::{actor_model, builtin_traces, select};
+use fencepost_model::{actor_model, builtin_traces, progress, select, warnings};
 use fencepost_spec::properties::Id;
 use fencepost_spec::trace::Expect;
 use serde::Serialize;
@@ -55,8 +55,6 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
                 "--ui stateright needs a scenario or a mutant".to_owned(),
             ));
         };
-        // A mutant that violates only liveness opens at its initial state.
-        let property = property.filter(|it| args.at.is_some() || actor_model::is_checked(*it));
         let server = stateright_ui::Server::start(listener, target, property)?;
         let model = OpenedModel::new(target, server.steps);
         announce(
@@ -148,11 +146,23 @@ fn subject(args: &Explore) -> Result<Subject, Failure> {
         (_, _) => return usage("more than one scenario; expected one"),
     };
     let target = target(args, scenario)?.with_settings(&args.inputs.settings()?)?;
-    let of_mutant = target
-        .mutant
-        .and(target.expected_violations().first().copied());
+    warnings::print([target]);
     let property = args.at.as_deref().map(select::property).transpose()?;
-    Ok(Subject::Scenario(target, property.or(of_mutant)))
+    let property = property.or_else(|| violated_by_mutant(target, args.ui));
+    Ok(Subject::Scenario(target, property))
+}
+
+/// The first property that the mutant violates here and that the UI can search for.
+fn violated_by_mutant(target: Target, ui: Ui) -> Option<Id> {
+    let expected = target.mutant.map(|_| target.expected_violations())?;
+    let is_searchable = |id: &Id| ui == Ui::Fencepost || actor_model::is_checked(*id);
+    let found = expected.iter().copied().find(is_searchable);
+    if found.is_none() && !expected.is_empty() {
+        progress::note(
+            "stateright does not check the liveness property that this mutant violates, so it opens at the initial state",
+        );
+    }
+    found
 }
 
 /// The first matching plan of the mutant, or else the scenario under its last rule set.
@@ -171,5 +181,17 @@ fn target(args: &Explore, scenario: Option<&str>) -> Result<Target, Failure> {
         None => Err(Failure::Usage(
             "the mutant has no plan under these rules; expected a scenario".to_owned(),
         )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mutant_opens_at_a_property_that_the_ui_checks() {
+        let target = address::target("late", "tv2", "M02").expect("a target");
+        assert_eq!(violated_by_mutant(target, Ui::Fencepost), Some(Id::L1));
+        assert_eq!(violated_by_mutant(target, Ui::Stateright), Some(Id::S7));
     }
 }

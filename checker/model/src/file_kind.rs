@@ -28,7 +28,7 @@ pub fn is_scenario(text: &str) -> bool {
 pub fn scenario_hint(path: &Path) -> String {
     let path = path.display();
     format!(
-        "{path} is a scenario: run `{} check --scenario {path}`; find, explore, explain and coverage also accept --scenario",
+        "{path} is a scenario: run `{} check --scenario {path}`; find, explore, explain, coverage and conform also accept --scenario",
         program::name()
     )
 }

@@ -7,7 +7,7 @@ use fencepost_search::Options;
 use fencepost_spec::world::{Idle, World};
 
 /// Finds them by a search of its own, for commands whose search records no coverage. `None` outside the protocol model.
-pub(crate) fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Failure> {
+pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Failure> {
     let Some(entry) = target.scenario.protocol() else {
         return Ok(None);
     };

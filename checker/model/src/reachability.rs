@@ -11,7 +11,7 @@ use fencepost_search::{Options, Reason};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
 use fencepost_spec::trace::{Expect, Replayed};
-use fencepost_spec::world::Seed;
+use fencepost_spec::world::{Seed, World};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -84,6 +84,36 @@ impl Match {
 /// Whether a target has everything that the condition refers to.
 pub fn applies(condition: &Query, target: Target) -> bool {
     with_model!(target, |model| QueryModel::new(model, condition).is_some())
+}
+
+/// The error for a condition that applies to none of the targets.
+pub fn inapplicable(condition: &Query, targets: &[Target]) -> Failure {
+    const SHOWN: usize = 3;
+    let mut reasons: Vec<(String, &str)> = Vec::new();
+    for target in targets {
+        let actors = target
+            .scenario
+            .protocol()
+            .map(|it| World::build(it, *target));
+        let reason = with_model!(*target, |model| condition.obstacle(&model, actors.as_ref()));
+        if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
+            reasons.push((reason, target.scenario.name));
+        }
+    }
+    let shown = reasons.iter().take(SHOWN);
+    let shown = shown.map(|(reason, name)| format!("scenario `{name}` {reason}"));
+    Failure::Usage(format!(
+        "the condition applies to no selected scenario: {}",
+        Vec::from_iter(shown).join("; ")
+    ))
+}
+
+/// How to correct a condition that was never true because it expects Kafka's -1 for an absent value.
+pub fn absent_value_hint(condition: &Query) -> Option<String> {
+    let term = condition.term_compared_with_negative()?;
+    Some(format!(
+        "a value that Kafka stores as -1 is absent in the model, and fails every comparison; `not {term} >= 0` finds it"
+    ))
 }
 
 /// Rejects a condition that only a reduction would make false, if none of the targets can turn that reduction off.
@@ -193,9 +223,13 @@ fn shortest<M: Model>(
         trace.expect = Expect::Violates(replay.execution.violated.clone());
     }
     for turn in key_steps(query.world(), condition, &path.actions) {
-        replay.execution.steps[turn.step]
-            .satisfies
-            .push(format!("{:#}", turn.part));
+        let values = turn.part.values(query.world(), &path.states[turn.step + 1]);
+        let values = Vec::from_iter(values.iter().map(|(term, it)| format!("{term} is {it}")));
+        let note = match values.is_empty() {
+            true => format!("{:#}", turn.part),
+            false => format!("{:#} (now {})", turn.part, values.join(", ")),
+        };
+        replay.execution.steps[turn.step].satisfies.push(note);
     }
     Ok((Some(Match { trace, replay }), answer.distinct, None))
 }

@@ -1,8 +1,9 @@
 //! Checks the properties of a target. The result does not depend on the model's types.
 
+use crate::args::Engine;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
-use crate::modes::{Observed, Plan};
+use crate::modes::{How, Observed, Plan};
 use crate::select;
 use crate::traces::{Trace, replay};
 use fencepost_search::{Hit, HitPlace, Options, Reason, Verdict};
@@ -69,6 +70,19 @@ pub fn search(target: Target, plan: Option<&Plan>, options: &Options) -> Result<
         Some(entry) => fair_cycles(&World::build(entry, target), target, options),
         None => with_model!(target, |model| states(&model, target, plan, options)),
     }
+}
+
+/// Searches breadth first and in memory, and also records which faults and actors were idle.
+pub fn search_observed(target: Target, options: &Options) -> Result<Searched, Failure> {
+    let plan = Plan {
+        engine: Engine::Fencepost,
+        how: How::Bfs(None),
+        symmetry: false,
+        spill: None,
+        visited_memory: None,
+        shows_interaction: false,
+    };
+    search(target, Some(&plan), options)
 }
 
 fn states<M: Model>(

@@ -12,6 +12,7 @@ mod fault_interaction;
 mod fault_sampling;
 mod find;
 pub mod instrumented;
+mod minimal_faults;
 mod sum;
 
 pub use cells::cells;
@@ -21,6 +22,7 @@ pub use cycles::cycles;
 pub use fault_interaction::FaultInteraction;
 pub use fault_sampling::{AT_ONCE, FaultCoverage};
 pub use find::{Path, QueryResult, find, find_in};
+pub use minimal_faults::minimal_faults;
 
 use fencepost_search::{
     Checks, Estimate, Options, Outcome, SearchModel, TooManyProperties, run_bfs,

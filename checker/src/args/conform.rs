@@ -21,11 +21,14 @@ pub(crate) enum ConformProfile {
 }
 
 /// `fencepost conform`.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub(crate) struct Conform {
-    /// Scenario names. With a broker or --list: case IDs, areas or glob patterns, such as 'end/1?' or 'tour/*'.
+    /// Scenarios: names, files, or lines joined by `;`. With a broker or --list: case IDs, areas or glob patterns, such as 'end/1?' or 'tour/*'.
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
+    /// Read a scenario from a file.
+    #[arg(long = "scenario", value_name = "FILE", conflicts_with_all = ["broker", "list", "probe"])]
+    pub files: Vec<PathBuf>,
     /// The rule set of in-process runs.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,

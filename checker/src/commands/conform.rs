@@ -1,6 +1,6 @@
 //! `fencepost conform`: runs the production state machines in lockstep with the model.
 
-use super::{conform_broker, conform_journal};
+use super::{conform_broker, conform_journal, conform_scenarios};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self as cases, CaseResult, InProcessReport};
@@ -29,6 +29,8 @@ struct Json<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     cases: Option<InProcessReport>,
     claim: String,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    warnings: &'a [String],
 }
 
 /// A run, with the size of the model that its `model_states` are a share of.
@@ -89,6 +91,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         let message = "--level, --parallel, --known-failures and --report require --bootstrap HOST:PORT, --serve or --kafka";
         return Err(Failure::Usage(message.to_owned()));
     }
+    let (args, warnings) = &conform_scenarios::resolve(args)?;
     let (mut of_protocol, mut of_offsets) = (selected(args)?, selected_offsets(args)?);
     if let Some(shard) = args.shard {
         let own = shard.select((0..of_protocol.len() + of_offsets.len()).collect())?;
@@ -158,6 +161,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
                 runs: compared,
                 journal,
                 claim,
+                warnings,
                 walks,
                 cases,
             },
@@ -177,7 +181,10 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
                 cases.passed, cases.skipped, cases.exchanges
             ))?;
         }
-        print_text(&format!("{claim}\n"))?;
+        print_text(&format!(
+            "{}{claim}\n",
+            fencepost_model::warnings::text(warnings)
+        ))?;
     }
     Ok(Exit::of_report(ok))
 }

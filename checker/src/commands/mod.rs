@@ -7,6 +7,7 @@ mod completions;
 mod conform;
 pub(crate) mod conform_broker;
 mod conform_journal;
+mod conform_scenarios;
 mod man;
 mod record;
 mod replay;

@@ -64,7 +64,8 @@ impl Form {
         ("upgrade", RulesArg::Upgrade),
     ];
 
-    pub(super) fn target(&self) -> Result<Target, Failure> {
+    /// The scenario without the mutant and the rule changes of the other fields.
+    pub(super) fn written(&self) -> Result<Target, Failure> {
         let known = Self::RULE_SETS.map(|(name, _)| name);
         let (_, rules) = (Self::RULE_SETS.into_iter())
             .find(|(name, _)| *name == self.rules)
@@ -77,6 +78,11 @@ impl Form {
                 names.join(", ")
             )));
         };
+        Ok(target)
+    }
+
+    pub(super) fn target(&self) -> Result<Target, Failure> {
+        let target = self.written()?;
         let changes = self.changes.lines().filter_map(non_empty);
         let inputs = UserInputs {
             changes: changes.map(str::to_owned).collect(),

@@ -5,8 +5,9 @@ use fencepost_model::exit::{Failure, abbreviated};
 use fencepost_model::model::Target;
 use fencepost_model::numbers::count;
 use fencepost_model::reachability::{Match, Report};
+use fencepost_model::regression::Comparison;
 use fencepost_model::search::{Counterexample, Searched};
-use fencepost_model::traces::{Cause, replay, text};
+use fencepost_model::traces::{replay, text};
 use fencepost_spec::query::Query;
 use maud::{Markup, html};
 
@@ -14,7 +15,12 @@ pub(super) fn error(failure: &Failure) -> Markup {
     html! { pre.error role="alert" { (abbreviated(&failure.to_string())) } }
 }
 
-pub(super) fn of_check(target: Target, searched: &Searched) -> Result<Markup, Failure> {
+pub(super) fn of_check(
+    target: Target,
+    searched: &Searched,
+    comparison: &Comparison,
+    warnings: &[String],
+) -> Result<Markup, Failure> {
     let (states, incomplete) = (count(searched.stats.distinct), &searched.stats.incomplete);
     let violated = Vec::from_iter(searched.violated().into_iter().map(|id| id.name()));
     Ok(html! {
@@ -35,17 +41,22 @@ pub(super) fn of_check(target: Target, searched: &Searched) -> Result<Markup, Fa
                 }
             }
         }
-        @for it in &searched.counterexamples { (counterexample(it)?) }
+        (list(warnings))
+        @for it in &searched.counterexamples { (counterexample(it, comparison)?) }
         (initial_state(target))
     })
 }
 
-fn counterexample(found: &Counterexample) -> Result<Markup, Failure> {
+fn list(warnings: &[String]) -> Markup {
+    html! { @for it in warnings { p.warning { b { "Warning: " } (it) "." } } }
+}
+
+fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Markup, Failure> {
     let (id, target, replay) = (found.property, found.trace.target, replay(&found.trace)?);
     let fragment = address::fragment(&replay.choices, None);
     Ok(html! {
         h3 { (id.name()) " " (id.row().name) }
-        @if let Some(cause) = Cause::of(target, id, &replay.execution) { p { "Cause: " (cause) "." } }
+        @if let Some(cause) = comparison.cause(found, &replay.execution) { p { "Cause: " (cause) "." } }
         p { a.open href={ (address::page(target)) "?at=" (id.name()) (fragment) } {
             "Open the counterexample (" (replay.choices.len()) " steps)"
         } }
@@ -53,10 +64,15 @@ fn counterexample(found: &Counterexample) -> Result<Markup, Failure> {
     })
 }
 
-pub(super) fn found(report: &Report, Match { trace, replay }: &Match) -> Markup {
+pub(super) fn found(
+    report: &Report,
+    Match { trace, replay }: &Match,
+    warnings: &[String],
+) -> Markup {
     html! {
         h2 { "Found" }
         p { code { (report.heading) } }
+        (list(warnings))
         p { a.open href=(address::end_of(trace.target, &replay.choices)) {
             "Open the trace (" (replay.choices.len()) " steps)"
         } }
@@ -64,7 +80,12 @@ pub(super) fn found(report: &Report, Match { trace, replay }: &Match) -> Markup 
     }
 }
 
-pub(super) fn not_found(target: Target, condition: &Query, report: &Report) -> Markup {
+pub(super) fn not_found(
+    target: Target,
+    condition: &Query,
+    report: &Report,
+    warnings: &[String],
+) -> Markup {
     let states = count(report.distinct);
     let delays_requests =
         (target.protocol()).is_some_and(|(it, rules)| it.scenario(rules).blocking);
@@ -75,10 +96,11 @@ pub(super) fn not_found(target: Target, condition: &Query, report: &Report) -> M
         } @else {
             h2 { "Never, within the scenario's bounds" }
             p { code { (report.heading) } " was not found in " (states) " states, searched exhaustively." }
-            @if !report.assumptions.is_empty() {
-                p { "This rests on the model's assumptions:" }
-                ul { @for it in &report.assumptions { li { (it) } } }
-            }
+        }
+        (list(warnings))
+        @if report.incomplete.is_empty() && !report.assumptions.is_empty() {
+            p { "This rests on the model's assumptions:" }
+            ul { @for it in &report.assumptions { li { (it) } } }
         }
         @if delays_requests && condition.names_retriable_error() {
             p { "This scenario delays a request instead of returning a retriable error. Add the line "

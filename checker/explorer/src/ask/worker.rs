@@ -6,9 +6,13 @@ use super::verdict;
 use crate::child::exit_with_parent;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
-use fencepost_model::reachability::{applies, find, reject_reduced};
-use fencepost_model::run;
-use fencepost_model::search::search;
+use fencepost_model::reachability::{
+    absent_value_hint, applies, find, inapplicable, reject_reduced,
+};
+use fencepost_model::regression::{Comparison, baseline};
+use fencepost_model::search::search_observed;
+use fencepost_model::{idle, run, warnings};
+use fencepost_spec::world::Idle;
 use maud::Markup;
 use serde_json::Value;
 use std::io;
@@ -27,19 +31,89 @@ pub(crate) fn run() -> Result<Exit, Failure> {
 
 fn evaluate(form: &Form) -> Result<Markup, Failure> {
     let (target, limits) = (form.target()?, form.limits()?);
+    let options = run::options(&target.title(), &limits, limits.thread_count(), true);
+    let mut warnings = warnings::of_scenarios([target]);
+    let describe = |idle: Option<Vec<Idle>>| idle.into_iter().flatten().map(|it| it.description);
     let Some(condition) = form.condition()? else {
-        let options = run::options(&target.title(), &limits, limits.thread_count(), true);
-        return verdict::of_check(target, &search(target, None, &options)?);
+        let mut searched = search_observed(target, &options)?;
+        // Further searches would exceed a limit that this one has reached.
+        let more = searched.stats.incomplete.is_none().then_some(&options);
+        let comparison = Comparison::of(target, baseline(form.written()?), &mut searched, more)?;
+        warnings.extend(describe(searched.observed.idle.take()));
+        warnings.extend(comparison.warning());
+        return verdict::of_check(target, &searched, &comparison, &warnings);
     };
     reject_reduced(&condition, &[target])?;
     if !applies(&condition, target) {
-        return Err(Failure::Usage(format!(
-            "the scenario lacks an actor or fault that `{condition:#}` refers to"
-        )));
+        return Err(inapplicable(&condition, &[target]));
     }
     let (report, found) = find(&condition, &[target], &limits, true)?;
-    Ok(match found {
-        Some(found) => verdict::found(&report, &found),
-        None => verdict::not_found(target, &condition, &report),
-    })
+    if let Some(found) = found {
+        return Ok(verdict::found(&report, &found, &warnings));
+    }
+    if report.incomplete.is_empty() {
+        warnings.extend(describe(idle::search(target, &options)?));
+    }
+    warnings.extend(absent_value_hint(&condition));
+    Ok(verdict::not_found(target, &condition, &report, &warnings))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn verdict(scenario: &str, changes: &str, condition: &str) -> String {
+        let form = Form {
+            scenario: scenario.to_owned(),
+            changes: changes.to_owned(),
+            condition: condition.to_owned(),
+            ..Form::default()
+        };
+        evaluate(&form).expect("a verdict").into_string()
+    }
+
+    #[test]
+    fn the_page_warns_of_idle_actors_and_faults_and_of_contradictions() {
+        let scenario = "P: send p1\nP: send p0\nfaults: rebalance 1\nQ: send p0, after crash of P";
+        for condition in ["", "Q Done"] {
+            let page = verdict(scenario, "", condition);
+            for warning in [
+                "Q never started",
+                "rebalance was never injected",
+                "is ignored",
+            ] {
+                assert!(page.contains(warning), "{warning}: {page}");
+            }
+        }
+        assert!(verdict(scenario, "", "P Done").contains("is ignored"));
+        assert!(!verdict("P: send p0", "", "").contains("Warning"));
+    }
+
+    #[test]
+    fn the_page_explains_why_no_value_equals_minus_one() {
+        let page = verdict("P: send p0", "", "id 0 NextProducerId = -1");
+        assert!(page.contains("`not id 0 NextProducerId &gt;= 0`"), "{page}");
+        let found = verdict("P: send p0", "", "not id 0 NextProducerId >= 0");
+        assert!(found.starts_with("<h2>Found"), "{found}");
+    }
+
+    #[test]
+    fn the_page_shows_the_values_that_a_condition_compares() {
+        let scenario = "P: send p0, 2 transactions;start: id 0 at 42/32765, next producer id 73";
+        let page = verdict(scenario, "", "id 0 PrevProducerId != ProducerId");
+        assert!(
+            page.contains("PrevProducerId is 42, id 0 ProducerId is 73"),
+            "{page}"
+        );
+    }
+
+    #[test]
+    fn the_page_shows_a_regression_instead_of_the_known_violation() {
+        let change = "end_txn.cell=tv2:ongoing:commit:current:INVALID_TXN_STATE";
+        let page = verdict("stale-coordinator", change, "");
+        assert!(
+            page.contains("Cause: The rule change") && !page.contains("[fault]"),
+            "{page}"
+        );
+    }
 }

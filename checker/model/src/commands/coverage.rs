@@ -4,10 +4,11 @@ use crate::args::UserInputs;
 use crate::args::{Coverage, RulesArg};
 use crate::cells::Named;
 use crate::exit::{Exit, Failure};
+use crate::model::Target;
 use crate::output::{bold, print_json, print_text};
 use crate::program;
 use crate::select::{self, Run};
-use crate::{grid, progress, run, tables};
+use crate::{grid, progress, run, tables, warnings};
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::scenario::CROWDS;
 use fencepost_spec::scenario::{CATALOGUE, Profile};
@@ -98,6 +99,7 @@ fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
     for entry in args.inputs.entries()? {
         runs.extend(select::runs_of(entry, RulesArg::All));
     }
+    warnings::print(runs.iter().copied().map(Target::from));
     if runs.is_empty() {
         let entries = CATALOGUE
             .iter()

@@ -6,10 +6,12 @@ use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target, with_model};
 use crate::numbers::{count, several};
 use crate::output::{bold, print_json, print_text};
-use crate::reachability::{Found, Match, Report, applies, find, reject_reduced};
+use crate::reachability::{
+    Found, Match, Report, absent_value_hint, applies, find, inapplicable, reject_reduced,
+};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
-use crate::{idle, program, run};
+use crate::{idle, program, run, warnings};
 use fencepost_spec::query::{EXAMPLES, ParseError, Query};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
 use fencepost_spec::world::Idle;
@@ -24,7 +26,9 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let condition: Query = text
         .parse()
         .map_err(|error: ParseError| Failure::Usage(error.to_string()))?;
-    let (targets, not_searched) = targets(args, &condition)?;
+    let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
+    let mut warnings = warnings::of_scenarios(named.iter().copied());
+    let (targets, not_searched) = targets(args, named, &condition)?;
     let (report, found) = find(&condition, &targets, &args.limits, progress)?;
     let saved = found
         .as_ref()
@@ -32,6 +36,7 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let saved = saved.transpose()?.flatten();
     let mut idle = Vec::new();
     let is_never = found.is_none() && report.incomplete.is_empty();
+    warnings.extend(absent_value_hint(&condition).filter(|_| found.is_none()));
     for target in targets
         .iter()
         .filter(|it| is_never && is_named(args) && is_user_defined(**it))
@@ -53,6 +58,7 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         let output = Output {
             report,
             saved,
+            warnings,
             not_searched: not_searched.iter().map(|it| it.title()).collect(),
             idle: idle
                 .into_iter()
@@ -69,6 +75,7 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
             out += &scope(&targets, &not_searched);
             out += &idle::warnings(idle.iter().map(|(target, it)| (*target, it)));
         }
+        out += &warnings::text(&warnings);
         out.extend(saved.map(|path| format!("Saved:      {path}\n")));
         print_text(&(out + found.as_ref().map_or("", |_| NAMES)))?;
     }
@@ -81,6 +88,8 @@ struct Output {
     report: Report,
     #[serde(skip_serializing_if = "Option::is_none")]
     saved: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
     /// Selected runs that lack something that the condition names.
     not_searched: Vec<String>,
     /// After "never" in a user's scenario: the faults and actors that never acted.
@@ -106,8 +115,11 @@ fn is_user_defined(target: Target) -> bool {
 
 /// The named targets, or the default profile of the first model that can evaluate the condition; and those to which the condition
 /// does not apply.
-fn targets(args: &Find, condition: &Query) -> Result<(Vec<Target>, Vec<Target>), Failure> {
-    let mut targets = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
+fn targets(
+    args: &Find,
+    mut targets: Vec<Target>,
+    condition: &Query,
+) -> Result<(Vec<Target>, Vec<Target>), Failure> {
     let is_default = targets.is_empty();
     if is_default {
         let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
@@ -119,11 +131,7 @@ fn targets(args: &Find, condition: &Query) -> Result<(Vec<Target>, Vec<Target>),
         .find(|it| applies(condition, **it))
         .map(|it| it.scenario.kind)
     else {
-        return Err(Failure::Usage(format!(
-            "no selected scenario has everything that `{condition:#}` refers to, or it needs more than 64 facts about the past; \
-             see `{0} scenarios` and `{0} find --list`",
-            program::name()
-        )));
+        return Err(inapplicable(condition, &targets));
     };
     targets.retain(|it| !is_default || it.scenario.kind == kind);
     let (targets, not_searched): (Vec<_>, _) =
@@ -191,6 +199,7 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &UserInputs) -> Result<V
     for entry in &files {
         runs.extend(select::some_runs_of(entry, rules)?);
     }
+    warnings::print(runs.iter().copied().map(Target::from));
     if scenarios.is_empty() && files.is_empty() {
         let entries = CATALOGUE
             .iter()

@@ -55,8 +55,15 @@ impl Chart {
             .map(|at| run.sending_step(at))
             .collect();
         let line = |at: usize| &run.steps[at].line;
-        let sender = |at: usize| {
-            sent[at].map(|from| named_sender(line(at)).unwrap_or(line(from).actor.clone()))
+        let actor = |at: usize| match is_group_request(line(at)) {
+            true => GROUP,
+            false => line(at).actor.as_str(),
+        };
+        let sender = |at: usize| match is_group_request(line(at)) {
+            true => Some(line(at).actor.clone()),
+            false => {
+                sent[at].map(|from| named_sender(line(at)).unwrap_or(line(from).actor.clone()))
+            }
         };
         let responses = |at: usize| {
             let is_drawn = |it: &Line| {
@@ -68,7 +75,7 @@ impl Chart {
         };
         let mut lanes = Vec::new();
         for at in shown {
-            lanes.push(line(*at).actor.clone());
+            lanes.push(actor(*at).to_owned());
             lanes.extend(sender(*at));
             lanes.extend(responses(*at).iter().map(|it| it.actor.clone()));
         }
@@ -90,11 +97,15 @@ impl Chart {
         };
         let steps = shown.iter().map(|&at| Step {
             number: at + 1,
-            lane: lane(&line(at).actor),
+            lane: lane(actor(at)),
             label: label(line(at)),
             sender: sender(at).as_deref().map(lane),
             sent_at: sent[at].map(|it| it + 1),
-            responses: responses(at).into_iter().map(response).collect(),
+            responses: (responses(at)
+                .into_iter()
+                .chain(&group_response(&run.steps[at])))
+            .map(response)
+            .collect(),
             notes: producer_ids(at).chain(notes(&run.steps[at])).collect(),
             is_marker: line(at).verb.contains("marker"),
             is_error: is_error(line(at)),
@@ -105,6 +116,28 @@ impl Chart {
             lanes,
         }
     }
+}
+
+const GROUP: &str = "group";
+
+/// In the group models, a member's request and the group coordinator's response are one step of the member.
+fn is_group_request(line: &Line) -> bool {
+    ActorKind::of(&line.actor) == Some(ActorKind::Producer)
+        && matches!(
+            line.verb.as_str(),
+            "heartbeat" | "txn_offset_commit" | "offset_fetch"
+        )
+}
+
+fn group_response(step: &traces::Step) -> Option<Line> {
+    let line = &step.line;
+    let mut values = step.changes.iter().filter_map(|it| it.after.as_ref());
+    let error = values.find_map(|it| Some(it.split_once(" rejected with ")?.1));
+    (is_group_request(line) && line.field("response") != Some("lost")).then(|| Line {
+        actor: line.actor.clone(),
+        verb: format!("{}_answer", line.verb),
+        fields: Vec::from_iter(error.map(|it| ("error".to_owned(), it.to_owned()))),
+    })
 }
 
 fn offsets(run: &Execution, lane: &str) -> Vec<String> {
@@ -138,6 +171,7 @@ fn label(line: &Line) -> String {
         "end_txn" => "EndTxn",
         "produce" => "Produce",
         "fetch" => "Fetch",
+        "heartbeat" => "ConsumerGroupHeartbeat",
         "write_txn_markers" => "WriteTxnMarkers",
         "txn_offset_commit" => "TxnOffsetCommit",
         "offset_commit" => "OffsetCommit",
@@ -208,4 +242,27 @@ fn notes(step: &traces::Step) -> Vec<(Note, String)> {
         .chain(step.causal_note().map(|it| (Note::Change, it)))
         .chain(violations)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::traces::{Trace, replay};
+
+    #[test]
+    fn a_member_exchanges_messages_with_the_group_coordinator() {
+        let trace = Trace::read("S6_consumer_two_revocations_tv2.trace".as_ref());
+        let run = replay(&trace.expect("a built-in trace")).expect("it replays");
+        let chart = Chart::of(&run.execution);
+        let first = &chart.steps[0];
+        let lanes = [
+            first.sender.expect("a sender"),
+            first.lane,
+            first.responses[0].lane,
+        ];
+        assert_eq!(
+            lanes.map(|it| chart.lanes[it].as_str()),
+            ["R", "group", "R"]
+        );
+    }
 }

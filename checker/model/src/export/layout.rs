@@ -20,6 +20,8 @@ const ARROW: usize = 8;
 const PADDING: usize = 3;
 /// The gap between a lane and a label.
 const GAP: usize = 9;
+/// The width at which a note wraps. A page scales a wide chart down, and its text with it.
+const NOTE: usize = 420;
 
 pub(super) struct Layout {
     pub width: usize,
@@ -106,7 +108,12 @@ impl Row {
         // Text beside the lane goes to its left if all of it fits there, which keeps the chart narrow.
         let fits = |text: &str| x > LEFT + GAP + text_width(text);
         let sender = step.sender.filter(|it| *it != step.lane);
-        let left = step.notes.iter().all(|(_, it)| fits(it)) && (sender.is_some() || fits(&label));
+        let lines = |(note, text): &(Note, String)| {
+            let note = *note;
+            wrap(text).into_iter().map(move |it| (note, it))
+        };
+        let notes = Vec::from_iter(step.notes.iter().flat_map(lines));
+        let left = notes.iter().all(|(_, it)| fits(it)) && (sender.is_some() || fits(&label));
         let beside = if left { x - GAP } else { x + GAP };
         match sender {
             Some(sender) => row.dot.1 = row.add_arrow(lane_x(sender), x, label, LabelKind::Step),
@@ -118,8 +125,8 @@ impl Row {
             };
             row.add_arrow(x, lane_x(it.lane), it.label.clone(), kind);
         }
-        for (note, text) in &step.notes {
-            row.add_label(text.clone(), LabelKind::Note(*note), beside, left);
+        for (note, text) in notes {
+            row.add_label(text, LabelKind::Note(note), beside, left);
         }
         row.bottom += PADDING;
         row
@@ -146,6 +153,20 @@ impl Row {
     }
 }
 
+fn wrap(text: &str) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if text_width(&format!("{line} {word}")) <= NOTE => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
 /// An upper bound, since the viewer's font is unknown.
 fn text_width(text: &str) -> usize {
     let halves = text.chars().map(|letter| match letter {
@@ -170,7 +191,12 @@ mod tests {
             let run = replay(&trace).expect("it replays").execution;
             let excerpt = Chart::excerpt(&run, &key_steps(&run, trace.violates(), 7));
             for chart in [Chart::of(&run), excerpt] {
-                let rows = Layout::of(&chart).rows;
+                let Layout { rows, width, .. } = Layout::of(&chart);
+                let widest = lane_x(chart.lanes.len()) + NOTE;
+                assert!(
+                    width <= widest,
+                    "{name}: a label widens the chart to {width}"
+                );
                 for arrow in rows.iter().flat_map(|row| &row.arrows) {
                     for label in rows.iter().flat_map(|row| &row.labels) {
                         let top = label.baseline - ASCENT;

@@ -17,14 +17,18 @@ pub struct Cause {
 impl Cause {
     /// The mutant or rule change if it affected the run, or else the known cause.
     pub fn of(target: Target, property: Id, run: &Execution) -> Option<Self> {
-        let diverges = run.steps.iter().any(|step| step.divergence.is_some());
+        let diverges = run.diverges();
         let known = Self::known(target, property).filter(|_| !diverges);
-        known.or_else(|| match target.mutant {
-            Some(mutant) => Some(mutant.into()),
-            None => {
-                let change = target.modification().filter(|_| diverges)?;
-                Some(Self::new(&format!("The rule change {change}"), &[]))
-            }
+        known.or_else(|| {
+            Self::of_modification(target).filter(|_| diverges || target.mutant.is_some())
+        })
+    }
+
+    /// The target's mutant, or else its rule change.
+    pub fn of_modification(target: Target) -> Option<Self> {
+        target.mutant.map(Self::from).or_else(|| {
+            let change = target.modification()?;
+            Some(Self::new(&format!("The rule change {change}"), &[]))
         })
     }
 

@@ -74,6 +74,11 @@ impl Execution {
         }
     }
 
+    /// Whether the mutant or rule change affects any step.
+    pub fn diverges(&self) -> bool {
+        self.steps.iter().any(|step| step.divergence.is_some())
+    }
+
     pub fn last_state(&self) -> &[Fact] {
         &self.states[self.steps.len()]
     }
@@ -176,7 +181,7 @@ fn is_setback(change: &Change) -> bool {
 }
 
 /// JSON and ITF exports keep the names and values of facts stable, so only text for people uses these replacements.
-const TERMS: [(&str, &str); 18] = [
+const TERMS: [(&str, &str); 19] = [
     ("next identity", "NextProducerId/NextProducerEpoch"),
     ("id 0 identity", "id 0 ProducerId/ProducerEpoch"),
     ("id 1 identity", "id 1 ProducerId/ProducerEpoch"),
@@ -190,6 +195,7 @@ const TERMS: [(&str, &str); 18] = [
     ("guard is gone", "verification guard cleared"),
     ("decided, staged by", "decided offset of"),
     ("staged by", "pending offset of"),
+    ("has processed record", "open with record"),
     ("parked", "delayed"),
     ("has the bound", "bounded at offset"),
     ("has the data below", "read up to offset"),

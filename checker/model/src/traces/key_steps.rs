@@ -1,6 +1,9 @@
 //! Selects the few steps that explain a violation or a condition, by their place in the run's [`CausalGraph`].
 
 use super::causality::CausalGraph;
+use super::evidence::{
+    commits_input, outcome_of_blamed_record, ownership_before, rejoin_before, writes_blamed_record,
+};
 use super::execution::Execution;
 use fencepost_spec::properties::{Id, Kind};
 use std::cmp::Reverse;
@@ -32,6 +35,7 @@ enum Relation {
 }
 
 /// The indexes of the `count` most important steps, in order. Within a relation, steps nearer to the result or an origin come first.
+/// Origins may double the count, and the [evidence](super::evidence) is added to it.
 pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usize> {
     let steps = 0..run.steps.len();
     let graph = CausalGraph::of(run);
@@ -82,38 +86,19 @@ pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usi
     // Among equals, later steps are closer to the violation.
     let mut ranked: Vec<_> = steps.clone().rev().map(|at| (relation(at), at)).collect();
     ranked.sort_by_key(|(relation, at)| (*relation, distance(*at)));
-    ranked.truncate(count.max(ranked.partition_point(|(it, _)| *it == Relation::Result)));
+    let up_to = |relation| ranked.partition_point(|(it, _)| *it <= relation);
+    let count = up_to(Relation::Origin).clamp(count, 2 * count);
+    ranked.truncate(count.max(up_to(Relation::Result)));
     let mut chosen: Vec<_> = ranked.into_iter().map(|(_, at)| at).collect();
-    let rejoins = Vec::from_iter(chosen.iter().filter_map(|at| rejoin_before(run, *at)));
-    chosen.extend(rejoins);
+    let mut evidence = outcome_of_blamed_record(run, property);
+    for at in &chosen {
+        evidence.extend(rejoin_before(run, *at));
+        evidence.extend(ownership_before(run, *at));
+    }
+    chosen.extend(evidence);
     chosen.sort_unstable();
     chosen.dedup();
     chosen
-}
-
-/// The step in which a replica that step `at` elects rejoined the ISR. Without it, an offline replica would seem to be elected.
-fn rejoin_before(run: &Execution, at: usize) -> Option<usize> {
-    let election = Some(&run.steps[at].line).filter(|it| it.verb == "elect")?;
-    let mut earlier = run.steps[..at].iter();
-    earlier.rposition(|it| it.line.verb == "join_isr" && it.line.actor == election.actor)
-}
-
-/// Whether a member of a consumer group commits an offset. A duplicate needs two commits, and neither causes the other.
-fn commits_input(run: &Execution, at: usize) -> bool {
-    let mut changes = run.steps[at].changes.iter();
-    changes.any(|it| it.field.starts_with("committed offset of p"))
-}
-
-fn writes_blamed_record(run: &Execution, at: usize, property: Option<Id>) -> bool {
-    let mut blamed = run.blamed.iter().filter(|it| Some(it.0) == property);
-    blamed.any(|(_, partition, offset)| {
-        let field = format!("offset {offset}");
-        let mut new = run.steps[at]
-            .changes
-            .iter()
-            .filter(|it| it.before.is_none());
-        new.any(|it| it.actor == *partition && it.field == field)
-    })
 }
 
 #[cfg(test)]
@@ -146,6 +131,51 @@ mod tests {
             let commits = lines.iter().filter(|it| it.ends_with("end result=commit"));
             assert_eq!(commits.count(), 2, "{lines:?}");
         }
+    }
+
+    #[test]
+    fn a_duplicate_in_a_consumer_group_shows_both_polls_and_the_move_of_the_partition() {
+        let lines = key_lines("S6_consumer_two_revocations_tv2.trace", Id::S6, 5);
+        for line in [
+            "R process partition=p0",
+            "R revoke",
+            "P heartbeat",
+            "P process partition=p0",
+        ] {
+            assert!(lines.iter().any(|it| it == line), "{line}: {lines:?}");
+        }
+    }
+
+    #[test]
+    fn a_lost_commit_shows_the_abort_and_the_request_that_caused_it() {
+        let lines = key_lines("S1_replicas_tombstone_tv2.trace", Id::S1, 5);
+        for part in ["init_producer_id from=Q", "write_txn_markers", "leave_isr"] {
+            assert!(
+                lines.iter().any(|it| it.contains(part)),
+                "{part}: {lines:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn every_blamed_record_is_shown_with_a_marker() {
+        let mut blamed = 0;
+        for name in crate::builtin_traces::names() {
+            let trace = Trace::read(name.as_ref()).expect("a built-in trace");
+            let (run, id) = (
+                replay(&trace).expect("it replays").execution,
+                trace.violates(),
+            );
+            if run.blamed.iter().any(|it| Some(it.0) == id) {
+                let mut changes = key_steps(&run, id, 5)
+                    .into_iter()
+                    .flat_map(|at| &run.steps[at].changes);
+                let is_marker = |it: &String| it.contains(" marker ");
+                assert!(changes.any(|it| it.after.iter().any(is_marker)), "{name}");
+                blamed += 1;
+            }
+        }
+        assert!(blamed > 10, "{blamed}");
     }
 
     #[test]

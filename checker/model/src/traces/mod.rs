@@ -2,6 +2,7 @@
 
 mod causality;
 mod cause;
+mod evidence;
 mod execution;
 mod file;
 mod key_steps;

@@ -114,7 +114,7 @@ fn invalid_input_shows_the_error_of_its_parser() {
         (("mutant", "J11"), "belongs to the journal model"),
         (("changes", "verification=perhaps"), "perhaps"),
         (("condition", "P flies"), "flies"),
-        (("condition", "R epoch > 0"), "lacks an actor or fault"),
+        (("condition", "R epoch > 0"), "has no producer R"),
         (("states", "0"), "expected 1 to 100000000 states"),
         (("seconds", "601"), "expected 1 to 600 seconds"),
     ] {

@@ -1,6 +1,6 @@
 //! A result states what it does not cover: faults and actors that never acted, assumptions, and runs that were not searched.
 
-use super::stdout;
+use super::{path, saved, stdout};
 use crate::support::{code, fencepost, json};
 use serde_json::Value;
 
@@ -113,4 +113,77 @@ fn never_states_its_bounds_assumptions_and_omissions() {
     assert_eq!(idle_names(&report), ["Q"]);
     assert_eq!(report["not_searched"][0], "smoke tv2");
     assert_eq!(report["assumptions"].as_array().map(Vec::len), Some(4));
+}
+
+#[test]
+fn a_known_violation_does_not_excuse_a_rule_change_that_needs_no_fault() {
+    let check = |rule| {
+        let arguments = [
+            "check",
+            "stale-coordinator",
+            "--rules",
+            "tv2",
+            "--json",
+            "--rule",
+            rule,
+        ];
+        let output = fencepost(&arguments);
+        (code(&output), json(&output))
+    };
+    let (exit, report) = check("end_txn.cell=tv2:ongoing:commit:current:INVALID_TXN_STATE");
+    assert_eq!(
+        (exit, &report["runs"][0]["unexpected"][0]),
+        (1, &"S7".into())
+    );
+    let (exit, report) = check("log.log_last_epoch=on");
+    assert_eq!(exit, 0);
+    assert!(
+        report["warnings"][0].to_string().contains("S7 can hide"),
+        "{report}"
+    );
+}
+
+#[test]
+fn a_contradictory_scenario_runs_with_a_warning() {
+    let scenario = "P: send p1;P: send p0";
+    for command in [&["check"][..], &["find", "P Done"], &["conform"]] {
+        let run =
+            |more: &[&str]| fencepost(&[command, &[scenario, "--rules", "tv2"], more].concat());
+        let (text, report) = (run(&[]), json(&run(&["--json"])));
+        assert_eq!(code(&text), 0, "{command:?}");
+        let warning = report["warnings"][0].as_str().expect("a warning");
+        assert!(warning.contains("`P: send p1` is ignored"), "{warning}");
+        assert!(stdout(&text).contains(warning), "{command:?}");
+    }
+}
+
+#[test]
+fn conform_reads_scenario_files_and_warns_that_a_rule_change_is_only_the_models() {
+    let (one, two) = (
+        saved(b"\xef\xbb\xbfP: send p0\r\n"),
+        saved(b"P: send p0, 2 transactions\n"),
+    );
+    let output = fencepost(&[
+        "conform",
+        path(&one),
+        "--scenario",
+        path(&two),
+        "--rules",
+        "tv2",
+        "--json",
+    ]);
+    assert_eq!(code(&output), 0);
+    let runs = &json(&output)["runs"];
+    assert_ne!(runs[0]["reachable_states"], runs[1]["reachable_states"]);
+    let changed = "P: send p0;rule: log.timer_bumps_epoch=off;faults: timer 1";
+    let text = stdout(&fencepost(&["conform", changed, "--rules", "tv2"]));
+    assert!(text.contains("a divergence is expected"), "{text}");
+}
+
+#[test]
+fn a_waived_violation_is_not_counted_as_new() {
+    let scenario = "P: send p0;faults: operator-marker 1";
+    let text = stdout(&fencepost(&["check", scenario, "--rules", "tv2-fixed"]));
+    assert!(text.contains("as expected in this scenario"), "{text}");
+    assert!(!text.contains("new violations"), "{text}");
 }

@@ -15,6 +15,7 @@ use crate::model::{self, SCENARIOS, Scenario, Source, Target};
 use crate::modes::{How, Plan};
 use crate::output::{print_json, print_text};
 use crate::parallel::in_order;
+use crate::regression::{Comparison, baseline};
 use crate::search::search;
 use crate::{actor_model, idle, run, traces};
 use fencepost_junit as junit;
@@ -29,44 +30,50 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     if let Some(shard) = args.shard {
         selected = shard.select(selected)?;
     }
+    let (selected, baselines): (Vec<_>, Vec<_>) = selected.into_iter().unzip();
     let titles: Vec<_> = selected.iter().map(|target| target.title()).collect();
     let plan = Plan::of(args, &titles)?;
     let allocation = ThreadAllocation::of(args, &selected);
-    let with_liveness = |it: Target| {
+    let with_liveness = |(it, baseline): (Target, Target)| {
         let on_cycles = it.on_fair_cycles().or_else(|| retrying(it, &plan));
-        [Some(it), on_cycles.filter(|_| plan.checks_liveness())]
+        [Some(it), on_cycles.filter(|_| plan.checks_liveness())].map(|it| Some((it?, baseline)))
     };
     let targets: Vec<_> = selected
         .into_iter()
+        .zip(baselines)
         .flat_map(with_liveness)
         .flatten()
         .collect();
     let check = |at: usize| {
-        let target = targets[at];
+        let (target, baseline) = targets[at];
         if let Some(run) = target.protocol().filter(|_| {
             !target.fair && args.mode() != Mode::Simulate && args.engine == Engine::Fencepost
         }) {
             run::warn_if_large(run, &args.limits);
         }
-        let mut options = run::options(
+        let options = run::options(
             &target.title(),
             &args.limits,
             allocation.threads_each,
             progress,
         );
-        let searched = match args.engine {
+        let mut searched = match args.engine {
             Engine::Fencepost => search(target, Some(&plan), &options)?,
             Engine::Stateright => {
                 let mut searched = actor_model::search(target, &options)?;
                 if !args.is_of_all() {
                     // With its reductions, our engine covers at least as much in as many states.
+                    let mut options = options.clone();
                     options.max_states = Some(searched.stats.generated + 1);
                     searched.observed.idle = idle::search(target, &options)?;
                 }
                 searched
             }
         };
-        let report = RunReport::of(args, &plan, target, searched)?;
+        // A scenario that is sampled or checkpointed may be too large to search in memory.
+        let in_memory = matches!(plan.how, How::Bfs(None) | How::Dfs).then_some(&options);
+        let comparison = Comparison::of(target, baseline, &mut searched, in_memory)?;
+        let report = RunReport::of(args, &plan, target, searched, comparison)?;
         Ok(repair::apply(args, report))
     };
     let print = |run: &RunReport| match args.verbose && !json {
@@ -105,12 +112,15 @@ fn retrying(target: Target, plan: &Plan) -> Option<Target> {
     })
 }
 
-/// The named targets, or those of the profile to which the mutant and the rule changes apply.
-fn select(args: &Check) -> Result<Vec<Target>, Failure> {
+/// The named targets, or those of the profile to which the mutant and the rule changes apply; each with its baseline.
+fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
     let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let settings = args.inputs.settings()?;
     let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
-    let modify = |target: Target| target.with_settings(&settings)?.with_mutant(mutant);
+    let modify = |target: Target| -> Result<_, Failure> {
+        let modified = target.with_settings(&settings)?.with_mutant(mutant)?;
+        Ok((modified, baseline(target)))
+    };
     if !args.is_of_all() {
         return named.into_iter().map(modify).collect();
     }

@@ -8,9 +8,10 @@ use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
 use crate::modes::{How, Observations, Observed, Plan, Symmetry, Uncovered};
 use crate::program;
+use crate::regression::Comparison;
 use crate::search::{Counterexample, Searched, Stats};
 use crate::traces::replay;
-use crate::{actor_model, address};
+use crate::{actor_model, address, warnings};
 use fencepost_junit as junit;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::Id;
@@ -25,6 +26,9 @@ pub(super) struct Report {
     pub seconds: f64,
     /// The actions and cells that no run covered; `None` if a run was resumed or used stateright.
     pub never: Option<Uncovered>,
+    /// Contradictions in a scenario's text, and known violations that may hide new ones.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
     pub runs: Vec<RunReport>,
 }
 
@@ -73,6 +77,8 @@ pub(super) struct RunReport {
     pub target: Target,
     #[serde(skip)]
     pub observed: Observed,
+    #[serde(skip)]
+    pub comparison: Comparison,
 }
 
 #[derive(Serialize)]
@@ -117,7 +123,14 @@ impl Report {
         let is_unknown = runs
             .iter()
             .any(|run| run.observed.resumed || run.engine.is_some());
+        let mut warnings = warnings::of_scenarios(runs.iter().map(|run| run.target));
+        for run in &runs {
+            let warning = run.comparison.warning();
+            let warning = warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules));
+            warnings.extend(warning.filter(|it| !warnings.contains(it)));
+        }
         Self {
+            warnings,
             distinct: runs.iter().map(|run| run.stats.distinct).sum(),
             seconds: elapsed.as_secs_f64(),
             never: (!is_unknown).then(|| Uncovered::of(&seen)),
@@ -140,6 +153,7 @@ impl RunReport {
         plan: &Plan,
         target: Target,
         searched: Searched,
+        comparison: Comparison,
     ) -> Result<Self, Failure> {
         let (mut known, violated) = (target.known_violations(), searched.violated());
         let (stats, mut observed) = (searched.stats, searched.observed);
@@ -159,10 +173,12 @@ impl RunReport {
             check += &format!(" --mode simulate --seed {} --walks {}", it.seed, it.walks);
             seed = Some(it.seed);
         }
-        let violations = searched
-            .counterexamples
-            .into_iter()
-            .map(|it| Violation::of(args, target, &check, it));
+        let violations = searched.counterexamples.into_iter().map(|it| {
+            match comparison.regressions.contains(&it.property) {
+                true => Violation::of_regression(args, it),
+                false => Violation::of(args, target, &check, it),
+            }
+        });
         let violations = violations.collect::<Result<Vec<_>, _>>()?;
         let unexpected = violations.iter().filter(|it| !it.known);
         let unexpected: Vec<_> = unexpected.map(|it| it.property).collect();
@@ -211,6 +227,7 @@ impl RunReport {
                 .collect(),
             target,
             observed,
+            comparison,
         })
     }
 
@@ -301,6 +318,16 @@ impl Violation {
             known,
             check: check.to_owned(),
             found,
+        })
+    }
+
+    /// Its scenario has only the faults that it needs, so that the hints do not lead to the known violation.
+    fn of_regression(args: &Check, found: Counterexample) -> Result<Self, Failure> {
+        let target = found.trace.target;
+        let check = format!("{} check {}", program::name(), target.arguments());
+        Ok(Self {
+            known: false,
+            ..Self::of(args, target, &check, found)?
         })
     }
 

@@ -4,11 +4,11 @@ use super::report::{Report, RunReport, Violation};
 use super::{fault_coverage, fault_sampling, repair, text};
 use crate::args::{Check, CheckProfile, Mode, RulesArg};
 use crate::exit::Failure;
-use crate::idle;
 use crate::model::Mutant;
 use crate::numbers::{count, seconds, several};
 use crate::output::bold;
 use crate::traces::Cause;
+use crate::{idle, warnings};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +47,14 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     let mut seen = BTreeSet::new();
     shown.retain(|it| seen.insert((it.property, it.target().title())));
     if let Some((first, others)) = shown.split_first() {
-        out += &format!("\n{}{}", text::counterexample(first, false)?, list(others));
+        let has_it = |run: &&RunReport| run.violations.iter().any(|it| std::ptr::eq(it, *first));
+        let run = report
+            .runs
+            .iter()
+            .find(has_it)
+            .expect("the run of a violation");
+        let counterexample = text::counterexample(first, &run.comparison, false)?;
+        out += &format!("\n{counterexample}{}", list(others));
     }
     repair::summary(&mut out, &report.runs);
     for run in report.runs.iter().filter(|run| !run.ok) {
@@ -57,6 +64,9 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     }
     if !args.is_of_all() {
         out += &idle_warnings(report);
+        if !report.warnings.is_empty() {
+            out += &format!("\n{}", warnings::text(&report.warnings));
+        }
     }
     let modification = mutant
         .map(|it| it.id.to_owned())
@@ -155,7 +165,10 @@ fn tally(report: &Report, rules: RuleSet) -> Option<String> {
         + &part("with known violations", |run| {
             !run.violations.is_empty() && run.unexpected.is_empty()
         })
-        + &part("with new violations", |run| !run.unexpected.is_empty())
+        + &part("with violations that Kafka allows here", has_only_waived)
+        + &part("with new violations", |run| {
+            !run.unexpected.is_empty() && !has_only_waived(run)
+        })
         + &part("incomplete", |run| run.stats.incomplete.is_some());
     (!parts.is_empty()).then(|| format!("  {:<21}{parts}\n", long_name(rules)))
 }
@@ -242,12 +255,22 @@ fn list(others: &[&Violation]) -> String {
 fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) -> String {
     let new: Vec<_> = shown.iter().copied().filter(|it| !it.known).collect();
     let (violated, repaired) = (ids(&new, ", "), repair::ids(&report.runs).join(", "));
+    let masked = report.runs.iter().flat_map(|run| &run.comparison.masked);
+    let masked = Vec::from_iter(BTreeSet::from_iter(masked).into_iter().map(|id| id.name()));
+    let caveat = match masked.is_empty() {
+        true => String::new(),
+        false => format!(
+            ", unless a known violation of {} hides it",
+            masked.join(", ")
+        ),
+    };
     match (report.is_ok(), modification) {
         (true, change) if !repaired.is_empty() => {
             let change = change.as_deref().unwrap_or("the rule change");
-            format!("OK: {change} repairs {repaired} and causes no new violation here")
+            format!("OK: {change} repairs {repaired} and causes no new violation here{caveat}")
         }
-        (true, Some(change)) => format!("OK: {change} causes no new violation here"),
+        (true, Some(change)) => format!("OK: {change} causes no new violation here{caveat}"),
+        (true, None) if !masked.is_empty() => format!("OK: no new violation here{caveat}"),
         (true, None) if shown.is_empty() => "OK: nothing unexpected".to_owned(),
         (true, None) => "OK: only known violations".to_owned(),
         (false, _) if new.is_empty() => "INCONCLUSIVE: see above".to_owned(),
@@ -262,9 +285,17 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
     }
 }
 
-/// Whether the scenario has a fault or a script under which Kafka does not promise the property.
+fn has_only_waived(run: &&RunReport) -> bool {
+    let mut new = run.violations.iter().filter(|it| !it.known);
+    !run.unexpected.is_empty() && new.all(is_waived)
+}
+
+/// Whether the rules are unchanged, and the scenario has a fault or a script under which Kafka does not promise the property.
 fn is_waived(violation: &Violation) -> bool {
-    let run = violation.target().protocol();
+    let target = violation.target();
+    let run = target
+        .protocol()
+        .filter(|_| target.modification().is_none());
     run.is_some_and(|(entry, rules)| {
         entry
             .scenario(rules)

@@ -6,7 +6,8 @@ use crate::exit::Failure;
 use crate::modes::{Symmetry, Uncovered};
 use crate::output::bold;
 use crate::program;
-use crate::traces::{Cause, Trace, replay, text};
+use crate::regression::Comparison;
+use crate::traces::{Trace, replay, text};
 use fencepost_spec::trace::Expect;
 use fencepost_spec::world::World;
 
@@ -21,7 +22,7 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
     violations.sort_by_key(|it| it.path.steps);
     for it in violations {
         out += &match named || !it.known {
-            true => counterexample(it, true)?,
+            true => counterexample(it, &run.comparison, true)?,
             false => format!(
                 "  {}: known violation in {} steps. Open it: {}\n",
                 it.property, it.path.steps, it.explore
@@ -100,7 +101,11 @@ fn symmetry(symmetry: &Symmetry) -> String {
 }
 
 /// A counterexample with every step, or with its key steps.
-pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String, Failure> {
+pub(super) fn counterexample(
+    violation: &Violation,
+    comparison: &Comparison,
+    full: bool,
+) -> Result<String, Failure> {
     let (trace, id) = (&violation.found.trace, violation.found.property);
     let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
     let title = bold(&format!("{} is violated: {}", id.name(), row.name));
@@ -109,7 +114,9 @@ pub(super) fn counterexample(violation: &Violation, full: bool) -> Result<String
         .target
         .protocol()
         .and_then(|(entry, rules)| entry.scenario(rules).waiver(id));
-    let cause = Cause::of(trace.target, id, &run).map(|it| format!("  Cause: {it}.\n"));
+    let cause = comparison
+        .cause(&violation.found, &run)
+        .map(|it| format!("  Cause: {it}.\n"));
     out.extend(cause.or(waiver.map(|it| format!("  Expected in this scenario: {it}.\n"))));
     out += &match full {
         true => format!(

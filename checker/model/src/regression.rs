@@ -1,0 +1,163 @@
+//! Separates the violations that a mutant or rule change causes from the known violations of the same property.
+//!
+//! A violation is a regression if it needs only faults under which the property held before the change. One that needs all the
+//! faults of a known violation cannot be told apart from it.
+
+use crate::exit::Failure;
+use crate::model::{Model, Target};
+use crate::search::{Counterexample, Searched, search};
+use crate::traces::{Cause, Execution};
+use fencepost_search::Options;
+use fencepost_spec::fault::Budgets;
+use fencepost_spec::properties::Id;
+use fencepost_spec::world::World;
+
+/// The properties that a search found violated, and that are known to be violated without the change too.
+#[derive(Default)]
+pub struct Comparison {
+    /// Those that the change violates under faults that were harmless.
+    pub regressions: Vec<Id>,
+    /// The others, whose known violation may hide a new one.
+    pub masked: Vec<Id>,
+}
+
+/// The rules to which a scenario's known violations apply: its own if it declares them, and otherwise Kafka's.
+pub fn baseline(written: Target) -> Target {
+    match written.protocol() {
+        Some((entry, rules)) if !entry.has_line("breaks") => Target {
+            fair: written.fair,
+            ..(entry.without_settings(), rules).into()
+        },
+        _ => written,
+    }
+}
+
+impl Comparison {
+    /// Compares a search of `target` with its [`baseline`], and replaces the counterexample of each regression by one that shows it.
+    /// Without `options`, it searches nothing and finds no regression.
+    pub fn of(
+        target: Target,
+        baseline: Target,
+        searched: &mut Searched,
+        options: Option<&Options>,
+    ) -> Result<Self, Failure> {
+        if target.title() == baseline.title() {
+            return Ok(Self::default());
+        }
+        let mut masked = searched.violated();
+        masked.retain(|id| target.known_violations().contains(id));
+        let mut regressions = Vec::new();
+        if let Some((entry, options)) = target.scenario.protocol().zip(options)
+            && !target.fair
+            && !masked.is_empty()
+        {
+            let wanted = masked.iter().copied().map(Id::bit).sum();
+            let world = World::build(entry, target);
+            for (id, faults) in fencepost_runs::minimal_faults(&world, wanted, options)? {
+                if !regressions.contains(&id)
+                    && let Some(found) = regression(target, baseline, (id, faults), options)?
+                {
+                    let mut known = searched.counterexamples.iter_mut();
+                    *known.find(|it| it.property == id).expect("it is masked") = found;
+                    regressions.push(id);
+                }
+            }
+        }
+        masked.retain(|id| !regressions.contains(id));
+        Ok(Self {
+            regressions,
+            masked,
+        })
+    }
+
+    /// The cause of a counterexample, as far as the comparison establishes it.
+    pub fn cause(&self, found: &Counterexample, run: &Execution) -> Option<Cause> {
+        let (target, id) = (found.trace.target, found.property);
+        if self.regressions.contains(&id) {
+            return Cause::of_modification(target);
+        }
+        if !self.masked.contains(&id) || !run.diverges() {
+            return Cause::of(target, id, run);
+        }
+        let change = target.modification()?;
+        let mut cause = Cause::known(target, id).unwrap_or_else(|| Cause {
+            text: "The scenario's known violation".to_owned(),
+            references: Vec::new(),
+        });
+        cause.text = format!("Either {change}, or this known one: {}", cause.text);
+        Some(cause)
+    }
+
+    /// What the result does not cover, as a sentence without its full stop.
+    pub fn warning(&self) -> Option<String> {
+        let ids = Vec::from_iter(self.masked.iter().map(|id| id.name())).join(", ");
+        (!ids.is_empty()).then(|| {
+            format!(
+                "the known violation of {ids} can hide a new one; also check a scenario without it"
+            )
+        })
+    }
+}
+
+/// A counterexample within these fault budgets, if the baseline has none.
+fn regression(
+    target: Target,
+    baseline: Target,
+    (id, faults): (Id, Budgets),
+    options: &Options,
+) -> Result<Option<Counterexample>, Failure> {
+    let options = Options {
+        stop_when: id.bit().into(),
+        ..options.clone()
+    };
+    let before = search(baseline.with_faults(faults), None, &options)?;
+    if before.trace(id).is_some() || before.stats.incomplete.is_some() {
+        return Ok(None);
+    }
+    let after = search(target.with_faults(faults), None, &options)?;
+    let mut found = after.counterexamples.into_iter();
+    Ok(found.find(|it| it.property == id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::address;
+
+    fn compare(scenario: &str, rules: &str) -> (Comparison, Searched) {
+        let target = address::target(scenario, rules, "none").expect("a target");
+        let options = Options::default();
+        let mut searched = search(target, None, &options).expect("a search");
+        let comparison = Comparison::of(target, baseline(target), &mut searched, Some(&options));
+        (comparison.expect("a comparison"), searched)
+    }
+
+    const NO_COMMIT: &str = "rule: end_txn.cell=tv2:ongoing:commit:current:INVALID_TXN_STATE";
+
+    #[test]
+    fn a_known_violation_does_not_hide_one_that_needs_fewer_faults() {
+        for faults in ["", "faults: election 0, given-up-produce 0"] {
+            let scenario = format!("like: stale-coordinator;{NO_COMMIT};{faults}");
+            let (comparison, searched) = compare(&scenario, "tv2");
+            assert_eq!(comparison.regressions, [Id::S7], "{scenario}");
+            assert_eq!(comparison.warning(), None);
+            let actions = searched.trace(Id::S7).expect("a trace").actions();
+            assert!(!actions.concat().contains("elect"), "{actions:?}");
+        }
+    }
+
+    #[test]
+    fn a_harmless_change_gets_only_a_warning() {
+        let (comparison, _) = compare("like: stale-coordinator;rule: log.log_last_epoch=on", "tv2");
+        assert_eq!(comparison.regressions, []);
+        assert_eq!(comparison.masked, [Id::S7]);
+    }
+
+    #[test]
+    fn a_violation_that_a_scenario_declares_for_its_own_rules_is_known() {
+        let (comparison, searched) =
+            compare(&format!("P: send p0;{NO_COMMIT};breaks: tv2 S7"), "tv2");
+        assert!(searched.trace(Id::S7).is_some());
+        assert!(comparison.regressions.is_empty() && comparison.masked.is_empty());
+    }
+}
