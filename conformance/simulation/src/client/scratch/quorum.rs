@@ -32,16 +32,18 @@ fn any_node(caller: &Caller) -> i32 {
     1 + caller.context.below(nodes(caller).unwrap_or(1) as u64) as i32
 }
 
-/// Sends the next request to a random node, which must forward it unless it leads.
-async fn reconnect(caller: &mut Caller) {
+/// Sends the next request to a random node, which must forward it unless it leads. A removed node would let it time out.
+async fn reconnect(caller: &mut Caller, removed: Option<i32>) {
     caller.disconnect().await;
-    caller.context.leaders.set([any_node(caller); 2]);
+    let members = (1..=nodes(caller).unwrap_or(1)).filter(|it| Some(*it) != removed);
+    let node = caller.pick(&Vec::from_iter(members));
+    caller.context.leaders.set([node; 2]);
 }
 
 /// It changes no voter, because the faults assume that the cluster can lose a node.
 pub(super) async fn run(mut caller: Caller) {
     while caller.rest(400).await {
-        reconnect(&mut caller).await;
+        reconnect(&mut caller, None).await;
         let quorum = describe(&mut caller).await;
         match (quorum, nodes(&caller)) {
             (Some(quorum), Some(_)) if caller.chance(15) => {
@@ -63,13 +65,13 @@ pub(super) async fn replace_voter(caller: &mut Caller) {
             Some(0) => break true,
             // The response to an earlier attempt was lost, so the change may not be committed.
             Some(code) if code == VoterNotFound.code() => break false,
-            _ => reconnect(caller).await,
+            _ => reconnect(caller, Some(node)).await,
         }
     };
-    let first = await_quorum(caller, |it| !is_acknowledged || it.voters == others).await;
+    let first = await_quorum(caller, node, |it| !is_acknowledged || it.voters == others).await;
     let next = loop {
         transfer(caller, first.epoch).await;
-        let quorum = await_quorum(caller, |_| true).await;
+        let quorum = await_quorum(caller, node, |_| true).await;
         if quorum.epoch > first.epoch {
             break quorum;
         }
@@ -79,15 +81,19 @@ pub(super) async fn replace_voter(caller: &mut Caller) {
         caller.violate(WRONG_RESPONSE, evidence);
     }
     while add(caller, node, Some(node), None).await != Some(0) {
-        reconnect(caller).await;
+        reconnect(caller, Some(node)).await;
     }
-    await_quorum(caller, |it| it.voters == all).await;
+    await_quorum(caller, node, |it| it.voters == all).await;
 }
 
-async fn await_quorum(caller: &mut Caller, is_ready: impl Fn(&Quorum) -> bool) -> Quorum {
+async fn await_quorum(
+    caller: &mut Caller,
+    removed: i32,
+    is_ready: impl Fn(&Quorum) -> bool,
+) -> Quorum {
     loop {
         caller.context.sleep(RETRY).await;
-        reconnect(caller).await;
+        reconnect(caller, Some(removed)).await;
         if let Some(quorum) = describe(caller).await.filter(&is_ready) {
             return quorum;
         }
