@@ -1,4 +1,4 @@
-//! Shares the cores between tests that start JVMs, browsers or load generators, so that their clients meet their deadlines.
+//! Shares the cores between tests that start JVMs, browsers, load generators or long searches, so that clients meet their deadlines.
 //!
 //! Such a test reserves its cores once, before it starts any process. Tests that mostly wait reserve nothing.
 

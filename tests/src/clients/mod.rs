@@ -9,6 +9,7 @@ mod program;
 pub(crate) mod runtime;
 mod table;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 
@@ -58,29 +59,43 @@ pub struct Row {
 /// Runs the clients concurrently. Returns each one's results or missing runtime, in order.
 #[must_use]
 pub fn run(clients: &[&'static Client], broker: SocketAddr) -> Vec<Result<Row, Missing>> {
+    concurrently(clients, AT_ONCE, |client| {
+        let outcomes = client.run(broker, &STEPS)?;
+        Ok(Row {
+            client: client.name,
+            outcomes,
+        })
+    })
+}
+
+/// Calls `test` for each client, on `threads` threads. Returns the results in order.
+pub fn concurrently<T: Send>(
+    clients: &[&'static Client],
+    threads: usize,
+    test: impl Fn(&'static Client) -> T + Sync,
+) -> Vec<T> {
     // Install first, so that no program's deadline includes a build. `Client::run` reports an absent runtime.
     for client in clients {
         let _ = client.runtime.command();
     }
     let queue = Mutex::new(clients.iter().enumerate());
-    let done = Mutex::new(Vec::new());
+    let done = Mutex::new(BTreeMap::new());
     std::thread::scope(|scope| {
-        for _ in 0..AT_ONCE {
+        for _ in 0..threads {
             scope.spawn(|| {
                 loop {
-                    let next = queue.lock().expect("no worker panics").next();
-                    let Some((place, client)) = next else { break };
-                    let row = client.run(broker, &STEPS);
-                    let row = row.map(|outcomes| Row {
-                        client: client.name,
-                        outcomes,
-                    });
-                    done.lock().expect("no worker panics").push((place, row));
+                    let next = queue.lock().expect("not held across a test").next();
+                    let Some((index, client)) = next else { break };
+                    let result = test(client);
+                    done.lock()
+                        .expect("not held across a test")
+                        .insert(index, result);
                 }
             });
         }
     });
-    let mut done = done.into_inner().expect("no worker panics");
-    done.sort_by_key(|(place, _)| *place);
-    done.into_iter().map(|(_, row)| row).collect()
+    done.into_inner()
+        .expect("not held across a test")
+        .into_values()
+        .collect()
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use fencepost_conformance::suite::kafka_server::StartError;
 use fencepost_conformance::suite::wire::Connection;
 use fencepost_tests::clients::{
-    Broker, CLIENTS, Gap, KNOWN_GAPS, Missing, Outcome, Row, Running, STEPS, early_commit,
-    markdown, run, unexpected,
+    Broker, CLIENTS, Gap, KNOWN_GAPS, Missing, Outcome, Row, Running, STEPS, concurrently,
+    early_commit, markdown, run, unexpected,
 };
 use fencepost_tests::cpu;
 use fencepost_tests::program::{program, root};
@@ -101,8 +101,8 @@ fn every_client_commits_over_sasl_ssl() {
     ];
     let broker = Serve::start(program(), settings.map(|it| ["--set", it]).as_flattened()).unwrap();
     let bootstrap = format!("localhost:{},{}", broker.address().port(), broker.address());
-    let mut failures = Vec::new();
-    for client in &CLIENTS {
+    let failures = concurrently(&CLIENTS.each_ref(), 3, |client| {
+        let mut failures = Vec::new();
         for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] {
             let environment = [
                 ("TEST_SASL_MECHANISM", mechanism),
@@ -116,7 +116,9 @@ fn every_client_commits_over_sasl_ssl() {
                 Err(Missing(what)) => skip(client.name, &what),
             }
         }
-    }
+        failures
+    });
+    let failures = failures.concat();
     assert!(failures.is_empty(), "{failures:#?}");
 }
 

@@ -1,9 +1,12 @@
 //! `--rules tv2-fixed` on the command line.
 
+use fencepost_tests::cpu;
+
 use crate::support::{code, fencepost, json, stderr};
 
 #[test]
 fn the_default_profile_violates_only_what_is_waived() {
+    let _cores = cpu::reserve(1);
     let output = fencepost(&["check", "--rules", "tv2-fixed", "--json"]);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     let report = json(&output);

@@ -1,5 +1,7 @@
 //! The stable JSON output, on small runs.
 
+use fencepost_tests::cpu;
+
 use crate::support::{code, fencepost, json};
 use serde_json::Value;
 
@@ -82,6 +84,7 @@ fn an_expected_violation_exits_with_0() {
 
 #[test]
 fn no_mutant_survives() {
+    let _cores = cpu::reserve(1);
     let output = fencepost(&["mutants", "--json"]);
     let report = json(&output);
     let rows = report["mutants"].as_array().expect("mutants is a list");

@@ -1,6 +1,7 @@
 //! The suite starts the broker itself, so it can inject faults that no client can, and skips no case.
 
 use fencepost_conformance::suite::{CaseResult, Options, judge_program};
+use fencepost_tests::cpu;
 
 use crate::support::program;
 
@@ -18,6 +19,7 @@ const DONE_TO_IT: [&str; 8] = [
 
 #[test]
 fn cases_that_crash_the_broker_or_block_its_log_pass() {
+    let _cores = cpu::reserve(1);
     for transaction_version in [2, 1] {
         let options = Options {
             globs: DONE_TO_IT.map(str::to_owned).to_vec(),

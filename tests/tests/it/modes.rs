@@ -1,5 +1,7 @@
 //! The search modes of `check`: they agree, report incomplete searches, and resume after `kill -9`.
 
+use fencepost_tests::cpu;
+
 use crate::support::{code, command, fencepost, json, stderr};
 use serde_json::Value;
 use std::fs;
@@ -118,6 +120,7 @@ fn random_walks_are_determined_by_their_seed_and_always_incomplete() {
 
 #[test]
 fn random_walks_sample_few_faults_and_list_them_in_the_trace() {
+    let _cores = cpu::reserve(1);
     let directory = tempfile::tempdir().expect("a temporary folder");
     let walks = ["--mode", "simulate", "--walks", "300"];
     let traces = ["--traces", text(directory.path())];

@@ -4,6 +4,7 @@ use crate::support::{code, command, json, stderr};
 use fencepost_proof::induction::{self, Induction, Solver};
 use fencepost_proof::{Protocol, assumptions};
 use fencepost_spec::mutants;
+use fencepost_tests::cpu;
 use fencepost_tests::setup;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -40,6 +41,7 @@ fn induct(z3: &Path, mutant: Option<&str>) -> Induction {
 
 #[test]
 fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
+    let _cores = cpu::reserve(1);
     let Some(z3) = pinned_z3() else { return };
     let output = prove(&z3, &["--json"]);
     let report = json(&output);
@@ -59,6 +61,7 @@ fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
 
 #[test]
 fn the_systems_solver_agrees() {
+    let _cores = cpu::reserve(1);
     let Some(z3) = system_z3() else { return };
     let result = induct(&z3, None);
     assert!(result.holds(), "{result:#?}");
@@ -66,6 +69,7 @@ fn the_systems_solver_agrees() {
 
 #[test]
 fn mutants_break_the_induction_at_the_action_that_they_change() {
+    let _cores = cpu::reserve(1);
     for z3 in [pinned_z3(), system_z3()].into_iter().flatten() {
         for (mutant, action, violated) in [
             ("M07", "fence", "prepared"),
@@ -103,6 +107,7 @@ fn a_failed_induction_shows_the_step_and_a_reachable_violation() {
 
 #[test]
 fn a_rule_that_the_abstract_protocol_does_not_read_breaks_the_refinement() {
+    let _cores = cpu::reserve(1);
     let Some(z3) = pinned_z3() else { return };
     let output = prove(&z3, &["--mutant", "M14d", "--json"]);
     let report = json(&output);

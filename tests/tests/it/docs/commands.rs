@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use fencepost_broker::testing::TestBroker;
+use fencepost_tests::cpu;
 use fencepost_tests::program::{program, root};
 use serde_json::Value;
 
@@ -112,6 +113,7 @@ fn targets_exist(words: &[String], packages: &[Value]) -> bool {
 /// Follows each page from top to bottom in an empty directory, with a fresh broker at `HOST:PORT`.
 #[test]
 fn examples_exit_as_documented() {
+    let _cores = cpu::reserve(1);
     check_pages(|page| {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let broker = TestBroker::start().expect("a broker");
