@@ -155,3 +155,43 @@ impl Observation {
         ))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOSS: &str = "One run has only some of the other's records";
+    const NONDETERMINISM: &str = "Ignore timestamps and random IDs";
+
+    fn assert_cause(
+        first: impl Iterator<Item = u32>,
+        second: impl Iterator<Item = u32>,
+        cause: &str,
+    ) {
+        let outcome = |output| Outcome {
+            output,
+            verification: None,
+        };
+        let first = outcome(first.map(|it| it.to_string()).collect());
+        let second = outcome(second.map(|it| it.to_string()).collect());
+        for (earlier, later) in [(&first, &second), (&second, &first)] {
+            let message = later.disagreement(earlier, 1).expect("the runs differ");
+            assert!(message.contains(cause), "{message}");
+        }
+    }
+
+    #[test]
+    fn runs_that_each_lack_a_few_records_are_attributed_to_loss() {
+        let without = |lost: &'static [u32]| (1..=40).filter(move |it| !lost.contains(it));
+        assert_cause(without(&[10, 20]), without(&[7, 14, 21]), LOSS);
+        assert_cause(1..=40, without(&[7]), LOSS);
+    }
+
+    #[test]
+    fn changed_records_are_attributed_to_timestamps_or_random_ids() {
+        // One record has changed, and the number of records has not.
+        assert_cause(1..=40, 2..=41, NONDETERMINISM);
+        // The numbers differ, but so do most records.
+        assert_cause(1..=40, 31..=69, NONDETERMINISM);
+    }
+}
