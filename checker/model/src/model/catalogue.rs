@@ -114,6 +114,25 @@ pub struct Mutant {
     pub plans: Vec<MutantPlan>,
 }
 
+impl Mutant {
+    /// A mutant that reproduces no public bug.
+    pub(super) fn new(
+        kind: Kind,
+        id: &'static str,
+        description: &'static str,
+        plans: impl Iterator<Item = MutantPlan>,
+    ) -> Self {
+        Self {
+            id,
+            kind,
+            description,
+            bug: "-",
+            references: &[],
+            plans: plans.collect(),
+        }
+    }
+}
+
 /// Where a mutant is checked, and the expected result.
 #[derive(Clone, Copy, Debug)]
 pub struct MutantPlan {
@@ -122,6 +141,22 @@ pub struct MutantPlan {
     /// Whether fair cycles are searched instead of states.
     pub fair: bool,
     pub expected: Expected,
+}
+
+impl MutantPlan {
+    /// The plans of a mutant that violates `property` in one scenario, under each of these rule sets.
+    pub(super) fn killing(
+        scenario: &'static str,
+        rule_sets: impl IntoIterator<Item = RuleSet>,
+        property: Id,
+    ) -> impl Iterator<Item = Self> {
+        rule_sets.into_iter().map(move |rules| Self {
+            scenario,
+            rules,
+            fair: false,
+            expected: Expected::Killed(property),
+        })
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

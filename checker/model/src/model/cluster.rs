@@ -1,6 +1,6 @@
 //! The cluster model: the journal replicated by Raft, under elections.
 
-use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -23,19 +23,10 @@ impl Model for Cluster {
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &cluster::Mutant| {
-            let plan = |rules| MutantPlan {
-                scenario: it.scenario,
-                rules,
-                fair: false,
-                expected: Expected::Killed(it.violates),
-            };
+            let plans = MutantPlan::killing(it.scenario, [RuleSet::Tv1, RuleSet::Tv2], it.violates);
             Mutant {
-                id: it.id,
-                kind: Kind::Cluster,
-                description: it.description,
-                bug: "-",
                 references: it.references,
-                plans: vec![plan(RuleSet::Tv1), plan(RuleSet::Tv2)],
+                ..Mutant::new(Kind::Cluster, it.id, it.description, plans)
             }
         };
         MUTANTS.iter().map(describe).collect()

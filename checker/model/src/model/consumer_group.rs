@@ -1,6 +1,6 @@
 //! The consumer group model: KIP-848 member epochs and transactional offset commits.
 
-use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -18,18 +18,9 @@ impl Model for ConsumerGroup {
     }
 
     fn mutants() -> Vec<Mutant> {
-        let describe = |it: &consumer_group::Mutant| Mutant {
-            id: it.id,
-            kind: Kind::ConsumerGroup,
-            description: it.description,
-            bug: "-",
-            references: &[],
-            plans: vec![MutantPlan {
-                scenario: it.scenario,
-                rules: RuleSet::Tv2,
-                fair: false,
-                expected: Expected::Killed(it.violates),
-            }],
+        let describe = |it: &consumer_group::Mutant| {
+            let plans = MutantPlan::killing(it.scenario, [RuleSet::Tv2], it.violates);
+            Mutant::new(Kind::ConsumerGroup, it.id, it.description, plans)
         };
         MUTANTS.iter().map(describe).collect()
     }

@@ -36,13 +36,8 @@ impl Model for Node {
                 } => Expected::Equivalent(pair_breaks, masked_by),
             },
         };
-        let describe = |it: &mutants::Mutant| Mutant {
-            id: it.id,
-            kind: Kind::Journal,
-            description: it.says,
-            bug: "-",
-            references: &[],
-            plans: it.plans.iter().map(plan).collect(),
+        let describe = |it: &mutants::Mutant| {
+            Mutant::new(Kind::Journal, it.id, it.says, it.plans.iter().map(plan))
         };
         MUTANTS.iter().map(describe).collect()
     }
@@ -67,9 +62,10 @@ impl Model for Node {
     fn assumptions(&self) -> Vec<&'static str> {
         let mut all = self.world.fixed_assumptions();
         all.push(match self.scenario.stepwise {
-true => "A transaction log append completes in the step that starts it; conditions see no state in between.",
-false => "A request completes in one step with its verification, log appends and markers; conditions see no state in between, such as PrepareCommit.",
-});
+            true => "A transaction log append completes in the step that starts it; conditions see no state in between.",
+            false => "A request completes in one step with its verification, log appends and markers; conditions see no state in \
+                      between, such as PrepareCommit.",
+        });
         all
     }
 

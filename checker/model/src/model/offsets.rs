@@ -1,6 +1,6 @@
 //! The offsets model: one consumer group under plain commits and topic deletion.
 
-use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -17,18 +17,9 @@ impl Model for Group {
     }
 
     fn mutants() -> Vec<Mutant> {
-        let describe = |it: &mutants::Mutant| Mutant {
-            id: it.id,
-            kind: Kind::Offsets,
-            description: it.says,
-            bug: "-",
-            references: &[],
-            plans: vec![MutantPlan {
-                scenario: it.scenario,
-                rules: it.rules,
-                fair: false,
-                expected: Expected::Killed(it.breaks),
-            }],
+        let describe = |it: &mutants::Mutant| {
+            let plans = MutantPlan::killing(it.scenario, [it.rules], it.breaks);
+            Mutant::new(Kind::Offsets, it.id, it.says, plans)
         };
         MUTANTS.iter().map(describe).collect()
     }

@@ -53,29 +53,35 @@ macro_rules! with_model {
 
 pub use with_model;
 
+/// How to list one model's scenarios and mutants.
+struct Catalogue {
+    scenarios: fn() -> Vec<Source>,
+    mutants: fn() -> Vec<Mutant>,
+}
+
+const fn catalogue<M: Model>() -> Catalogue {
+    Catalogue {
+        scenarios: M::scenarios,
+        mutants: M::mutants,
+    }
+}
+
+const MODELS: [Catalogue; 6] = [
+    catalogue::<World>(),
+    catalogue::<Node>(),
+    catalogue::<Group>(),
+    catalogue::<Cluster>(),
+    catalogue::<Replicas>(),
+    catalogue::<ConsumerGroup>(),
+];
+
 pub static SCENARIOS: LazyLock<Vec<Scenario>> = LazyLock::new(|| {
-    let all = [
-        World::scenarios(),
-        Node::scenarios(),
-        Group::scenarios(),
-        Cluster::scenarios(),
-        Replicas::scenarios(),
-        ConsumerGroup::scenarios(),
-    ];
-    all.into_iter().flatten().map(Scenario::from).collect()
+    let sources = MODELS.iter().flat_map(|it| (it.scenarios)());
+    sources.map(Scenario::from).collect()
 });
 
-pub static MUTANTS: LazyLock<Vec<Mutant>> = LazyLock::new(|| {
-    let all = [
-        World::mutants(),
-        Node::mutants(),
-        Group::mutants(),
-        Cluster::mutants(),
-        Replicas::mutants(),
-        ConsumerGroup::mutants(),
-    ];
-    all.into_iter().flatten().collect()
-});
+pub static MUTANTS: LazyLock<Vec<Mutant>> =
+    LazyLock::new(|| MODELS.iter().flat_map(|it| (it.mutants)()).collect());
 
 pub fn built_in(name: &str) -> Option<Scenario> {
     SCENARIOS

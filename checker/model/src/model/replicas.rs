@@ -1,6 +1,6 @@
 //! The replicas model: Kafka's ISR, leader elections and log cleaner.
 
-use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
+use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
@@ -20,20 +20,8 @@ impl Model for Replicas {
 
     fn mutants() -> Vec<Mutant> {
         let describe = |it: &replicas::Mutant| {
-            let plan = |rules| MutantPlan {
-                scenario: it.scenario,
-                rules,
-                fair: false,
-                expected: Expected::Killed(it.violates),
-            };
-            Mutant {
-                id: it.id,
-                kind: Kind::Replicas,
-                description: it.description,
-                bug: "-",
-                references: &[],
-                plans: vec![plan(RuleSet::Tv1), plan(RuleSet::Tv2)],
-            }
+            let plans = MutantPlan::killing(it.scenario, [RuleSet::Tv1, RuleSet::Tv2], it.violates);
+            Mutant::new(Kind::Replicas, it.id, it.description, plans)
         };
         MUTANTS.iter().map(describe).collect()
     }
