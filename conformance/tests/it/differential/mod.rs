@@ -1,5 +1,25 @@
 //! Differential test: Fencepost and Apache Kafka receive the same seeded request sequences, and every response field must be
-//! equal or be covered by the allow-list. docs/reference/kafka-differences.md explains how to run it.
+//! equal or be covered by the allow-list. docs/reference/kafka-differences.md lists what is not compared.
+//!
+//! Kafka finishes some work after it responds, such as writing markers and applying metadata, so the test waits for that work after
+//! each request.
+//!
+//! | Value | Comparison |
+//! |---|---|
+//! | Topic, producer, member, fetch session, node, directory and cluster IDs; leader and coordinator epochs; the log directory | They must correspond one to one throughout a sequence |
+//! | Times from a broker's clock | Both must lie between the start of the sequence and the response; a delete horizon one day later |
+//! | The port | Each broker must report its own |
+//! | Array order | Ignored, except for batches, records, headers and config synonyms |
+//! | Record batches | Compared after decompression. Kafka's truncated last batch is dropped; Fencepost sends none |
+//!
+//! | Variable | Effect |
+//! |---|---|
+//! | `DIFFERENTIAL_SCALE=6` | The long run: six times as many seeds |
+//! | `DIFFERENTIAL_ONLY=groups,log:7` | Selects [`workloads`], or one seed of a workload |
+//! | `DIFFERENTIAL_TRACE=1` | Prints every request and both responses |
+//! | `DIFFERENTIAL_KAFKA=IP:PORT` | Uses a running, disposable Kafka with `both.properties` and `kafka.properties`. Skips restarts |
+//! | `DIFFERENTIAL_SECURED_KAFKA=IP:PORT,IP:PORT` | The same for the authorization test: a PLAINTEXT and a SASL listener, with `secured.properties` |
+//! | `FENCEPOST_RECORD=1` | Regenerates the manual's table from the allow-list |
 
 mod allowed;
 mod boundary;

@@ -1,6 +1,10 @@
 //! Generates valid recordings, segments and tool output, and corrupts them. `validate`, `txn audit` and `explain` must accept the
 //! originals. Whenever a corruption changes what consumers read, they must report it or say that they cannot tell.
 //!
+//! Histories run under TV1 and TV2, with retention, compaction and fetch size limits. Corruptions drop, repeat, reorder or truncate
+//! batches. Further cases cover transactions over many partitions with pipelining, lost responses and zombies, responses changed
+//! to errors, missing segments, `--last` and pasted commands.
+//!
 //! `FENCEPOST_SEED` is the first seed of the ignored tests, which run `FENCEPOST_SCALE` (100) times as many cases.
 
 mod corruption;
