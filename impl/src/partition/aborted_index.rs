@@ -1,4 +1,7 @@
 //! The transaction index: which aborted transactions a range of the log holds.
+//!
+//! The file has Kafka's format. Each entry is a version (`i16`, 0), then the producer ID, first offset, marker's offset and last
+//! stable offset, each a big-endian `i64`.
 
 use bytes::{Buf, BufMut, Bytes};
 use im::OrdMap;

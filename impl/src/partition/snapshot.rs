@@ -3,6 +3,16 @@
 //! The format is Kafka's: version, checksum, count, then entries of 46 bytes. Kafka writes only each producer's last batch.
 //! Here every retained batch has an entry, oldest first, so all in-flight batches are deduplicated after a restart. Kafka's
 //! reader keeps the last entry.
+//!
+//! The header is an `i16` version, the CRC-32C of what follows it, and an `i32` count. An entry has:
+//!
+//! | Bytes | Field (big-endian; -1 if absent) |
+//! |---|---|
+//! | 0..8, 8..10 | producer ID and epoch |
+//! | 10..14, 14..22, 22..26 | the batch's last sequence, last offset and offset delta |
+//! | 26..34 | the producer's last timestamp |
+//! | 34..38 | coordinator epoch |
+//! | 38..46 | first offset of the open transaction |
 
 use bytes::{Buf, BufMut, Bytes};
 use thiserror::Error;

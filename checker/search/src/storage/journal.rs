@@ -2,6 +2,9 @@
 //!
 //! A level is stored as the steps that first reached its states. Resuming reconstructs the states by replay, which also verifies
 //! that the model is unchanged. Each record ends with a checksum, so a torn write from a killed process is truncated.
+//!
+//! The file is `FPSRCH\0`, a format byte, a frame with the search's label, and a frame with the [record](super::record) of each level.
+//! A frame is a little-endian `u64` length, that many bytes, and their 16-byte fingerprint.
 
 use std::fs::{self, File, OpenOptions};
 use std::hash::Hasher;

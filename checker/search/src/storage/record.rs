@@ -1,4 +1,15 @@
 //! The checkpoint record of one level, and its encodings.
+//!
+//! In format 3, integers are little-endian, and each list follows its `u64` length:
+//!
+//! | Bytes | Field |
+//! |---|---|
+//! | 6 × 8 | generated, terminal, deadlocked and out-of-boundary states; peak frontier; whether a state had too many actions |
+//! | 16 | digest |
+//! | 2 lists of 16 | violated and reached properties: bit (`u32`), state (`u64`), whether it is terminal (`u32`) |
+//! | list of 16 | first hits by action: bit (`u32`), kind of action (`u32`), state (`u64`) |
+//! | list of 16 | terminal hits: state (`u64`), bits (`u64`) |
+//! | list of 1 | the [packed links](PackedLinks) |
 
 use crate::hits_by_action::HitsByAction;
 use crate::links::{Link, PackedLinks};
