@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use super::ending::Ending;
@@ -13,6 +14,8 @@ use super::ending::Ending;
 const PROGRESS: usize = 64 * 1024;
 /// A write takes slices until it has this many bytes. Filling the whole send buffer at once made consumers slower.
 const WRITE_BYTES: usize = 60_000;
+/// Other connections get the thread after this many bytes. Tokio's own budget would first let one encrypt and write megabytes.
+const TURN_BYTES: usize = 256 << 10;
 
 pub(super) async fn send(
     stream: &mut (impl AsyncWrite + Unpin),
@@ -21,7 +24,12 @@ pub(super) async fn send(
 ) -> Result<(), Ending> {
     let mut slices: Vec<_> = parts.iter().map(|it| IoSlice::new(it)).collect();
     let mut rest = &mut slices[..];
+    let mut in_turn = 0;
     while !rest.is_empty() {
+        if in_turn >= TURN_BYTES {
+            in_turn = 0;
+            yield_now().await;
+        }
         let progress = async {
             let mut written = 0;
             while written < PROGRESS && !rest.is_empty() {
@@ -30,9 +38,9 @@ pub(super) async fn send(
                 IoSlice::advance_slices(&mut rest, count);
                 written += count;
             }
-            stream.flush().await.ok()
+            stream.flush().await.ok().map(|()| written)
         };
-        timeout(max_stall, progress)
+        in_turn += timeout(max_stall, progress)
             .await
             .map_err(|_| Ending::UnreadResponse)?
             .ok_or(Ending::ByClient)?;
@@ -71,6 +79,19 @@ mod tests {
         let (sent, _) = tokio::join!(sending, client.read_to_end(&mut received));
         assert!(sent.is_ok());
         assert!(received == parts.concat());
+    }
+
+    #[tokio::test]
+    async fn a_large_response_gives_other_connections_a_turn() {
+        let parts = vec![Bytes::from(vec![0; 16 << 10]); 256];
+        let mut written = Vec::new();
+        let sending = send(&mut written, &parts, Duration::from_secs(60));
+        tokio::select! {
+            biased;
+            _ = sending => panic!("the response was written in one turn"),
+            () = std::future::ready(()) => {}
+        }
+        assert_eq!(written.len(), TURN_BYTES);
     }
 
     #[tokio::test]
