@@ -194,9 +194,10 @@ impl Process {
         self.member.step(input, clock)?;
         let (now, outputs) = (clock.elapsed, self.member.poll().into_iter());
         let mut effects = Vec::from_iter(outputs.map(|output| match output {
-            member::Output::Respond(connection, frame) => {
-                Effect::Reply(connection, frame.map_or(Reply::Nothing, Reply::Frame))
-            }
+            member::Output::Respond(connection, frame) => Effect::Reply(
+                connection,
+                frame.map_or(Reply::Nothing, |it| Reply::Frame(it.contiguous())),
+            ),
             member::Output::Close(connection, _) => Effect::Reply(connection, Reply::Close),
             member::Output::Engine(input) => self.post(now, Turn::Engine(input)),
             member::Output::Job(tag, job) => self.post(now, Turn::Job(tag, job)),

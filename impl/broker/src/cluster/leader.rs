@@ -7,9 +7,8 @@ use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{Group, Position};
 
 use crate::commit::{CommitGate, Journal};
-use crate::node::{
-    Clock, ConnectionId, Event, Node, NodeConfig, Outgoing, Reply, Request, StartError, Unwatched,
-};
+use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Request, StartError, Unwatched};
+use crate::state::connections::{Action, Output};
 
 /// Turns the gate's rounds into inputs of the replication engine.
 #[derive(Debug)]
@@ -50,7 +49,7 @@ pub(super) enum Recipient {
 pub(super) struct Leader {
     pub(super) term: u64,
     pub(super) node: Node,
-    gate: CommitGate<RaftJournal, Recipient, Reply>,
+    gate: CommitGate<RaftJournal, Recipient, Action>,
     held_bytes: usize,
     /// Each forwarded request has its own connection. Their numbers count down, away from the server's.
     forwarded: BTreeMap<ConnectionId, Recipient>,
@@ -96,7 +95,7 @@ impl Leader {
     }
 
     pub(super) fn step(&mut self, event: Event, clock: Clock) {
-        let outgoing = self.node.step(event, clock);
+        let outgoing = self.node.handle(event, clock);
         self.hold(outgoing, clock);
     }
 
@@ -113,21 +112,21 @@ impl Leader {
         );
     }
 
-    pub(super) fn hold(&mut self, outgoing: Vec<Outgoing>, clock: Clock) {
+    pub(super) fn hold(&mut self, outgoing: Vec<Output>, clock: Clock) {
         let mut finished = Vec::new();
-        for Outgoing {
+        for Output {
             connection,
-            reply,
+            action,
             after,
         } in outgoing
         {
             let follower = self.forwarded.remove(&connection);
             finished.extend(follower.map(|_| connection));
-            self.held_bytes += size(&reply);
+            self.held_bytes += size(&action);
             let released = self.gate.submit(
                 follower.unwrap_or(Recipient::Client(connection)),
                 after,
-                reply,
+                action,
             );
             assert!(released.is_none(), "a replicated gate holds every response");
         }
@@ -142,10 +141,10 @@ impl Leader {
         self.gate.journal().round.take()
     }
 
-    pub(super) fn committed(&mut self) -> Vec<(Recipient, Reply)> {
+    pub(super) fn committed(&mut self) -> Vec<(Recipient, Action)> {
         let position = self.gate.journal().proposed;
         let released = self.gate.commit(position);
-        self.held_bytes -= released.iter().map(|(_, reply)| size(reply)).sum::<usize>();
+        self.held_bytes -= released.iter().map(|(_, it)| size(it)).sum::<usize>();
         released
     }
 
@@ -159,9 +158,9 @@ impl Leader {
     }
 }
 
-fn size(reply: &Reply) -> usize {
-    match reply {
-        Reply::Frame(frame) => frame.len(),
-        Reply::Nothing | Reply::Close => 0,
+fn size(action: &Action) -> usize {
+    match action {
+        Action::Send(frame) => frame.len(),
+        Action::Nothing | Action::Close => 0,
     }
 }

@@ -16,6 +16,8 @@ use super::routing::{Action, Situation, route};
 use super::watchdog::Watchdog;
 use crate::maintenance::Report;
 use crate::node::{Clock, ConnectionId, Event, Job, JobDone, Node, NodeConfig, Reply, StartError};
+use crate::protocol::ResponseFrame;
+use crate::state::connections;
 use crate::state::topology::Topology;
 
 /// How long the leader may take to respond to a forwarded request.
@@ -45,7 +47,7 @@ pub enum Input {
 #[derive(Debug)]
 pub enum Output {
     /// Ends the connection's oldest request, with this response if it has one.
-    Respond(ConnectionId, Option<bytes::Bytes>),
+    Respond(ConnectionId, Option<ResponseFrame>),
     /// Closes the connection for this reason.
     Close(ConnectionId, String),
     /// An input for the replication engine.
@@ -263,16 +265,16 @@ impl Member {
         let (node, clock) = (self.config.topology.node, self.clock);
         match event {
             engine::Event::Committed => {
-                for (recipient, reply) in self
+                for (recipient, action) in self
                     .leader
                     .as_mut()
                     .map(Leader::committed)
                     .unwrap_or_default()
                 {
                     match recipient {
-                        Recipient::Client(connection) => self.respond(connection, reply),
+                        Recipient::Client(connection) => self.respond(connection, action),
                         Recipient::Follower(to, id) => {
-                            self.send(to, &PeerMessage::Reply(id, reply))
+                            self.send(to, &PeerMessage::Reply(id, Reply::from(&action)))
                         }
                     }
                 }
@@ -388,7 +390,7 @@ impl Member {
                     .clients
                     .select(|it| it.forwarded.is_some_and(|(pending, _)| pending == id))
                 {
-                    self.respond(connection, reply.clone());
+                    self.respond(connection, reply.clone().into());
                     self.dispatch(connection);
                 }
             }
@@ -517,21 +519,23 @@ impl Member {
 
     /// A follower knows only committed state, so its responses pass no gate.
     fn step_follower(&mut self, event: Event) {
-        for outgoing in self.follower.step(event, self.clock) {
-            self.respond(outgoing.connection, outgoing.reply);
+        for output in self.follower.handle(event, self.clock) {
+            self.respond(output.connection, output.action);
         }
     }
 
-    fn respond(&mut self, connection: ConnectionId, reply: Reply) {
+    fn respond(&mut self, connection: ConnectionId, action: connections::Action) {
         let Some(client) = self.clients.get(connection) else {
             return;
         };
         client.in_progress -= 1;
         client.forwarded = None;
-        match reply {
-            Reply::Frame(frame) => self.outputs.push(Output::Respond(connection, Some(frame))),
-            Reply::Nothing => self.outputs.push(Output::Respond(connection, None)),
-            Reply::Close => {
+        match action {
+            connections::Action::Send(frame) => {
+                self.outputs.push(Output::Respond(connection, Some(frame)))
+            }
+            connections::Action::Nothing => self.outputs.push(Output::Respond(connection, None)),
+            connections::Action::Close => {
                 let reason = self.node().state().connections.close_reason(connection);
                 self.close(
                     connection,

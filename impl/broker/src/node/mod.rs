@@ -170,9 +170,9 @@ impl Node {
         &mut self,
         token: u64,
         result: Result<(), CommandError>,
-    ) -> Vec<Outgoing> {
+    ) -> Vec<Output> {
         self.router().complete(token, result.into());
-        contiguous(self.serve())
+        self.serve()
     }
 
     fn lead(state: State) -> Self {

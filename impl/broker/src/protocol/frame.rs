@@ -91,7 +91,7 @@ impl Head {
 
 /// A framed response. That of a Fetch shares its record batches with the log, and reaches the socket through vectored writes.
 #[derive(Clone, Debug)]
-pub(crate) struct ResponseFrame {
+pub struct ResponseFrame {
     outline: Bytes,
     /// `None` if the outline is the whole frame.
     parts: Option<Vec<Bytes>>,
@@ -114,7 +114,8 @@ impl ResponseFrame {
     }
 
     /// The frame in one buffer. This copies any records.
-    pub(crate) fn contiguous(&self) -> Bytes {
+    #[must_use]
+    pub fn contiguous(&self) -> Bytes {
         match &self.parts {
             Some(parts) => parts.concat().into(),
             None => self.outline.clone(),

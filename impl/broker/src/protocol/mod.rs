@@ -17,6 +17,8 @@ mod schemas;
 pub mod txn_offset_commit;
 
 pub use error::{ErrorCode, WireError};
-pub(crate) use frame::ResponseFrame;
+// Public for the simulator only.
+#[doc(hidden)]
+pub use frame::ResponseFrame;
 pub use frame::{Head, split};
 pub use reader::{Reader, malformed};

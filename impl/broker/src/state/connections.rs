@@ -54,6 +54,16 @@ impl From<&Action> for Reply {
     }
 }
 
+impl From<Reply> for Action {
+    fn from(reply: Reply) -> Self {
+        match reply {
+            Reply::Frame(frame) => Self::Send(frame.into()),
+            Reply::Nothing => Self::Nothing,
+            Reply::Close => Self::Close,
+        }
+    }
+}
+
 /// An [`Outgoing`] with an [`Action`].
 #[derive(Debug)]
 pub(crate) struct Output {
