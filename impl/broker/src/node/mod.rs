@@ -441,7 +441,7 @@ impl Node {
     fn job_done(&mut self, result: TaskResult) {
         self.state.store.catch_up(&mut self.state.replicas);
         match result {
-            TaskResult::Read(number, read) => self.evaluate_fetch(number, Some(read)),
+            TaskResult::Read(number, reads) => self.evaluate_fetch(number, Some(reads)),
             TaskResult::Checked(connection, request) => self.request(connection, request),
             TaskResult::Found(token, search, found) => {
                 match search.revalidate(found, &self.state.replicas, &self.state.store) {
@@ -457,7 +457,7 @@ impl Node {
         }
     }
 
-    fn evaluate_fetch(&mut self, number: u64, read: Option<SegmentRead>) {
+    fn evaluate_fetch(&mut self, number: u64, reads: Option<Vec<SegmentRead>>) {
         let state = &mut self.state;
         let logs = Logs {
             replicas: &state.replicas,
@@ -466,7 +466,7 @@ impl Node {
         };
         let progress = state.fetches.evaluate(
             number,
-            read,
+            reads,
             &logs,
             &mut state.ids,
             state.timers.clock().elapsed,

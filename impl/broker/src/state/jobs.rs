@@ -21,7 +21,7 @@ pub struct Job(pub(crate) Task);
 #[derive(Debug)]
 pub(crate) enum Task {
     /// Reads batches for the fetch with this number.
-    Read(u64, SegmentRange, Reader),
+    Read(u64, Vec<SegmentRange>, Reader),
     /// Finds an offset for the operation with this token.
     Search(u64, Box<Search>),
     /// Validates the records of a Produce request.
@@ -34,7 +34,7 @@ pub struct JobDone(pub(crate) TaskResult);
 
 #[derive(Debug)]
 pub(crate) enum TaskResult {
-    Read(u64, SegmentRead),
+    Read(u64, Vec<SegmentRead>),
     Found(u64, Box<Search>, Result<FoundOffset, ResponseError>),
     Checked(ConnectionId, Request),
 }
@@ -67,11 +67,7 @@ impl Job {
     #[must_use]
     pub fn run(self) -> JobDone {
         JobDone(match self.0 {
-            Task::Read(fetch, source, reader) => {
-                let SegmentRange { id, range } = source;
-                let batches = reader.read(id, range.from(), range.below(), range.max_bytes());
-                TaskResult::Read(fetch, SegmentRead { source, batches })
-            }
+            Task::Read(fetch, ranges, reader) => TaskResult::Read(fetch, read(&ranges, &reader)),
             Task::Search(token, search) => {
                 let found = search.run();
                 TaskResult::Found(token, search, found)
@@ -81,4 +77,20 @@ impl Job {
             }
         })
     }
+}
+
+/// Reads a prefix of the ranges. A first batch may exceed its range's limit, so reading stops at the sum of the limits.
+fn read(ranges: &[SegmentRange], reader: &Reader) -> Vec<SegmentRead> {
+    let mut left: usize = ranges.iter().map(|it| it.range.max_bytes()).sum();
+    let mut reads = Vec::new();
+    for &source @ SegmentRange { id, range } in ranges {
+        let batches = reader.read(id, range.from(), range.below(), range.max_bytes());
+        let bytes = batches.iter().flatten().map(|it| it.bytes().len()).sum();
+        reads.push(SegmentRead { source, batches });
+        left = left.saturating_sub(bytes);
+        if left == 0 {
+            break;
+        }
+    }
+    reads
 }

@@ -161,6 +161,55 @@ fn fetch_never_returns_records_deleted_during_the_read() {
     }
 }
 
+/// The number of batches for each topic, and the number of jobs that read them.
+fn fetch_all(node: &mut Node, topics: &[&'static str], limits: [usize; 2]) -> (Vec<usize>, usize) {
+    let [partition_limit, limit] = limits.map(|it| it as i32);
+    let topics = topics.iter().map(|name| {
+        let partition = FetchPartition::default().with_partition_max_bytes(partition_limit);
+        FetchTopic::default()
+            .with_topic(TopicName(StrBytes::from_static_str(name)))
+            .with_partitions(vec![partition])
+    });
+    let request = FetchRequest::default()
+        .with_max_bytes(limit)
+        .with_topics(topics.collect());
+    let (mut outgoing, mut jobs) = (step(node, frame(12, &request)), 0);
+    while let Some(job) = node.take_jobs().pop() {
+        outgoing.extend(node.step(Event::Done(job.run()), CLOCK));
+        jobs += 1;
+    }
+    let topics = response::<FetchRequest>(12, outgoing).responses;
+    let records = topics.iter().map(|it| it.partitions[0].records.clone());
+    let counts = records.map(|it| scan(it.unwrap_or_default()).batches.len());
+    (counts.collect(), jobs)
+}
+
+#[test]
+fn one_job_reads_the_partitions_that_fit_in_the_response() {
+    /// A batch of one record with a one-byte value.
+    const BATCH: usize = 69;
+    let (mut broker, topics) = (Behind::new(), ["t", "u", "v"]);
+    for topic in &topics[1..] {
+        broker.node.create(topic);
+        for value in ["0", "1", "2"] {
+            broker.node.produce(topic, value);
+        }
+    }
+    broker.store();
+    for (limits, batches, jobs) in [
+        ([3 * BATCH, 9 * BATCH], [3, 3, 3], 1),
+        ([2 * BATCH, 9 * BATCH], [2, 2, 2], 1),
+        ([3 * BATCH, 7 * BATCH], [3, 3, 1], 2),
+        ([9 * BATCH, 9 * BATCH], [3, 3, 3], 3),
+        ([3 * BATCH, 3 * BATCH], [3, 0, 0], 1),
+        // A batch may exceed its limit, so a job that read on could hold any amount of memory.
+        ([1, 9 * BATCH], [1, 0, 0], 3),
+    ] {
+        let fetched = fetch_all(&mut broker.node, &topics, limits);
+        assert_eq!(fetched, (batches.to_vec(), jobs), "{limits:?}");
+    }
+}
+
 /// The error of a fetch from this offset, and the number of batches returned.
 fn fetch_from(broker: &mut Behind, offset: i64) -> (i16, usize) {
     let partition = FetchPartition::default()

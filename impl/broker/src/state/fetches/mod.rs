@@ -214,17 +214,17 @@ impl Fetches {
         due
     }
 
-    /// Evaluates a due fetch, or resumes one with the segment read that it requested. `None` if it keeps waiting.
+    /// Evaluates a due fetch, or resumes one with the segment reads that it requested. `None` if it keeps waiting.
     pub(crate) fn evaluate(
         &mut self,
         number: u64,
-        read: Option<SegmentRead>,
+        reads: Option<Vec<SegmentRead>>,
         logs: &Logs<'_>,
         ids: &mut IdGenerator,
         now: Duration,
     ) -> Option<Progress> {
         let waiting = self.waiting.get_mut(&number)?;
-        let mut draft = if read.is_some() {
+        let mut draft = if reads.is_some() {
             self.by_deadline.insert((waiting.deadline, number));
             if std::mem::take(&mut waiting.changed_while_reading) {
                 self.woken.insert(number);
@@ -239,13 +239,14 @@ impl Fetches {
             }
             Draft::new(waiting.limits.capped(self.available_bytes))
         };
-        if let Some(range) = draft.fill(&waiting.partitions, &waiting.fetcher, logs, read) {
+        let reads = reads.unwrap_or_default();
+        if let Some(ranges) = draft.fill(&waiting.partitions, &waiting.fetcher, logs, reads) {
             // The deadline cannot complete a fetch whose read is in progress.
             self.by_deadline.remove(&(waiting.deadline, number));
             waiting.reading = Some(draft);
             return Some(Progress::Read(Job(Task::Read(
                 number,
-                range,
+                ranges,
                 logs.store.reader()?.clone(),
             ))));
         }

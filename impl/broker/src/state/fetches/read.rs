@@ -1,6 +1,7 @@
 //! Reads the partitions of a fetch within its byte limits.
 
 use std::io;
+use std::mem::take;
 
 use bytes::Bytes;
 use fencepost::error_code::ErrorCode;
@@ -18,6 +19,9 @@ use crate::state::hooks::Hooks;
 use crate::state::jobs::{SegmentRange, SegmentRead};
 use crate::state::replicas::Replicas;
 use crate::state::store::Store;
+
+/// How many more partitions a job may read after the one that needs it.
+const READ_AHEAD: usize = 64;
 
 /// The request-wide parameters of a fetch.
 #[derive(Clone, Copy, Debug)]
@@ -79,6 +83,8 @@ pub(super) struct Draft {
     has_records: bool,
     /// Whether waiting is pointless: a partition failed, or the consumer lags so far that it reads from segments.
     is_final: bool,
+    /// The indexes of the partitions whose segments are being read, in ascending order.
+    reading: Vec<usize>,
 }
 
 enum Found {
@@ -97,6 +103,7 @@ impl Draft {
             bytes: 0,
             has_records: false,
             is_final: false,
+            reading: Vec::new(),
         }
     }
 
@@ -113,23 +120,30 @@ impl Draft {
         }
     }
 
-    /// Reads the remaining partitions. Stops at the first one that needs a segment read, and returns its range; the next call
-    /// passes the result as `read`.
+    /// Reads the remaining partitions. Stops at the first one that needs a segment read, and returns the ranges to read; the next
+    /// call passes the results of the first one or more as `reads`.
     pub(super) fn fill(
         &mut self,
         partitions: &Partitions,
         fetcher: &Fetcher,
         logs: &Logs<'_>,
-        mut read: Option<SegmentRead>,
-    ) -> Option<SegmentRange> {
+        reads: Vec<SegmentRead>,
+    ) -> Option<Vec<SegmentRange>> {
+        let mut reads = take(&mut self.reading).into_iter().zip(reads).peekable();
         while let Some((key, wanted)) = partitions.get_index(self.partitions.len()) {
-            let read = read.take();
+            let read = reads
+                .next_if(|(index, _)| *index == self.partitions.len())
+                .map(|(_, read)| read)
+                // Earlier partitions may have used more of the response than was left for them.
+                .filter(|it| it.source.range.max_bytes() <= self.max_bytes(wanted));
             let is_from_segments = read.is_some();
             let mut response = match fetcher
                 .authorize(wanted)
                 .and_then(|()| self.read_partition(key, wanted, logs, read))
             {
-                Ok(Found::InSegments(range)) => return Some(range),
+                Ok(Found::InSegments(range)) => {
+                    return Some(self.begin_reading(range, partitions, fetcher, logs));
+                }
                 Ok(Found::Data(fetched, bytes)) => {
                     self.bytes += bytes;
                     let mut response = partition_response(fetched);
@@ -155,6 +169,46 @@ impl Draft {
             self.partitions.push(response);
         }
         None
+    }
+
+    /// Adds the ranges of the following partitions that fit in the response even if every read is full, so that one job reads all.
+    fn begin_reading(
+        &mut self,
+        first: SegmentRange,
+        partitions: &Partitions,
+        fetcher: &Fetcher,
+        logs: &Logs<'_>,
+    ) -> Vec<SegmentRange> {
+        let (mut ranges, at) = (vec![first], self.partitions.len());
+        self.reading = vec![at];
+        let mut left = self
+            .limits
+            .max_bytes
+            .saturating_sub(self.bytes + first.range.max_bytes());
+        for index in at + 1..=at + READ_AHEAD {
+            let next = partitions.get_index(index);
+            let Some((key, wanted)) = next.filter(|(_, it)| it.max_bytes <= left) else {
+                break;
+            };
+            match fetcher
+                .authorize(wanted)
+                .and_then(|()| self.read_partition(key, wanted, logs, None))
+            {
+                Ok(Found::InSegments(range)) => {
+                    left -= wanted.max_bytes;
+                    ranges.push(range);
+                    self.reading.push(index);
+                }
+                Ok(Found::Data(_, bytes)) => left = left.saturating_sub(bytes),
+                Ok(Found::Diverged(_)) | Err(_) => {}
+            }
+        }
+        ranges
+    }
+
+    fn max_bytes(&self, wanted: &Wanted) -> usize {
+        let left = self.limits.max_bytes.saturating_sub(self.bytes);
+        wanted.max_bytes.min(left)
     }
 
     fn read_partition(
@@ -188,9 +242,7 @@ impl Draft {
                 ))));
             }
         }
-        let max_bytes = wanted
-            .max_bytes
-            .min(self.limits.max_bytes.saturating_sub(self.bytes));
+        let max_bytes = self.max_bytes(wanted);
         // Segments are not read for batches that would not be sent.
         let skips_segments = (max_bytes == 0 && self.has_records) || logs.store.reader().is_none();
         let mut read = match read.filter(|it| it.source.id == id) {
