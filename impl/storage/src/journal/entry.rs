@@ -95,6 +95,16 @@ impl Group {
         &self.entries
     }
 
+    /// One group for each entry. A frame or a Raft entry may end after any of them.
+    #[doc(hidden)]
+    pub fn split(self) -> impl Iterator<Item = Self> {
+        let positions = (self.first.0..).map(Position);
+        positions.zip(self.entries).map(|(first, entry)| Self {
+            first,
+            entries: vec![entry],
+        })
+    }
+
     /// The position of the last entry, which the writer returns once the group is durable.
     #[must_use]
     pub fn last(&self) -> Position {

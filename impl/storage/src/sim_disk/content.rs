@@ -59,7 +59,10 @@ fn put(to: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
 pub(super) struct Content {
     issued: Vec<u8>,
     durable: Vec<u8>,
-    pending: Vec<Change>,
+    /// Each with the number of its operation.
+    pending: Vec<(u64, Change)>,
+    /// The number of the operation in progress.
+    pub(super) operation: u64,
 }
 
 impl Content {
@@ -90,19 +93,25 @@ impl Content {
 
     fn change(&mut self, change: Change) {
         change.apply(&mut self.issued);
-        self.pending.push(change);
+        self.pending.push((self.operation, change));
     }
 
     pub(super) fn sync(&mut self) {
-        for change in self.pending.drain(..) {
+        for (_, change) in self.pending.drain(..) {
             change.apply(&mut self.durable);
         }
+    }
+
+    /// Makes the changes up to this operation durable, and discards the later ones.
+    pub(super) fn keep_through(&mut self, operation: u64) {
+        self.pending.retain(|(number, _)| *number <= operation);
+        self.sync();
     }
 
     /// Simulates a failed fsync: some data reaches the disk, and the kernel marks the rest clean. A later fsync writes nothing,
     /// and reads still return the data that is only in the page cache.
     pub(super) fn fail_sync(&mut self, random: &mut Random) {
-        for change in self.pending.drain(..) {
+        for (_, change) in self.pending.drain(..) {
             change.apply_torn(&mut self.durable, 50, random);
         }
     }
@@ -112,7 +121,7 @@ impl Content {
     pub(super) fn lose_power(&mut self, random: &mut Random) -> bool {
         let kept = [0, 50, 90, 100][random.below(4) as usize];
         let (mut stay, mut lost) = (0, 0);
-        for change in self.pending.drain(..) {
+        for (_, change) in self.pending.drain(..) {
             let (more, less) = change.apply_torn(&mut self.durable, kept, random);
             (stay, lost) = (stay + more, lost + less);
         }

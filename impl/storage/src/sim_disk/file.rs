@@ -40,7 +40,9 @@ impl SimFile {
     fn change(&self, length: usize, change: impl FnOnce(&mut Content)) -> io::Result<()> {
         let mut state = self.state()?;
         state.check_space(self.file, length)?;
-        match state.fate()? {
+        let fate = state.fate()?;
+        state.files[self.file].operation = state.operations;
+        match fate {
             Fate::Happens => {
                 change(&mut state.files[self.file]);
                 Ok(())

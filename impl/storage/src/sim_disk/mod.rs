@@ -150,6 +150,15 @@ impl SimDisk {
         (state.cut_at, state.fail_at, state.is_off) = (None, None, false);
     }
 
+    /// Like [`Self::lose_power`], after the kernel has written back exactly the file contents up to this operation.
+    #[doc(hidden)]
+    pub fn lose_power_after_write_back(&self, operation: u64) {
+        for file in &mut self.state().files {
+            file.keep_through(operation);
+        }
+        self.lose_power();
+    }
+
     /// How often a power cut has left some unflushed sectors of a file, and taken others.
     #[must_use]
     pub fn torn(&self) -> u64 {
