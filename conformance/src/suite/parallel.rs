@@ -7,13 +7,14 @@ use super::case::{Case, Need};
 use super::result::{CaseResult, Verdict};
 use super::walk::{self, Walks};
 
-/// Whether the case must run alone: it pauses or kills the broker, or acts as a client without TRANSACTION_ABORTABLE, which
-/// affects Kafka's responses to other clients (docs/results/kafka-violations.md).
+/// Whether the case must run alone: it pauses or kills the broker, unloads the only broker's coordinator in place of a second
+/// broker, or acts as a client without TRANSACTION_ABORTABLE, which affects Kafka's responses to other clients
+/// (docs/results/kafka-violations.md).
 fn is_alone(case: &Case) -> bool {
     case.needs.iter().any(|need| match need {
-        Need::Judge(_) => true,
+        Need::Judge(_) | Need::SecondBroker => true,
         Need::Api { key, version, .. } => matches!((key, version), (0, ..=10) | (28, ..=3)),
-        Need::SecondBroker | Need::TransactionVersion(_) => false,
+        Need::TransactionVersion(_) => false,
     })
 }
 
