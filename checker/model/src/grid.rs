@@ -2,10 +2,11 @@
 
 use crate::numbers::several;
 use fencepost_spec::fault::Fault;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::scenario::pairs::{APART, News, Square, reasons};
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 /// A pair of faults in the report.
@@ -59,7 +60,8 @@ fn why(square: &Square, news: &News) -> Vec<&'static str> {
     let ids = news.breaks.iter();
     let reasons = ids.filter_map(|id| reasons::of(news.strike(square.faults), news.rules, *id));
     let mut says: Vec<_> = reasons.map(|it| it.says).collect();
-    says.dedup();
+    let mut seen = BTreeSet::new();
+    says.retain(|it| seen.insert(*it));
     says
 }
 
@@ -129,14 +131,17 @@ fn violations(squares: &[Square]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for square in squares.iter().filter(|it| it.faults.count() == 2) {
         for news in &square.news {
-            let ids: Vec<_> = news.breaks.iter().map(|id| id.name()).collect();
             let run = format!(
                 "{}.{} {}",
                 news.cast.name(),
                 square.faults,
                 news.rules.name()
             );
+            let reason = |id: &Id| reasons::of(news.strike(square.faults), news.rules, *id);
             for why in why(square, news) {
+                let ids = news.breaks.iter();
+                let ids = ids.filter(|id| reason(id).is_some_and(|it| it.says == why));
+                let ids: Vec<_> = ids.map(|id| id.name()).collect();
                 by_reason
                     .entry(why)
                     .or_default()
@@ -152,4 +157,17 @@ fn violations(squares: &[Square]) -> String {
         let _ = writeln!(text, "  {why}\n    {}", runs.join("\n    "));
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_violation_is_listed_twice() {
+        let text = violations(&Vec::from_iter(Square::all()));
+        let rows = Vec::from_iter(text.lines().filter(|it| it.starts_with("    ")));
+        assert!(!rows.is_empty());
+        assert_eq!(BTreeSet::from_iter(&rows).len(), rows.len());
+    }
 }
