@@ -4,9 +4,10 @@
 
 use fencepost_lockstep::{
     DEFAULT, Options, Report, Run, SAMPLED_STEPS, run, run_case, run_offsets_case,
+    run_replicas_case,
 };
-use fencepost_spec::offsets;
 use fencepost_spec::scenario::{CATALOGUE, RuleSet, named};
+use fencepost_spec::{offsets, replicas};
 use std::collections::BTreeMap;
 
 fn main() {
@@ -46,6 +47,10 @@ fn main() {
         }
         return;
     }
+    let replicas = words.first().and_then(|word| replicas::Entry::find(word));
+    if let Some((entry, rules)) = replicas.zip(words.get(1).and_then(|word| RuleSet::parse(word))) {
+        return print_details(&run_replicas_case(entry, rules, options(2)));
+    }
     let (Some(entry), Some(rules)) = (
         words.first().and_then(|word| named(word).ok()),
         words.get(1).and_then(|word| RuleSet::parse(word)),
@@ -55,8 +60,11 @@ fn main() {
         );
         return;
     };
-    let run = run_case(entry, rules, options(2));
-    print(&run);
+    print_details(&run_case(entry, rules, options(2)));
+}
+
+fn print_details(run: &Run) {
+    print(run);
     for row in &run.exclusions {
         println!(
             "  excluded {} times: {} ({})",

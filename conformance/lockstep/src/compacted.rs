@@ -43,7 +43,7 @@ pub(super) fn align_log(model: &[Record], found: &mut List<Record, 6>) {
     for (at, record) in stored.iter().enumerate() {
         let expected = model.iter().find(|it| it.offset == record.offset);
         let is_leftover = match (record.kind, expected) {
-            (RecordKind::Marker(TransactionResult::Abort), None) => {
+            (RecordKind::Marker(_), None) => {
                 let id = record.identity.producer_id;
                 let earlier = of_producer(&stored[..at], id).rev();
                 let mut transaction = earlier.take_while(|it| !is_marker(it));
@@ -104,6 +104,14 @@ fn align_producers(
             entry.batches.clone_from(&expected.batches);
         }
     }
+    // State that only a leftover marker has restored.
+    found.retain(|entry| {
+        let id = entry.producer_id;
+        let is_leftover = |it: &Record| is_marker(it) && model.record_at(it.offset).is_none();
+        let mut records = of_producer(stored, id).peekable();
+        let is_restored = records.peek().is_some() && records.all(is_leftover);
+        !is_restored || entry.open.is_some() || expected.iter().any(|it| it.producer_id == id)
+    });
     found.sort_by_key(|it| it.producer_id);
 }
 

@@ -1,5 +1,6 @@
 //! The rules in which Fencepost deliberately differs from Kafka. A run compares it with the model under its own rules.
 
+use crate::{Run, keep_prepared};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -10,7 +11,7 @@ use serde::Serialize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Deviation {
-    /// The rule and Fencepost's value, as `--rule` takes them.
+    /// The rule and Fencepost's value. Those of [`deviations()`] are as `--rule` takes them.
     pub rule: &'static str,
     /// How the two brokers differ.
     pub reason: &'static str,
@@ -21,12 +22,38 @@ const LEADERLESS: Deviation = Deviation {
     reason: "Kafka drops the marker of a leaderless partition, and Fencepost retries it",
 };
 
-const COMPACTION: Deviation = Deviation {
+pub(crate) const COMPACTION: Deviation = Deviation {
     rule: "storage.compact_after_replicas=on",
     reason: "a lagging Kafka replica can miss a compacted marker, and Fencepost's replicas cannot",
 };
 
+/// The model's rules stay as they are, because the state machines can take the step.
+pub(crate) const UNCLEAN_ELECTION: Deviation = Deviation {
+    rule: "unclean.leader.election.enable=true",
+    reason: "Fencepost's Raft cluster never elects a replica that lacks a committed record, so only its state machines take this step",
+};
+
+const KEEP_PREPARED: Deviation = Deviation {
+    rule: "keep_prepared_txn=tv2-only",
+    reason: "the model accepts keepPreparedTxn with TV1, which KIP-939 does not specify, and Fencepost rejects it",
+};
+
 impl Deviation {
+    /// The journal model's `stepwise` scenarios separate steps that Fencepost's node takes together.
+    #[doc(hidden)]
+    pub const RUN_TO_COMPLETION: Self = Self {
+        rule: "stepwise=off",
+        reason: "Fencepost's node handles a request and its markers in one step; a crash still keeps any prefix of their records",
+    };
+
+    /// The deviation that only a search reveals, if it has affected this run. The model has no rule for it.
+    #[doc(hidden)]
+    pub fn met_in(run: &Run) -> Option<Self> {
+        let mut rows = run.exclusions.iter();
+        rows.any(|it| it.what == keep_prepared::ADAPTED.what)
+            .then_some(KEEP_PREPARED)
+    }
+
     fn setting(&self) -> Setting {
         Setting::read(self.rule).expect("a rule of the model")
     }

@@ -3,6 +3,7 @@
 use super::compare::{Since, abstracted, compare, normal, refused};
 use super::crash::{Passed, Taken};
 use super::fail_over;
+use super::keep_prepared::{self, Rejection};
 use super::known_differences::{known_difference, stale_member};
 use super::{Counters, Exclusion, Mismatch, Tamper};
 use crate::actors::{
@@ -90,6 +91,11 @@ impl Lockstep {
         }
     }
 
+    /// The model's state after an action. Like Fencepost, it rejects keepPreparedTxn with TV1.
+    pub(super) fn successor(&self, state: &State, action: &Action) -> Option<State> {
+        keep_prepared::take(&self.world, state, action)
+    }
+
     /// The initial states of both sides.
     ///
     /// # Errors
@@ -116,6 +122,13 @@ impl Lockstep {
         tally: &mut Counters,
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
+        if let Some(rejection) = Rejection::of(&self.world, before, action) {
+            if self.successor(before, action).as_ref() != Some(after) {
+                tally.exclusions.meet(rejection.exclusion());
+                return Ok(Edge::Excluded);
+            }
+            tally.exclusions.adapt(keep_prepared::ADAPTED);
+        }
         if self.compares
             && let Some(read) = read_step(production, &frame, action).map_err(refused)?
             && read.model != read.production
@@ -155,6 +168,7 @@ impl Lockstep {
         if let Action::FailOver(partition) = *action {
             fail_over::compare_truncated(&frame, after, began, partition)?;
         }
+        production.tick(began);
         Ok(Edge::Taken(Box::new(After { production, found })))
     }
 
@@ -184,7 +198,7 @@ impl Lockstep {
             Err(difference) => return Err(refused(difference)),
             Ok(StepOutput::Core(out)) => out,
         };
-        let Some(then) = self.single.take(before, action) else {
+        let Some(then) = keep_prepared::take(&self.single, before, action) else {
             return Err(Mismatch::Refused(
                 "the model's single step is not enabled".to_owned(),
             ));
@@ -195,7 +209,6 @@ impl Lockstep {
         match (same_messages(expected.clone(), sent), known) {
             (Ok(()), _) => {}
             (Err(_), _) if !self.compares => {}
-            (Err(_), Some(exclusion)) if exclusion.cuts() => return Ok(Single::Cut(exclusion)),
             (Err(_), Some(exclusion)) => tally.exclusions.meet(exclusion),
             (Err(mismatch), None) => tally.exclusions.adapt(stale.ok_or(mismatch)?),
         }
@@ -221,9 +234,9 @@ impl Lockstep {
         let mut production = production.clone();
         let after = match self.take(before, action, &mut production).ok()? {
             // A client's messages carry the attempt number.
-            StepOutput::Client(..) => self.world.take(before, action)?,
+            StepOutput::Client(..) => self.successor(before, action)?,
             StepOutput::Core(_) | StepOutput::Own | StepOutput::Excluded(_) => {
-                self.single.take(before, action)?
+                keep_prepared::take(&self.single, before, action)?
             }
         };
         let frame = self.frame(before);

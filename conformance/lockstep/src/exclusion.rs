@@ -31,7 +31,7 @@ pub enum Exclusion {
 }
 
 impl Exclusion {
-    /// Every exclusion but the actions that production has no counterpart for.
+    /// Every exclusion but those that end a path, which no run under Fencepost's rules reaches.
     pub const ALL: &[Self] = &[
         Self::Environment,
         Self::Client(Gap::GivenUpOffsets),
@@ -46,7 +46,6 @@ impl Exclusion {
         Self::OffsetsSequences,
         Self::MarkerAhead,
         Self::KeptIdentity,
-        Self::KeptTv1,
         Self::SnapshotBatches,
         Self::Applied,
     ];
@@ -89,7 +88,7 @@ impl Exclusion {
                 "KIP-939 does not specify it, and Kafka 4.4 does not support keepPreparedTxn"
             }
             Self::KeptTv1 => {
-                "KIP-939 does not specify it: production requires EndTxn v5, and the model uses the TV1 table"
+                "KIP-939 does not specify it: production deliberately requires EndTxn v5, and the model uses the TV1 table"
             }
             Self::SnapshotBatches => {
                 "production's snapshots retain them; Kafka's have only each producer's last batch"

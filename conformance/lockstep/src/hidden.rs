@@ -80,7 +80,7 @@ fn replay(lockstep: &Lockstep, path: Vec<Action>) -> Option<Production> {
     let (mut state, began) = lockstep.start(&mut tally).ok()?;
     let mut production = began.production;
     for action in path {
-        let after = lockstep.world.take(&state, &action)?;
+        let after = lockstep.successor(&state, &action)?;
         let edge = lockstep.step(&state, &action, &after, &production, &mut tally);
         let Ok(Edge::Taken(next)) = edge else {
             return None;

@@ -8,7 +8,6 @@ use fencepost_spec::coordinator::{Slot, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
-use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, State};
 
 /// The known difference, if any, between the two sides' responses to this step.
@@ -93,13 +92,8 @@ fn at_coordinator(
     // Once it is decided, the model checks a request against the marker's epoch and production against the client's.
     let decided = metadata.is_some_and(|it| it.two_phase && it.state.prepared().is_some());
     let waits = |code| refuses(code) || code == ErrorCode::ConcurrentTransactions;
-    let tv1 = matches!(message, Message::EndTxn(m) if m.version == TransactionVersion::Tv1);
     let both = |is: &dyn Fn(ErrorCode) -> bool| model.is_some_and(is) && production.is_some_and(is);
-    if kept && tv1 {
-        Some(Exclusion::KeptTv1)
-    } else {
-        (kept && both(&refuses) || decided && both(&waits)).then_some(Exclusion::KeptIdentity)
-    }
+    (kept && both(&refuses) || decided && both(&waits)).then_some(Exclusion::KeptIdentity)
 }
 
 fn refuses(code: ErrorCode) -> bool {

@@ -7,6 +7,9 @@
 //! After each step, copies of the state machines also receive what the model omits: stale responses, timers just before
 //! their deadline, and truncation at a fail-over. Where Fencepost deliberately [deviates](deviations()) from Kafka, the model runs
 //! under Fencepost's rule. [`run_offsets_case`] compares the offsets model with the group coordinator.
+//!
+//! Random walks also advance the clock with every step, compare timestamps and deadlines with the harness's own, and send each
+//! coordinator request in its other versions and forms.
 
 pub mod actors;
 pub mod map;
@@ -23,6 +26,7 @@ mod edge;
 mod exclusion;
 mod fail_over;
 mod hidden;
+mod keep_prepared;
 mod known_differences;
 mod offsets_model;
 mod parallel;
@@ -30,6 +34,7 @@ mod product;
 mod properties;
 mod reachable;
 mod replay;
+mod replicas_model;
 mod report;
 mod sample;
 mod tamper;
@@ -51,6 +56,8 @@ pub use properties::PropertyVerdicts;
 #[doc(hidden)]
 pub use reachable::{reachable_offsets_states, reachable_states};
 pub use replay::{ReplayError, out_of_sight, replay};
+#[doc(hidden)]
+pub use replicas_model::{reachable_replicas_states, replicas_deviations, run_replicas_case};
 pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
 pub use sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
 pub use tamper::Tamper;

@@ -4,12 +4,14 @@ use super::compare::{applied, takes_snapshots};
 use super::deviations::{deviations, implemented, implemented_world};
 use super::divergence::Location;
 use super::hidden;
+use super::keep_prepared::ADAPTED;
 use super::properties::{self, Disagree, PropertyVerdicts};
 use super::report::{Properties, crash_rows, rows};
 use super::{After, Case, Counters, Divergence, Edge, Lockstep, Mismatch, Report, Run, Tamper};
 use crate::actors::Production;
 use crate::parallel;
 use fencepost_search::Fingerprint;
+use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::trace::Line;
 use fencepost_spec::world::{Action, State};
@@ -63,7 +65,9 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
     let mut product = Product::new(&lockstep);
     let outcome = product.explore(options.max_pairs);
     let expected = entry.runs.iter().find(|(it, _)| *it == rules);
-    let expected = expected.map_or(&[][..], |(_, expected)| expected);
+    let mut expected = expected.map_or(Vec::new(), |(_, expected)| expected.to_vec());
+    // The rejection is fatal to a producer that has not been fenced.
+    expected.extend(product.rejects_keep_prepared().then_some(Id::S7));
     let complete = outcome.as_ref().is_ok_and(|complete| *complete);
     // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
     let reaches_all = complete && !product.is_cut() && deviations(entry, rules).is_empty();
@@ -93,7 +97,7 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
             product.path(at)
         }),
         complete,
-        properties: Properties::new(&product.judged, expected, reaches_all),
+        properties: Properties::new(&product.judged, &expected, reaches_all),
         crash_points: crash_rows(&product.tally.crash_points),
         exclusions: rows(&product.tally.exclusions),
         seconds,
@@ -218,7 +222,7 @@ impl<'a> Product<'a> {
         let mut candidates = Vec::new();
         world.actions(state, &mut candidates);
         for (candidate, action) in (0..).zip(&candidates) {
-            let Some(after) = world.take(state, action) else {
+            let Some(after) = self.lockstep.successor(state, action) else {
                 continue;
             };
             is_terminal = false;
@@ -228,7 +232,10 @@ impl<'a> Product<'a> {
             };
             let met = self.take(pair, action, after, link);
             next.extend(met.map_err(|mismatch| {
-                let after = world.take(state, action).expect("the action is enabled");
+                let after = self
+                    .lockstep
+                    .successor(state, action)
+                    .expect("the action is enabled");
                 Box::new(Found {
                     at: pair.index,
                     action: Some(*action),
@@ -315,10 +322,15 @@ impl<'a> Product<'a> {
         }))
     }
 
-    /// Whether an exclusion cut off part of the search.
+    /// Whether an exclusion, or a request that only Fencepost rejects, cut off part of the search.
     fn is_cut(&self) -> bool {
         let mut met = self.tally.exclusions.iter();
-        met.any(|(exclusion, _)| exclusion.cuts())
+        met.any(|(exclusion, _)| exclusion.cuts()) || self.rejects_keep_prepared()
+    }
+
+    fn rejects_keep_prepared(&self) -> bool {
+        let mut adapted = self.tally.exclusions.adaptations();
+        adapted.any(|(it, _)| it == ADAPTED)
     }
 
     /// The first two pairs of each model state that was seen with more than one production state.
@@ -345,7 +357,7 @@ impl<'a> Product<'a> {
             let mut candidates = Vec::new();
             world.actions(&state, &mut candidates);
             let action = candidates[candidate as usize];
-            if let Some(after) = world.take(&state, &action) {
+            if let Some(after) = self.lockstep.successor(&state, &action) {
                 state = after;
             }
             actions.push(action);

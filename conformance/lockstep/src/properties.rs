@@ -44,7 +44,7 @@ impl From<Disagree> for Mismatch {
 }
 
 impl PropertyVerdicts {
-    fn agree(&mut self, model: u32, production: u32) -> Result<(), Disagree> {
+    pub(super) fn agree(&mut self, model: u32, production: u32) -> Result<(), Disagree> {
         self.model |= model;
         self.production |= production;
         if model == production {

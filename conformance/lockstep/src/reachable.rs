@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::hash::Hash;
 
 use crate::deviations::implemented_world;
+use crate::keep_prepared;
 use fencepost_search::Fingerprint;
 use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -12,7 +13,10 @@ use stateright::Model;
 /// The number of reachable states of a protocol scenario under Fencepost's [rules](crate::deviations()).
 /// [`Run::model_states`](crate::Run::model_states) is lower if an exclusion ends a path.
 pub fn reachable_states(entry: &Entry, rules: RuleSet) -> u64 {
-    count(&implemented_world(entry, rules))
+    let world = implemented_world(entry, rules);
+    count_by(&world, |state, action| {
+        keep_prepared::take(&world, state, &action)
+    })
 }
 
 /// As [`reachable_states`], for the offsets model.
@@ -21,11 +25,20 @@ pub fn reachable_offsets_states(entry: &offsets::Entry, rules: RuleSet) -> u64 {
 }
 
 pub(crate) fn count<M: Model<State: Hash>>(model: &M) -> u64 {
+    count_by(model, |state, action| model.next_state(state, action))
+}
+
+fn count_by<M: Model<State: Hash>>(
+    model: &M,
+    take: impl Fn(&M::State, M::Action) -> Option<M::State>,
+) -> u64 {
+    let mut actions = Vec::new();
     let mut seen = HashSet::new();
     let mut unexpanded = model.init_states();
     while let Some(state) = unexpanded.pop() {
         if seen.insert(Fingerprint::of(&state).bits()) {
-            unexpanded.extend(model.next_states(&state));
+            model.actions(&state, &mut actions);
+            unexpanded.extend(actions.drain(..).filter_map(|it| take(&state, it)));
         }
     }
     seen.len() as u64

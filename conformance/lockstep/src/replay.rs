@@ -57,7 +57,7 @@ fn follow(trace: &TraceFile, tally: &mut Counters) -> Result<usize, ReplayError>
     let initial = lockstep.world.initial();
     let started = lockstep.start(tally);
     let (mut state, began) = started.map_err(|found| differs(0, &initial, None, None, &found))?;
-    let mut production = began.production;
+    let mut production = began.production.with_running_clocks(&state);
     let refusals = lockstep.refusals(&state, &production, tally);
     refusals.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
     for (step, action) in (1..).zip(&actions) {

@@ -33,8 +33,8 @@ const DECISION_TABLES: [&str; 3] = [
     "P: id 0, send p0;rules: tv2-fixed;faults: stranger 1, election 1;answers: at once;retriable: sent",
 ];
 
-/// Takes about `steps` random steps in each run that is not in [`DEFAULT`], and compares the coordinator's decision tables.
-/// `runs_of` selects a scenario's runs. Returns the number of steps compared.
+/// Takes about `steps` random steps in each run that is not in [`DEFAULT`], and a fifth as many in the others, whose search
+/// keeps the clocks fixed. Also compares the coordinator's decision tables. `runs_of` selects a scenario's runs. Returns the number of steps compared.
 ///
 /// # Errors
 /// The first divergence, minimized.
@@ -43,17 +43,19 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
     let parse = |text| named(text).expect("a valid scenario");
-    let unsearched = CATALOGUE
+    let (searched, unsearched): (Vec<_>, Vec<_>) = CATALOGUE
         .iter()
         .chain(EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
-        .filter(|(entry, rules)| {
-            !DEFAULT
+        .partition(|(entry, rules)| {
+            DEFAULT
                 .iter()
                 .any(|it| (it.scenario, it.rules) == (entry.name, *rules))
         });
     let tables = DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of);
-    Ok(sample_runs(unsearched, steps)? + on_each(tables, |it| it.decision_tables())?)
+    Ok(sample_runs(unsearched, steps)?
+        + sample_runs(searched, steps / 5)?
+        + on_each(tables, |it| it.decision_tables())?)
 }
 
 /// Takes about `steps` random steps in each of these runs. Returns the number of steps compared.
@@ -120,7 +122,7 @@ impl Sampler {
             let mut actions = Vec::new();
             world.actions(&without_strangers(&state), &mut actions);
             for action in actions {
-                if let Some(next) = world.take(&state, &action)
+                if let Some(next) = self.lockstep.successor(&state, &action)
                     && visited.insert(next.clone())
                 {
                     queue.push_back((next, [&path[..], &[action]].concat()));

@@ -2,6 +2,7 @@
 
 use super::compare::refused;
 use super::edge::{new_messages, same_messages};
+use super::keep_prepared;
 use super::known_differences::known_difference;
 use super::walk::without_strangers;
 use super::{Counters, Exclusion, Lockstep, Mismatch};
@@ -33,7 +34,7 @@ impl Lockstep {
         self.answering
             .actions(&without_strangers(state), &mut candidates);
         for action in candidates {
-            if is_request(&action) && self.world.take(state, &action).is_none() {
+            if is_request(&action) && self.successor(state, &action).is_none() {
                 let answered = self.refusal(state, &action, production, tally);
                 count += u64::from(answered.map_err(|mismatch| (action, mismatch))?);
             }
@@ -49,7 +50,7 @@ impl Lockstep {
         production: &Production,
         tally: &mut Counters,
     ) -> Result<bool, Mismatch> {
-        let Some(answered) = self.answering.take(state, action) else {
+        let Some(answered) = keep_prepared::take(&self.answering, state, action) else {
             // The network disables this delivery, not the protocol.
             return Ok(false);
         };

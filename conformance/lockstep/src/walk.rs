@@ -1,7 +1,7 @@
 //! Long random walks through scenarios that are too large to search, comparing both sides at each step.
 //!
 //! A walk is a list of numbers, each of which selects one of the actions enabled at its step. A diverging walk is minimized
-//! action by action and reported as an ordinary trace.
+//! action by action and reported as an ordinary trace. Unlike in a search, the clocks advance with every step.
 
 use super::divergence::Location;
 use super::{Counters, Divergence, Edge, Exclusions, Lockstep, Mismatch};
@@ -141,7 +141,7 @@ impl Lockstep {
             sides: None,
         };
         let mut production = match self.start(&mut tally) {
-            Ok((_, after)) => after.production,
+            Ok((_, after)) => after.production.with_running_clocks(&walk.last),
             Err(mismatch) => {
                 walk.mismatch = Some(mismatch);
                 return (walk, None);
@@ -170,7 +170,7 @@ impl Lockstep {
         action: &Action,
         tally: &mut Counters,
     ) -> bool {
-        let Some(after) = self.world.take(&walk.last, action) else {
+        let Some(after) = self.successor(&walk.last, action) else {
             return false;
         };
         match self.step(&walk.last, action, &after, production, tally) {

@@ -24,7 +24,11 @@ pub use action::{Action, Event, Topic};
 pub use catalogue::{CATALOGUE, Entry, Scenario};
 pub use faults::Faults;
 pub use mutants::{MUTANTS, Mutant};
+#[doc(hidden)]
+pub use replica_set::Follower;
 pub use state::State;
+#[doc(hidden)]
+pub use txn_log::TxnLog;
 
 use crate::scenario::RuleSet;
 use crate::types::TransactionVersion;
@@ -60,6 +64,15 @@ impl Replicas {
             scenario,
             rules,
         }
+    }
+
+    /// The same model with `storage.compact_after_replicas`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn compacting_after_replicas(mut self) -> Self {
+        self.rules.protocol.storage.compact_after_replicas = true;
+        self.world = World::new(self.scenario.actors.clone(), self.rules.protocol.clone());
+        self
     }
 }
 

@@ -31,10 +31,14 @@ pub(super) trait Log: Clone {
     fn describe(&self) -> Vec<String>;
 }
 
+/// A replica that does not lead.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Follower<L> {
+pub struct Follower<L> {
+    /// Its number in traces.
     pub number: u8,
+    /// Whether it is in the ISR.
     pub in_isr: bool,
+    /// Its copy of the partition.
     pub log: L,
 }
 

@@ -3,7 +3,7 @@
 use super::action::Topic;
 use super::catalogue::Scenario;
 use super::faults::Faults;
-use super::replica_set::{Log, ReplicaSet};
+use super::replica_set::{Follower, Log, ReplicaSet};
 use super::txn_log::TxnLog;
 use crate::clone_in_place::clone_in_place;
 use crate::partition::Partition;
@@ -42,6 +42,18 @@ impl State {
             ghost_excused: 0,
             world,
         }
+    }
+
+    /// The followers of data partition 0. There are none once no election can expose them.
+    #[doc(hidden)]
+    pub fn data_followers(&self) -> &[Follower<Partition>] {
+        &self.data.followers
+    }
+
+    /// The leader's transaction log and its followers, which are likewise dropped.
+    #[doc(hidden)]
+    pub fn txn_logs(&self) -> (&TxnLog, &[Follower<TxnLog>]) {
+        (&self.txn_leader, &self.txn.followers)
     }
 
     /// The fields of the protocol's actors, then those of the replicas.

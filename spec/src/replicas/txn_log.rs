@@ -13,8 +13,9 @@ struct Record {
     value: Option<TransactionMetadata>,
 }
 
+/// The records of one replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct TxnLog {
+pub struct TxnLog {
     records: Vec<Record>,
     end: Offset,
 }
@@ -29,6 +30,18 @@ impl TxnLog {
         let offset = self.end;
         self.records.push(Record { offset, key, value });
         self.end = Offset(offset.0 + 1);
+    }
+
+    /// The offset, key and value of each record.
+    pub fn records(
+        &self,
+    ) -> impl Iterator<Item = (Offset, TransactionalId, Option<TransactionMetadata>)> {
+        self.records.iter().map(|it| (it.offset, it.key, it.value))
+    }
+
+    /// The log end offset.
+    pub fn end_offset(&self) -> Offset {
+        self.end
     }
 
     /// What a coordinator loads for a transactional ID.

@@ -1,5 +1,6 @@
 //! A broker's coordinator state machine, with the state that its driver keeps: in-flight appends and unsent markers.
 
+use super::broker_timeline::Timeline;
 use super::{Difference, Outbox, Write};
 use crate::map::{
     self, Clock, CoordinatorToken, Topics, coordinator_epoch, coordinator_request,
@@ -7,8 +8,9 @@ use crate::map::{
 };
 use fencepost::coordinator::{
     Answer, AppendOutcome, AppendTicket, Config, Coordinator, Effect, Effects, Input, LogRecord,
-    MarkerOutcome, MarkerTicket, Ownership, ProducerIdBlock, Slot, Stage, Then,
+    MarkerOutcome, MarkerTicket, Ownership, ProducerIdBlock, Request, Slot, Stage, Then,
 };
+use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::types::Timestamp;
 use fencepost_spec::coordinator::TransactionMetadata;
 use fencepost_spec::error_code::ErrorCode;
@@ -37,6 +39,10 @@ pub struct Broker {
     /// The last coordinator epoch that it was notified of.
     pub(super) epoch: CoordinatorEpoch,
     pub(super) clock: Clock,
+    /// The expected timestamps, if the clock runs.
+    pub(super) timeline: Option<Timeline>,
+    /// The records of its next load, if not those of the protocol model's log.
+    pub(super) replica_log: Option<Vec<LogRecord>>,
     pub(super) appending: BTreeMap<TransactionalId, AppendTicket>,
     pub(super) sending: BTreeMap<TransactionalId, Sending>,
 }
@@ -70,9 +76,20 @@ impl Broker {
             core,
             epoch: CoordinatorEpoch(0),
             clock,
+            timeline: None,
+            replica_log: None,
             appending: BTreeMap::new(),
             sending: BTreeMap::new(),
         }
+    }
+
+    /// The time of a step for which the search uses `fixed`.
+    pub(super) fn now_or(&self, fixed: Timestamp) -> Timestamp {
+        self.timeline.as_ref().map_or(fixed, |it| it.clock.now())
+    }
+
+    pub(super) fn now(&self) -> Timestamp {
+        self.now_or(self.clock.late())
     }
 
     /// Handles a request at a time that the harness chooses. With `blocking`, a request that starts a fence is sent again, as
@@ -84,8 +101,23 @@ impl Broker {
         blocking: bool,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let (token, request) = coordinator_request(self.topics, message)?;
-        let effects = self.core.step(Input::Request(token.pack()?, request), now);
+        let (token, mut request) = coordinator_request(self.topics, message)?;
+        if let Some(timeline) = &self.timeline {
+            if let Request::InitProducerId(request) = &mut request
+                && request.transaction_timeout_ms > 0
+            {
+                request.transaction_timeout_ms = timeline.requested_timeout_ms();
+            }
+            self.probe_request_shapes(&request)?;
+        }
+        let mut effects = self.core.step(Input::Request(token.pack()?, request), now);
+        // The model rejects keepPreparedTxn under TV1 with INVALID_REQUEST.
+        if matches!(message, Message::InitProducerId(it) if it.keep_prepared_txn)
+            && let [Effect::Reply(_, Answer::InitProducerId(Err(error)))] = &mut effects[..]
+            && *error == ImplError::UnsupportedVersion
+        {
+            *error = ImplError::InvalidRequest;
+        }
         let fenced = effects.iter().any(begins_fence);
         self.absorb(effects, out)?;
         if fenced && blocking {
@@ -111,6 +143,11 @@ impl Broker {
             ErrorCode::None => AppendOutcome::Written,
             error => AppendOutcome::Failed(map::impl_error(error)?),
         };
+        if let Some(timeline) = &mut self.timeline
+            && outcome == AppendOutcome::Written
+        {
+            timeline.commit(answer.transactional_id);
+        }
         self.finish(ticket, outcome, blocking, out)?;
         self.retry(out)
     }
@@ -126,7 +163,7 @@ impl Broker {
     ) -> Result<(), Difference> {
         let quiet = blocking && is_fence(&ticket);
         let input = Input::AppendFinished(ticket, outcome);
-        let mut effects = self.core.step(input, self.clock.late());
+        let mut effects = self.core.step(input, self.now());
         if quiet {
             effects.retain(|effect| !is_retriable_answer(effect));
         }
@@ -156,7 +193,7 @@ impl Broker {
         };
         let outcomes = vec![(self.topics.partition(partition), outcome)];
         let input = Input::MarkersAnswered(sending.ticket.clone(), outcomes);
-        let effects = self.core.step(input, self.clock.late());
+        let effects = self.core.step(input, self.now());
         self.absorb(effects, out)?;
         self.retry(out)
     }
@@ -215,7 +252,7 @@ impl Broker {
 
     /// Retries failed completions immediately.
     fn retry(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        let effects = self.core.step(Input::RetryCompletions, self.clock.late());
+        let effects = self.core.step(Input::RetryCompletions, self.now());
         self.absorb(effects, out)
     }
 
@@ -225,9 +262,9 @@ impl Broker {
             match effect {
                 Effect::Append {
                     ticket,
-                    timestamp: _,
+                    timestamp,
                     records,
-                } => self.append(ticket, &records, out)?,
+                } if timestamp == self.now_or(timestamp) => self.append(ticket, &records, out)?,
                 Effect::SendMarkers { ticket, partitions } => {
                     self.queue(ticket, self.topics.spec_set(&partitions)?)?;
                 }
@@ -241,7 +278,10 @@ impl Broker {
                 Effect::Loaded {
                     skipped_records: 0, ..
                 } => {}
-                Effect::AllocateProducerIds | Effect::Loaded { .. } | Effect::LoadFailed { .. } => {
+                Effect::Append { .. }
+                | Effect::AllocateProducerIds
+                | Effect::Loaded { .. }
+                | Effect::LoadFailed { .. } => {
                     return Err(Difference::effect("coordinator", effect));
                 }
             }
@@ -261,7 +301,7 @@ impl Broker {
             return Err(Difference::effect("coordinator", records));
         };
         let (id, value) = read_log_record(self.topics, record)?;
-        if !self.is_written_so(id, value.as_ref(), record)? {
+        if !self.is_written_so(&ticket, (id, value.as_ref()), record)? {
             return Err(Difference::Record(format!("{record:?}")));
         }
         self.appending.insert(id, ticket);
@@ -278,15 +318,26 @@ impl Broker {
         Ok(())
     }
 
-    /// Whether `record` is the encoding of `value` for one of the possible timestamps.
+    /// Whether `record` is the encoding of `value` with the expected timestamps.
     fn is_written_so(
-        &self,
-        id: TransactionalId,
-        value: Option<&TransactionMetadata>,
+        &mut self,
+        ticket: &AppendTicket,
+        (id, value): (TransactionalId, Option<&TransactionMetadata>),
         record: &LogRecord,
     ) -> Result<bool, Difference> {
-        for forms in map::record_forms(self.clock) {
-            if map::log_record(self.topics, forms, id, value)? == *record {
+        let is_init_producer_id = matches!(
+            ticket,
+            AppendTicket::Transition {
+                then: Then::AnswerInitProducerId(..),
+                ..
+            }
+        );
+        for form in map::record_forms(self.clock) {
+            let mut expected = map::log_record(self.topics, form, id, value)?;
+            if let Some(timeline) = &mut self.timeline {
+                expected = timeline.append((id, value), is_init_producer_id, expected)?;
+            }
+            if expected == *record {
                 return Ok(true);
             }
         }
@@ -335,7 +386,7 @@ impl Broker {
         });
         let (token, request) = coordinator_request(self.topics, &asked)?;
         let input = Input::Request(token.pack()?, request);
-        let effects = self.core.clone().step(input, self.clock.late());
+        let effects = self.core.clone().step(input, self.now());
         match effects.as_slice() {
             [Effect::Reply(_, Answer::InitProducerId(Ok(answer)))] => {
                 Ok(map::spec_producer_id(answer.producer.producer_id)?)

@@ -1,10 +1,12 @@
 //! The coordinator's inputs other than messages: elections, restarts, upgrades and timers.
 
 use super::broker::LOG_PARTITION;
+use super::broker_timeline::Timeline;
 use super::{Broker, Difference, Outbox};
 use crate::map::{self, Clock, RecordForm, log_record};
 use fencepost::coordinator::{AppendOutcome, AppendTicket, Input, Leadership, LogRecord};
 use fencepost::error_code::ErrorCode;
+use fencepost::types::Timestamp;
 use fencepost_spec::coordinator::TransactionLog;
 use fencepost_spec::types::*;
 
@@ -18,6 +20,7 @@ impl Broker {
         self.epoch = epoch;
         self.appending.clear();
         self.sending.clear();
+        self.timeline.iter_mut().for_each(Timeline::clear);
         let change = Leadership::Elected {
             partition: LOG_PARTITION,
             coordinator_epoch: self.impl_epoch(),
@@ -31,18 +34,25 @@ impl Broker {
         log: &TransactionLog,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
+        if let Some(records) = self.replica_log.take() {
+            return self.replay(records, out);
+        }
         let mut records: Vec<LogRecord> = Vec::new();
         for (id, value) in (0..).map(TransactionalId).zip(&log.committed) {
             if let Some(value) = value {
-                records.push(log_record(
-                    self.topics,
-                    RecordForm::at(self.clock),
-                    id,
-                    Some(value),
-                )?);
+                let record = log_record(self.topics, RecordForm::at(self.clock), id, Some(value))?;
+                records.push(match &mut self.timeline {
+                    Some(timeline) => timeline.load(id, value, record)?,
+                    None => record,
+                });
             }
         }
         self.replay(records, out)
+    }
+
+    /// Makes the next load read these records.
+    pub(crate) fn load_next(&mut self, records: Vec<LogRecord>) {
+        self.replica_log = Some(records);
     }
 
     /// Replays the records of its log and starts serving.
@@ -96,6 +106,7 @@ impl Broker {
         *self = Self {
             epoch: self.epoch,
             clock: self.clock,
+            timeline: self.timeline.take(),
             ..Self::new(self.id, self.topics, version, two_phase, next)
         };
         Ok(())
@@ -104,7 +115,7 @@ impl Broker {
     /// Upgrades the cluster's transaction version.
     pub(super) fn upgrade(&mut self, version: TransactionVersion) -> Result<(), Difference> {
         let input = Input::TransactionVersionChanged(map::cluster_version(version));
-        self.sweep(input, self.clock.late(), &mut Outbox::default())
+        self.sweep(input, self.now(), &mut Outbox::default())
     }
 
     /// Times out one of the scenario's `ids` transactional IDs. The harness's clock makes all of them due together, so the
@@ -115,7 +126,7 @@ impl Broker {
         ids: usize,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let now = self.clock.late();
+        let now = self.wait_for(Timeline::timeout, id, self.clock.late());
         let effects = match ids {
             1 => self.core.step(Input::AbortTimedOutTransactions, now),
             _ => self
@@ -132,7 +143,7 @@ impl Broker {
         ids: usize,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let now = self.clock.much_later();
+        let now = self.wait_for(Timeline::expiry, id, self.clock.much_later());
         let effects = match ids {
             1 => self.core.step(Input::RemoveExpiredTransactionalIds, now),
             _ => self.core.remove_if_expired(&map::transactional_id(id), now),
@@ -142,7 +153,36 @@ impl Broker {
 
     /// The clock steps back by a minute.
     pub(super) fn step_clock_back(&mut self) {
-        self.clock = Clock { back: true };
+        let before = std::mem::replace(&mut self.clock, Clock { back: true });
+        if let Some(timeline) = &mut self.timeline {
+            timeline
+                .clock
+                .shift(self.clock.late().millis_since(before.late()));
+        }
+    }
+
+    /// The IDs that it has loaded so far have the search's fixed times.
+    pub(super) fn start_clock(&mut self, log: &TransactionLog) {
+        self.timeline = Some(Timeline::new(log));
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.timeline.iter_mut().for_each(|it| it.clock.tick());
+    }
+
+    /// Advances a running clock to a deadline, and returns the time. The search uses `fixed`.
+    fn wait_for(
+        &mut self,
+        deadline: fn(&Timeline, TransactionalId) -> Option<Timestamp>,
+        id: TransactionalId,
+        fixed: Timestamp,
+    ) -> Timestamp {
+        if let Some(timeline) = &mut self.timeline
+            && let Some(deadline) = deadline(timeline, id)
+        {
+            timeline.clock.wait_until(deadline);
+        }
+        self.now_or(fixed)
     }
 
     /// The ticket of a transactional ID's in-flight append.
@@ -151,6 +191,6 @@ impl Broker {
     }
 
     fn leadership(&mut self, change: Leadership, out: &mut Outbox) -> Result<(), Difference> {
-        self.sweep(Input::Leadership(change), self.clock.late(), out)
+        self.sweep(Input::Leadership(change), self.now(), out)
     }
 }

@@ -1,12 +1,16 @@
-//! Stale responses and timer deadlines at the transaction coordinator.
+//! Stale responses, timer deadlines and other forms of inputs at the transaction coordinator.
 
+use super::broker_timeline::Timeline;
+use super::request_shapes::Shapes;
 use super::{Broker, Difference, expect_ignored};
 use crate::map::{self, Clock};
 use fencepost::coordinator::{
-    Answer, AppendOutcome, AppendTicket, Effect, Input, MarkerOutcome, MarkerTicket, Stage,
+    Answer, AppendOutcome, AppendTicket, Effect, Input, MarkerOutcome, MarkerTicket, Request, Stage,
 };
 use fencepost::error_code::ErrorCode;
-use fencepost::types::{CoordinatorEpoch, ProducerEpoch, Timestamp, TransactionResult};
+use fencepost::types::{
+    CoordinatorEpoch, ProducerEpoch, Timestamp, TopicPartition, TransactionResult,
+};
 use fencepost_spec::coordinator::{Coordinator, Role};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::{PartitionIndex, TransactionalId};
@@ -43,12 +47,39 @@ impl Broker {
             .try_for_each(|it| self.ignores_append_result(&it))
     }
 
+    /// Sends the request in its other forms.
+    pub(super) fn probe_request_shapes(&self, request: &Request) -> Result<(), Difference> {
+        let (core, now) = (&self.core, self.now());
+        let (shapes, all) = (Shapes { core, now }, Vec::from_iter(self.all_partitions()));
+        shapes.versions(request)?;
+        if let Request::AddPartitionsToTxn(request) = request {
+            shapes.partitions(request, &all)?;
+        }
+        Ok(())
+    }
+
+    /// Delivers together the responses to the markers that this step has issued.
+    pub(super) fn probe_marker_shapes(&self, before: &Self) -> Result<(), Difference> {
+        let (core, now) = (&self.core, self.now());
+        for (id, sending) in &self.sending {
+            if self.timeline.is_some() && !before.sending.contains_key(id) {
+                let partitions = self.topics.partitions(sending.queued);
+                Shapes { core, now }.marker_responses(&sending.ticket, &partitions)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn all_partitions(&self) -> impl Iterator<Item = TopicPartition> {
+        (0..=self.topics.data).map(|it| self.topics.partition(PartitionIndex(it)))
+    }
+
     fn ignores_marker_response(&self, ticket: MarkerTicket) -> Result<(), Difference> {
-        let partitions = (0..=self.topics.data).map(|it| self.topics.partition(PartitionIndex(it)));
+        let partitions = self.all_partitions();
         let written = partitions.map(|it| (it, MarkerOutcome::Answered(ErrorCode::None)));
         let input = Input::MarkersAnswered(ticket, written.collect());
         expect_ignored("a stale marker response", &self.core, |core| {
-            core.step(input, self.clock.late())
+            core.step(input, self.now())
         })
     }
 
@@ -59,10 +90,8 @@ impl Broker {
             AppendOutcome::Failed(ErrorCode::RequestTimedOut),
         ] {
             expect_ignored("a stale append result", &self.core, |core| {
-                let mut effects = core.step(
-                    Input::AppendFinished(ticket.clone(), outcome),
-                    self.clock.late(),
-                );
+                let mut effects =
+                    core.step(Input::AppendFinished(ticket.clone(), outcome), self.now());
                 effects.retain(|effect| !is_error_response(effect));
                 effects
             })?;
@@ -88,6 +117,14 @@ impl Broker {
                 .map_or(slot.created.is_some(), |it| it.state.may_expire());
             expires && slot.pending.is_none()
         });
+        let (open, idle) = (open.map(|it| it.0), idle.map(|it| it.0));
+        if let Some(timeline) = &self.timeline {
+            let due = |id, deadline: fn(&Timeline, _) -> _| (id, deadline(timeline, id));
+            let open = open.map(|id| due(id, Timeline::timeout));
+            self.fires_at_deadlines(Input::AbortTimedOutTransactions, open.collect())?;
+            let idle = idle.map(|id| due(id, Timeline::expiry));
+            return self.fires_at_deadlines(Input::RemoveExpiredTransactionalIds, idle.collect());
+        }
         // Kafka compares strictly for a transaction timeout, and inclusively for ID expiration.
         let timeout = |clock: Clock| {
             clock
@@ -95,30 +132,49 @@ impl Broker {
                 .plus_millis(i64::from(Clock::TRANSACTION_TIMEOUT_MS) + 1)
         };
         let expiry = |clock: Clock| clock.late().plus_millis(Clock::ID_EXPIRATION_MS);
-        self.fires(
-            Input::AbortTimedOutTransactions,
-            timeout,
-            open.map(|it| it.0),
-        )?;
-        self.fires(
-            Input::RemoveExpiredTransactionalIds,
-            expiry,
-            idle.map(|it| it.0),
-        )
+        for (timer, due, ids) in [
+            (
+                Input::AbortTimedOutTransactions,
+                timeout as fn(_) -> _,
+                Vec::from_iter(open),
+            ),
+            (
+                Input::RemoveExpiredTransactionalIds,
+                expiry,
+                Vec::from_iter(idle),
+            ),
+        ] {
+            self.fires(&timer, due(self.clock).plus_millis(-1), Vec::new())?;
+            self.fires(&timer, due(Clock::default()), ids)?;
+        }
+        Ok(())
+    }
+
+    /// The timer fires for exactly the IDs that are due: on either side of each deadline, and long after all.
+    fn fires_at_deadlines(
+        &self,
+        timer: Input,
+        deadlines: Vec<(TransactionalId, Option<Timestamp>)>,
+    ) -> Result<(), Difference> {
+        let known = deadlines.iter().filter_map(|(_, it)| *it);
+        let much_later = self.now().plus_millis(2 * Clock::ID_EXPIRATION_MS);
+        for time in known
+            .flat_map(|it| [it.plus_millis(-1), it])
+            .chain([much_later])
+        {
+            let due = deadlines.iter().filter(|(_, it)| *it <= Some(time));
+            self.fires(&timer, time, due.map(|it| it.0).collect())?;
+        }
+        Ok(())
     }
 
     fn fires(
         &self,
-        timer: Input,
-        due: fn(Clock) -> Timestamp,
-        expected: impl Iterator<Item = TransactionalId>,
+        timer: &Input,
+        time: Timestamp,
+        expected: Vec<TransactionalId>,
     ) -> Result<(), Difference> {
-        let mut core = self.core.clone();
-        let early = core.step(timer.clone(), due(self.clock).plus_millis(-1));
-        if !early.is_empty() {
-            return Err(Difference::effect("a timer before its deadline", early));
-        }
-        let effects = core.step(timer.clone(), due(Clock::default()));
+        let effects = self.core.clone().step(timer.clone(), time);
         let fired = effects.iter().flat_map(|effect| match effect {
             Effect::Append {
                 ticket:
@@ -140,13 +196,12 @@ impl Broker {
             .map(map::spec_transactional_id)
             .collect::<Result<Vec<_>, _>>()?;
         fired.sort_unstable();
-        let expected: Vec<_> = expected.collect();
-        if fired == expected {
+        if fired == expected && effects.is_empty() == expected.is_empty() {
             return Ok(());
         }
         Err(Difference::effect(
-            "a timer at its deadline",
-            format_args!("{timer:?} fired for {fired:?}, in the model for {expected:?}"),
+            "a timer",
+            format_args!("{timer:?} at {time:?} fired for {fired:?}, and was due for {expected:?}"),
         ))
     }
 }

@@ -29,17 +29,6 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
             "removal of a marker that a replica has not fetched",
             "Kafka 4.4.0 removes it; production deliberately replicates every marker",
         ),
-        Action::Deliver {
-            message: Message::InitProducerId(request),
-            ..
-        }
-        | Action::Stranger {
-            message: Message::InitProducerId(request),
-            ..
-        } if request.keep_prepared_txn && frame.before.version == TransactionVersion::Tv1 => (
-            "keep_prepared_txn under TV1",
-            "production returns UNSUPPORTED_VERSION; the model accepts it",
-        ),
         Action::ExpireOffsets if awaits_application(frame) => (
             "expiry between a marker's append and its application",
             "only a mutant enables it, and production applies a marker in the step that appends it",

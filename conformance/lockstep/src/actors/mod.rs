@@ -7,6 +7,8 @@ mod abstraction;
 mod broker;
 mod broker_leadership;
 mod broker_probes;
+mod broker_timeline;
+mod cleaner_pass;
 mod client;
 mod limits;
 mod offsets;
@@ -15,8 +17,11 @@ mod production;
 mod reads;
 mod recovery;
 mod replica;
+mod request_shapes;
+mod running_clock;
 
 pub use broker::{Broker, Sending};
+pub(crate) use cleaner_pass::clean;
 pub use client::{Client, ClientInput, ClientOutput, Gap};
 pub use limits::THIRD_COPY;
 pub(crate) use limits::adaptation;
@@ -25,6 +30,7 @@ pub use outbox::{Outbox, Write};
 pub use production::{Excluded, Frame, Production, StepOutput};
 pub use reads::{Read, read_step};
 pub use recovery::{Moment, RecoveredPartition};
+pub(crate) use recovery::{log_batch, records_of};
 pub use replica::{Replica, Stopped};
 
 // Names of earlier releases.

@@ -202,12 +202,21 @@ impl Broker {
         };
         let mut out = Outbox::default();
         broker.elected(epoch, &mut out)?;
-        broker.replay(log_records(log)?, &mut out)?;
+        let records = records_of(&whole_batches(log)?)?;
+        let timeline = self.timeline.as_ref();
+        broker.timeline = timeline
+            .map(|it| it.recovered(self.topics, &records))
+            .transpose()?;
+        broker.replay(records, &mut out)?;
         Ok(broker)
     }
 }
 
-fn log_batch(base_offset: ImplOffset, record: &LogRecord) -> Result<RecordBatch, Difference> {
+/// A record of the transaction-state log as a batch.
+pub(crate) fn log_batch(
+    base_offset: ImplOffset,
+    record: &LogRecord,
+) -> Result<RecordBatch, Difference> {
     let batch = NewBatch {
         base_offset,
         leader_epoch: Some(LeaderEpoch::new(0)),
@@ -225,9 +234,10 @@ fn log_batch(base_offset: ImplOffset, record: &LogRecord) -> Result<RecordBatch,
         .map_err(|error| Unmapped::new("batch", error).into())
 }
 
-fn log_records(log: Bytes) -> Result<Vec<LogRecord>, Difference> {
+/// The records in batches of the transaction-state log.
+pub(crate) fn records_of(batches: &[RecordBatch]) -> Result<Vec<LogRecord>, Difference> {
     let mut records = Vec::new();
-    for batch in whole_batches(log)? {
+    for batch in batches {
         let malformed = |error| Difference::effect("log", error);
         for record in batch.records().map_err(malformed)? {
             let record = record.map_err(malformed)?;

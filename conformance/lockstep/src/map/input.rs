@@ -161,6 +161,16 @@ fn claim(claimed: s::Identity) -> Result<c::Claim, Unmapped> {
 /// # Errors
 /// [`Unmapped`] for a value that a batch cannot hold.
 pub fn produce(m: &Produce, copy: u8) -> Result<p::Produce, Unmapped> {
+    produce_at(m, copy, Clock::default().late(), None)
+}
+
+/// As [`produce`], for a record with this timestamp and key.
+pub(crate) fn produce_at(
+    m: &Produce,
+    copy: u8,
+    created: i::Timestamp,
+    key: Option<&'static [u8]>,
+) -> Result<p::Produce, Unmapped> {
     let token = PartitionToken::Produce {
         correlation: m.correlation,
         identity: m.identity,
@@ -178,8 +188,8 @@ pub fn produce(m: &Produce, copy: u8) -> Result<p::Produce, Unmapped> {
         is_transactional: m.transactional,
         is_control: false,
         records: vec![NewRecord::new(
-            Clock::default().late(),
-            None,
+            created,
+            key.map(Bytes::from_static),
             Some(Bytes::copy_from_slice(&[m.payload.0])),
         )],
     };

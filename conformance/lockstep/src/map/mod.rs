@@ -18,6 +18,7 @@ pub use clock::Clock;
 pub use error_code::{impl_error, spec_error};
 pub use ghost::without_ghost;
 pub use ids::*;
+pub(crate) use input::produce_at;
 pub use input::{
     GROUP, coordinator_request, is_to_coordinator, marker_outcome, produce, request_word,
     txn_offset_commit, write_txn_marker,

@@ -1,10 +1,10 @@
 //! No exclusion ends a path: in the catalogue, in the generated fault pairs, or in scenarios that combine more faults.
 
 use fencepost_lockstep::{
-    Exclusion, Lockstep, Options, ReplayError, deviations, reachable_states, replay, run_case,
+    Deviation, Exclusion, Lockstep, Options, ReplayError, deviations, reachable_states, replay,
+    run_case,
 };
 use fencepost_search::Random;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named, pairs};
 use fencepost_spec::trace::TraceFile;
@@ -47,13 +47,13 @@ fn walk(entry: &'static Entry, steps: usize) {
     }
 }
 
-/// An arbitrary client also sends keepPreparedTxn with TV1 requests, which KIP-939 does not specify.
 fn built_in() -> impl Iterator<Item = &'static Entry> {
-    let entries = CATALOGUE.iter().chain(pairs::all());
-    entries.filter(|it| it.scenario(RuleSet::Tv2).budgets.left(Fault::Stranger) == 0)
+    CATALOGUE.iter().chain(pairs::all())
 }
 
-const COMBINED: [&str; 19] = [
+const COMBINED: [&str; 21] = [
+    "P: id 0, send p0;Q: id 0, send p0, takes over P;faults: resent-request 1;rules: tv1",
+    "P: id 0, send p0, two-phase;Q: id 0, send p0, two-phase, takes over P;faults: stranger 4;answers: at once;retriable: sent;rules: tv2",
     "P: id 0;faults: timer 1",
     "P: id 0, fetch offset, commit offset, 2 inputs, 2 transactions;retriable: sent",
     "P: id 0, send p0, commit offset;faults: rebalance 1, member-expiry 1",
@@ -133,6 +133,14 @@ fn the_search_continues_after_an_adapted_step() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn keep_prepared_txn_under_tv1_is_compared_as_a_rejection() {
+    let entry = scenario("P: id 0, send p0;Q: id 0, send p0, takes over P;rules: tv1");
+    let run = run_case(entry, RuleSet::Tv1, Options::default());
+    assert!(run.is_ok() && Deviation::met_in(&run).is_some(), "{run:?}");
+    assert_eq!(run.model_states, reachable_states(entry, RuleSet::Tv1));
 }
 
 #[test]

@@ -6,6 +6,7 @@ pub(super) mod consumer;
 mod leadership;
 mod membership;
 mod probes;
+mod timeline;
 
 use super::limits::MAX_COPIES;
 use super::{Difference, Outbox, Write};
@@ -23,6 +24,7 @@ use fencepost_spec::group::GroupState;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
 use membership::{INITIAL_REBALANCE_DELAY_MS, Instances, Membership, REQUEST};
+use timeline::Timeline;
 
 /// The offsets partition and its group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -48,6 +50,8 @@ pub struct Offsets {
     is_promoted: bool,
     /// The offset that expired last.
     expired: Option<Offset>,
+    /// The expected commit times, if the clock runs.
+    timeline: Option<Timeline>,
 }
 
 const LEADERSHIP: LeaderEpoch = LeaderEpoch::new(0);
@@ -73,6 +77,7 @@ impl Offsets {
             follower: None,
             is_promoted: false,
             expired: None,
+            timeline: None,
         }
     }
 
@@ -82,6 +87,28 @@ impl Offsets {
 
     pub(super) fn enable_protocol_fixes(&mut self) {
         self.core.set_protocol_fixes(true);
+    }
+
+    pub(super) fn start_clock(&mut self) {
+        self.timeline = Some(Timeline::new());
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.timeline.iter_mut().for_each(|it| it.clock.tick());
+    }
+
+    /// The time of a transaction's request. The members' requests keep the fixed time, which no session outlasts.
+    fn now(&self) -> fencepost::types::Timestamp {
+        self.timeline.as_ref().map_or(now(), |it| it.clock.now())
+    }
+
+    /// When the committed offset is due to expire.
+    fn offset_deadline(&self) -> fencepost::types::Timestamp {
+        let committed = self.core.offsets().committed(&key());
+        let known = self.timeline.as_ref().zip(committed);
+        let time = known.and_then(|(timeline, it)| timeline.commit_time(it));
+        time.unwrap_or(now())
+            .plus_millis(Clock::OFFSETS_RETENTION_MS)
     }
 
     /// The group coordinator's underlying partition.
@@ -198,8 +225,8 @@ impl Offsets {
             };
             return self.step(delete, out);
         }
-        self.heartbeats(None, Clock::OFFSETS_RETENTION_MS)?;
-        let later = now().plus_millis(Clock::OFFSETS_RETENTION_MS);
+        let later = self.offset_deadline();
+        self.heartbeats(None, later.millis_since(now()))?;
         let effects = self.core.handle(Event::Tick, later);
         self.effects(effects, out)?;
         self.replicate(out)?;
@@ -213,13 +240,16 @@ impl Offsets {
             producer_id_expiration_ms,
             ..self.config
         });
-        let later = now().plus_millis(producer_id_expiration_ms);
+        let later = self.now().plus_millis(producer_id_expiration_ms);
         self.core.expire_producer(map::producer_id(id), later);
         self.core.set_partition_config(self.config);
     }
 
     fn step(&mut self, input: Event, out: &mut Outbox) -> Result<(), Difference> {
-        let effects = self.core.handle(input, now());
+        let effects = self.core.handle(input, self.now());
+        if let Some(timeline) = &mut self.timeline {
+            timeline.observe(&effects);
+        }
         self.effects(effects, out)?;
         self.replicate(out)
     }

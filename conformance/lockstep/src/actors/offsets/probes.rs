@@ -3,7 +3,6 @@
 use super::membership::SESSION_MS;
 use super::{Offsets, now};
 use crate::actors::{Difference, expect_ignored};
-use crate::map::Clock;
 use fencepost::group::Event;
 
 impl Offsets {
@@ -27,10 +26,7 @@ impl Offsets {
         )?;
         // Sessions have ended by then, so only the offsets are compared.
         let mut core = self.core.clone();
-        core.handle(
-            Event::Tick,
-            now().plus_millis(Clock::OFFSETS_RETENTION_MS - 1),
-        );
+        core.handle(Event::Tick, self.offset_deadline().plus_millis(-1));
         if core.offsets() == self.core.offsets() {
             return Ok(());
         }

@@ -102,7 +102,7 @@ impl Production {
     ) -> Result<(), Difference> {
         let broker = broker.ok_or_else(|| Difference::Missing("broker".to_owned()))?;
         let broker = self.broker(broker)?;
-        let now = when(broker.clock);
+        let now = broker.now_or(when(broker.clock));
         broker.request(message, now, frame.blocking, out)
     }
 

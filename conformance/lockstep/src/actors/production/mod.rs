@@ -138,6 +138,37 @@ impl Production {
         }
     }
 
+    /// Replaces the search's fixed times by clocks that advance with every step. No step may have been taken yet.
+    pub(crate) fn with_running_clocks(mut self, initial: &State) -> Self {
+        for broker in &mut self.brokers {
+            Arc::make_mut(broker).start_clock(&initial.log);
+        }
+        for replica in &mut self.replicas {
+            Arc::make_mut(replica).start_clock();
+        }
+        if let Some(offsets) = &mut self.offsets {
+            Arc::make_mut(offsets).start_clock();
+        }
+        self
+    }
+
+    /// Advances the running clock of each state machine that has taken a step since `before`.
+    pub(crate) fn tick(&mut self, before: &Self) {
+        fn tick<T: Clone>(after: &mut [Arc<T>], before: &[Arc<T>], tick: fn(&mut T)) {
+            let pairs = after.iter_mut().zip(before);
+            for (after, _) in pairs.filter(|(after, before)| !Arc::ptr_eq(after, before)) {
+                tick(Arc::make_mut(after));
+            }
+        }
+        tick(&mut self.brokers, &before.brokers, Broker::tick);
+        tick(&mut self.replicas, &before.replicas, Replica::tick);
+        tick(
+            self.offsets.as_mut_slice(),
+            before.offsets.as_slice(),
+            Offsets::tick,
+        );
+    }
+
     /// The clients.
     pub fn clients(&self) -> &[Arc<Client>] {
         &self.clients
@@ -216,13 +247,13 @@ impl Production {
         self.offsets.as_ref().is_some_and(|it| it.is_ahead())
     }
 
-    pub(super) fn broker(&mut self, broker: BrokerId) -> Result<&mut Broker, Difference> {
+    pub(crate) fn broker(&mut self, broker: BrokerId) -> Result<&mut Broker, Difference> {
         let missing = || Difference::Missing(format!("broker {}", broker.0));
         let found = self.brokers.get_mut(usize::from(broker.0));
         found.map(Arc::make_mut).ok_or_else(missing)
     }
 
-    pub(super) fn replica(
+    pub(crate) fn replica(
         &mut self,
         partition: PartitionIndex,
     ) -> Result<&mut Replica, Difference> {

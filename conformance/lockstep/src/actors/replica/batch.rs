@@ -6,8 +6,12 @@ use crate::map::{self, Unmapped};
 use bytes::Bytes;
 use fencepost::batch::{ControlRecord, RecordBatch, no_codecs};
 use fencepost::partition::{CheckedRecords, Produce, ProduceBatch, RecordRules};
+use fencepost::types::Timestamp;
 use fencepost_spec::partition as s;
 use fencepost_spec::types::*;
+
+/// The key of data records, where they have one.
+pub(super) const KEY: &[u8] = b"key";
 
 /// A batch of one record as the model's record.
 ///
@@ -58,7 +62,7 @@ fn payload(batch: &RecordBatch) -> Option<Payload> {
         return None;
     }
     match (record.key, record.value?) {
-        (None, [byte]) => Some(Payload(*byte)),
+        (None | Some(KEY), [byte]) => Some(Payload(*byte)),
         (None, _) => None,
         (Some(_), value) => {
             let value = fencepost::records::offset_commit::OffsetCommitValue::decode(value).ok()?;
@@ -92,7 +96,7 @@ pub(in crate::actors) fn seed_batch(record: &s::Record) -> Result<RecordBatch, D
 }
 
 /// Validates the records as the broker does before they reach the partition.
-pub(super) fn validated(produce: Produce) -> Result<ProduceBatch, Unmapped> {
+pub(super) fn validated(produce: Produce, now: Timestamp) -> Result<ProduceBatch, Unmapped> {
     // Validation depends on the version only for zstd, which no scenario uses.
     const VERSION: i16 = 12;
     let records = CheckedRecords::check(
@@ -100,7 +104,7 @@ pub(super) fn validated(produce: Produce) -> Result<ProduceBatch, Unmapped> {
         VERSION,
         &RecordRules::default(),
         &no_codecs,
-        now(),
+        now,
     );
     let records = records.map_err(|error| Unmapped::new("rejected batch", error))?;
     Ok(ProduceBatch::new(

@@ -1,6 +1,6 @@
 //! Compaction of a data partition, by the storage crate's filter.
 
-use super::{Replica, State, now};
+use super::{Replica, State};
 use crate::actors::Difference;
 use crate::map::{self, Clock};
 use fencepost::batch::RecordBatch;
@@ -37,7 +37,7 @@ impl Replica {
         } else {
             Clock::DELETE_RETENTION_MS
         };
-        let cleaned = compact_in_memory(core, &pass, now().plus_millis(delay_ms))
+        let cleaned = compact_in_memory(core, &pass, self.now().plus_millis(delay_ms))
             .map_err(|error| Difference::effect("cleaner", error))?;
         let is_emptied = cleaned.last().is_some_and(|it| !it.follows_retained_batch);
         let mut log = Vec::new();

@@ -1,6 +1,6 @@
 //! Leader changes of a data partition: restart, fail-over, deletion, and a lagging follower that catches up and is elected.
 
-use super::{LEADERSHIP, Replica, State, Stopped, abstract_batch, leading, now};
+use super::{Replica, State, Stopped, abstract_batch, leading, now};
 use crate::actors::recovery::{Disk, Recovered, recover};
 use crate::actors::{Difference, Outbox};
 use crate::map;
@@ -164,9 +164,8 @@ impl Replica {
     }
 
     fn resign(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        let next = LeaderEpoch::new(LEADERSHIP.get() + 1);
-        let resigned = Event::BecomeFollower { leader_epoch: next };
-        self.effects(|core| core.handle(resigned, now()), out)
+        let next = LeaderEpoch::new(self.leader_epoch()?.get() + 1);
+        self.apply(Event::BecomeFollower { leader_epoch: next }, out)
     }
 }
 

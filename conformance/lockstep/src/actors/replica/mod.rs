@@ -7,6 +7,8 @@ mod consumer;
 mod leadership;
 mod operator;
 mod probes;
+mod replication;
+mod timeline;
 
 pub(super) use abstraction::{abstract_leading, abstract_leading_without_log};
 pub(super) use batch::{abstract_batch, seed_batch};
@@ -16,11 +18,12 @@ use super::{Difference, Frame, Outbox, Write};
 use crate::map::{self, Clock, PartitionToken, partition_response};
 use fencepost::batch::RecordBatch;
 use fencepost::error_code::ErrorCode as ImplError;
-use fencepost::partition::{Effect, Event, Partition, PartitionConfig, Snapshot, Stored};
-use fencepost::types::{LeaderEpoch, Offset as ImplOffset, RequestId};
+use fencepost::partition::{Effect, Event, Partition, PartitionConfig, Role, Snapshot, Stored};
+use fencepost::types::{LeaderEpoch, Offset as ImplOffset, RequestId, Timestamp};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
 use fencepost_spec::types::*;
+use timeline::Timeline;
 
 /// The disk contents of a stopped replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,10 +47,15 @@ pub struct Replica {
     follower: Option<Box<Partition>>,
     /// The markers that await replication and whose connection has closed.
     disconnected: Vec<RequestId>,
+    /// Whether all records have the same key, instead of none.
+    has_one_key: bool,
+    /// The expected deadlines, if the clock runs.
+    timeline: Option<Timeline>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum State {
+    /// It runs. Only a replica of the replicas model then may be a follower.
     Leading(Box<Partition>),
     Stopped(Box<Stopped>),
     /// The model can also restart the broker of a deleted partition.
@@ -73,6 +81,8 @@ impl Replica {
             evicted: Vec::new(),
             follower: None,
             disconnected: Vec::new(),
+            has_one_key: false,
+            timeline: None,
         }
     }
 
@@ -104,6 +114,25 @@ impl Replica {
     pub(super) fn enable_protocol_fixes(&mut self) {
         if let State::Leading(core) = &mut self.state {
             core.set_protocol_fixes(true);
+        }
+    }
+
+    pub(super) fn start_clock(&mut self) {
+        self.timeline = Some(Timeline::new());
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.timeline.iter_mut().for_each(|it| it.clock.tick());
+    }
+
+    fn now(&self) -> Timestamp {
+        self.timeline.as_ref().map_or(now(), |it| it.clock.now())
+    }
+
+    pub(crate) fn leader_epoch(&self) -> Result<LeaderEpoch, Difference> {
+        match self.core()?.role() {
+            Role::Leader(epoch) => Ok(epoch),
+            Role::Follower(_) => Err(Difference::Missing(format!("leader of p{}", self.index.0))),
         }
     }
 
@@ -160,7 +189,10 @@ impl Replica {
             copy: 0,
         };
         let copy = free_copy(self.core()?, token)?;
-        let input = Event::Produce(batch::validated(map::produce(request, copy)?)?);
+        let created = self.timeline.as_ref().map_or(now(), Timeline::create_time);
+        let key = self.has_one_key.then_some(batch::KEY);
+        let produce = map::produce_at(request, copy, created, key)?;
+        let input = Event::Produce(batch::validated(produce, self.now())?);
         self.step(frame, input, out)
     }
 
@@ -239,13 +271,13 @@ impl Replica {
     pub(super) fn replicate(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let core = self.core()?;
         let up_to = ImplOffset::new(core.high_watermark().get() + 1);
-        self.effects(|core| core.handle(Event::Replicated { up_to }, now()), out)
+        self.apply(Event::Replicated { up_to }, out)
     }
 
     /// Expires a producer. The harness's clock makes all state due together, so the periodic check is used only if there is no
     /// other.
     pub(super) fn expire(&mut self, id: ProducerId, out: &mut Outbox) -> Result<(), Difference> {
-        let later = now().plus_millis(Clock::PRODUCER_EXPIRATION_MS);
+        let later = self.now().plus_millis(Clock::PRODUCER_EXPIRATION_MS);
         let expire = |core: &mut Partition| {
             if core.producers().iter().count() + core.verifications().iter().count() == 1 {
                 return core.handle(Event::Tick, later);
@@ -276,12 +308,17 @@ impl Replica {
         input: Event,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        self.effects(|core| core.handle(input, now()), out)?;
+        self.apply(input, out)?;
         if !frame.scenario.pace.replica_behind {
             let up_to = self.core()?.log().end_offset();
-            self.effects(|core| core.handle(Event::Replicated { up_to }, now()), out)?;
+            self.apply(Event::Replicated { up_to }, out)?;
         }
         Ok(())
+    }
+
+    fn apply(&mut self, event: Event, out: &mut Outbox) -> Result<(), Difference> {
+        let now = self.now();
+        self.effects(|core| core.handle(event, now), out)
     }
 
     fn effects(
@@ -292,7 +329,14 @@ impl Replica {
         let State::Leading(core) = &mut self.state else {
             return Err(Difference::Missing(format!("leader of p{}", self.index.0)));
         };
-        for effect in step(core) {
+        let effects = step(core);
+        if let Some(timeline) = &mut self.timeline {
+            timeline.observe(core);
+        }
+        for effect in effects {
+            if let (Some(timeline), Effect::Append(batch)) = (&self.timeline, &effect) {
+                timeline.check_append(batch)?;
+            }
             match effect {
                 Effect::Append(batch) => out.write(Write::Batch {
                     partition: self.index,
@@ -346,7 +390,8 @@ impl Replica {
     }
 }
 
-fn now() -> fencepost::types::Timestamp {
+/// The time of every step, unless the clock runs.
+fn now() -> Timestamp {
     Clock::default().late()
 }
 

@@ -11,10 +11,17 @@ impl Replica {
         let State::Leading(core) = &self.state else {
             return Ok(());
         };
-        let early = now().plus_millis(Clock::PRODUCER_EXPIRATION_MS - 1);
-        expect_ignored("producer expiry before its deadline", &**core, |core| {
-            core.handle(Event::Tick, early)
-        })?;
+        if let Some(timeline) = &self.timeline {
+            let log = Vec::from_iter(self.batches()?);
+            // Compaction may have removed a producer's last batch.
+            let is_whole = log.len() as i64 == core.log().end_offset().get();
+            timeline.check_deadlines(core, if is_whole { &log } else { &[] })?;
+        } else {
+            let early = now().plus_millis(Clock::PRODUCER_EXPIRATION_MS - 1);
+            expect_ignored("producer expiry before its deadline", &**core, |core| {
+                core.handle(Event::Tick, early)
+            })?;
+        }
         match &before.state {
             State::Leading(before) => ignores_stale_verifications(core, before),
             State::Stopped(_) | State::Deleted { .. } => Ok(()),

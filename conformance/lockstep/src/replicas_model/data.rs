@@ -1,0 +1,108 @@
+//! The followers of data partition 0.
+
+use crate::Mismatch;
+use crate::actors::{Difference, Replica};
+use crate::compacted::align;
+use crate::compare::refused;
+use crate::map::{self, normal_partition};
+use fencepost::types::LeaderEpoch;
+use fencepost_spec::partition::RecordKind;
+use fencepost_spec::replicas::{Event, State};
+use std::collections::BTreeMap;
+
+/// By replica number.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Followers(BTreeMap<u8, Replica>);
+
+impl Followers {
+    pub(super) fn new(leader: &Replica, initial: &State) -> Self {
+        let followers = initial.data_followers().iter();
+        Self(
+            followers
+                .map(|it| (it.number, leader.new_follower()))
+                .collect(),
+        )
+    }
+
+    /// Each follower that the model has changed fetches as far as the model's has.
+    pub(super) fn fetch(
+        &mut self,
+        leader: &Replica,
+        (before, after): (&State, &State),
+    ) -> Result<(), Difference> {
+        for model in after.data_followers() {
+            if !before
+                .data_followers()
+                .iter()
+                .any(|it| it.log == model.log && it.number == model.number)
+            {
+                let end = map::offset(model.log.log_end);
+                self.get(model.number)?.fetch_from(leader, end)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes a replica's step. In an election, `leader` becomes the new leader.
+    pub(super) fn take(
+        &mut self,
+        leader: &mut Replica,
+        (number, event): (u8, Event),
+        (before, after): (&State, &State),
+    ) -> Result<(), Difference> {
+        match event {
+            Event::Elect | Event::ElectUnclean => self.elect(leader, number)?,
+            Event::Clean => {
+                let ends = before.data_followers().iter().map(|it| it.log.log_end);
+                let lowest = ends.fold(before.world.partitions[0].log_end, Ord::min);
+                let replica = self.0.get_mut(&number).unwrap_or(leader);
+                replica.clean(map::offset(lowest))?;
+            }
+            _ => self.fetch(leader, (before, after))?,
+        }
+        if after.data_followers().is_empty() {
+            self.0.clear();
+        }
+        Ok(())
+    }
+
+    fn elect(&mut self, leader: &mut Replica, number: u8) -> Result<(), Difference> {
+        let old_number = (0..).find(|it| !self.0.contains_key(it)).unwrap_or(0);
+        let epoch = LeaderEpoch::new(leader.leader_epoch()?.get() + 1);
+        let old = std::mem::replace(leader, self.get(number)?.clone());
+        self.0.remove(&number);
+        self.0.insert(old_number, old);
+        leader.become_leader(epoch)?;
+        let mut followers = self.0.values_mut();
+        followers.try_for_each(|it| it.become_follower(leader))
+    }
+
+    /// Compares each follower's log, high watermark, producer state and aborted transactions.
+    pub(super) fn compare(&self, model: &State) -> Result<(), Mismatch> {
+        for (model, follower) in model.data_followers().iter().zip(self.0.values()) {
+            let expected = normal_partition(&model.log, false);
+            let mut found = follower.abstract_state(None).map_err(refused)?;
+            // Until the marker follows, an emptied batch opens a transaction in production, as in Kafka, and not in the model.
+            for producer in &mut found.producers {
+                let first = producer.open.and_then(|it| expected.record_at(it));
+                if first.is_some_and(|it| it.kind == RecordKind::Emptied) {
+                    producer.open = None;
+                }
+            }
+            align(&expected, &mut found);
+            if found != expected {
+                return Err(Mismatch::Value {
+                    what: format!("p0-replica/{}", model.number),
+                    model: format!("{expected:?}"),
+                    production: format!("{found:?}"),
+                });
+            }
+        }
+        Ok(())
+    }
+
+    fn get(&mut self, number: u8) -> Result<&mut Replica, Difference> {
+        let missing = || Difference::Missing(format!("follower {number}"));
+        self.0.get_mut(&number).ok_or_else(missing)
+    }
+}

@@ -1,0 +1,71 @@
+//! The replicas model in lockstep with production.
+//!
+//! The leaders and clients are compared as in the protocol model. Each follower of the data partition is a production partition
+//! state machine, which is elected with the state that it built as a follower. Each replica of the transaction log holds
+//! production's records, and the coordinator loads the elected replica's. All are compacted by production's filter.
+
+mod data;
+mod search;
+mod txn_log;
+
+use crate::deviations::{COMPACTION, Deviation, UNCLEAN_ELECTION};
+use crate::reachable::count;
+use crate::{Options, Run};
+use fencepost_spec::replicas::{Entry, Replicas};
+use fencepost_spec::scenario::RuleSet;
+
+/// Runs a scenario of the replicas model under one rule set. The trace of a divergence lists the model's actions.
+pub fn run_replicas_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
+    search::run(implemented(entry, rules), entry, rules, options)
+}
+
+/// The number of reachable states under Fencepost's rules, counted without production.
+pub fn reachable_replicas_states(entry: &Entry, rules: RuleSet) -> u64 {
+    count(&implemented(entry, rules))
+}
+
+/// How Fencepost's replication differs from Kafka's in this scenario.
+pub fn replicas_deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
+    let all = [
+        (outruns_followers(entry, rules), COMPACTION),
+        (has_fault(entry, "unclean-election"), UNCLEAN_ELECTION),
+    ];
+    let applicable = all.into_iter().filter(|(applies, _)| *applies);
+    applicable.map(|(_, deviation)| deviation).collect()
+}
+
+fn has_fault(entry: &Entry, name: &str) -> bool {
+    let faults = entry.scenario().faults;
+    faults.iter().any(|(fault, _)| fault == name)
+}
+
+/// Whether the scenario's cleaners may remove what a follower has not fetched.
+fn outruns_followers(entry: &Entry, rules: RuleSet) -> bool {
+    let storage = Replicas::new(entry, rules, None).world.rules.storage;
+    has_fault(entry, "compaction") && !storage.compact_after_replicas
+}
+
+fn implemented(entry: &Entry, rules: RuleSet) -> Replicas {
+    Replicas::new(entry, rules, None).compacting_after_replicas()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use fencepost_spec::replicas::MUTANTS;
+
+    /// I03 and I04 change what a follower does. The others change when it may, which the harness takes from the model.
+    #[test]
+    fn followers_diverge_from_each_mutant_of_their_rules() {
+        for mutant in MUTANTS.iter().filter(|it| ["I03", "I04"].contains(&it.id)) {
+            let entry = Entry::find(mutant.scenario).expect("a scenario");
+            let model = Replicas::new(entry, RuleSet::Tv2, Some(mutant));
+            let run = search::run(model, entry, RuleSet::Tv2, Options::default());
+            let divergence = run.divergence.expect(mutant.id);
+            assert!(
+                divergence.differences[0].starts_with("p0-replica/"),
+                "{divergence}"
+            );
+        }
+    }
+}

@@ -1,0 +1,333 @@
+//! Breadth-first search of the product of the replicas model and production.
+
+use super::data::Followers;
+use super::outruns_followers;
+use super::txn_log::TxnLogs;
+use crate::actors::{Excluded, Production};
+use crate::compare::{compare, refused};
+use crate::map::Topics;
+use crate::properties::with_ghosts;
+use crate::report::{Properties, crash_rows, rows};
+use crate::{
+    After, Counters, Divergence, Edge, Lockstep, Mismatch, Options, PropertyVerdicts, Run,
+};
+use fencepost_search::Fingerprint;
+use fencepost_spec::fault::Fault;
+use fencepost_spec::replicas::{Action, Entry, Event, Replicas, State, Topic};
+use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::types::{BrokerId, PartitionIndex};
+use fencepost_spec::world;
+use stateright::Model;
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::time::Instant;
+
+const LEFTOVERS: Excluded = Excluded {
+    what: "emptied batches, and markers and tombstones that decide no record",
+    reason: "production, like Kafka, keeps them for another pass or for producer state, and the model's cleaner does not",
+};
+
+/// The production side of a state.
+#[derive(Clone)]
+struct Cluster {
+    leaders: Production,
+    followers: Followers,
+    /// Present while the model has followers of the transaction log, and until the last elected replica is loaded.
+    txn_logs: Option<TxnLogs>,
+}
+
+struct Pair {
+    index: usize,
+    state: State,
+    cluster: Cluster,
+    /// The fingerprints of the leaders' state machines.
+    fingerprints: Vec<u128>,
+}
+
+struct Search {
+    model: Replicas,
+    lockstep: Lockstep,
+    topics: Topics,
+    /// The production states seen with each model state.
+    seen: HashMap<u128, HashSet<u128>>,
+    /// The parent of each pair, and the action from there.
+    links: Vec<Option<(usize, Action)>>,
+    queue: VecDeque<Pair>,
+    refused: u64,
+    counters: Counters,
+    verdicts: PropertyVerdicts,
+}
+
+/// The last step of a diverging path, and the difference.
+type Found = Box<(Option<(usize, Action)>, Mismatch)>;
+
+pub(super) fn run(model: Replicas, entry: &Entry, rules: RuleSet, options: Options) -> Run {
+    let began = Instant::now();
+    let mut search = Search {
+        lockstep: Lockstep::new(model.world.clone()),
+        topics: Topics {
+            data: model.world.scenario.partitions,
+        },
+        model,
+        seen: HashMap::new(),
+        links: Vec::new(),
+        queue: VecDeque::new(),
+        refused: 0,
+        counters: Counters::default(),
+        verdicts: PropertyVerdicts::default(),
+    };
+    let divergence = search.explore(options.max_pairs).err();
+    let complete = divergence.is_none() && search.queue.is_empty();
+    let known = entry.runs.iter().find(|(it, _)| *it == rules);
+    let known = known.map_or(&[][..], |(_, known)| known);
+    let has_all = complete && !outruns_followers(entry, rules);
+    let productions: HashSet<_> = search.seen.values().flatten().collect();
+    Run {
+        scenario: entry.name.to_owned(),
+        rules: rules.name().to_owned(),
+        model_states: search.seen.len() as u64,
+        edges: search.verdicts.steps,
+        refused_actions: search.refused,
+        impl_states: productions.len() as u64,
+        hidden_states: search.seen.values().filter(|it| it.len() > 1).count() as u64,
+        hidden_reasons: Vec::new(),
+        complete,
+        properties: Properties::new(&search.verdicts, known, has_all),
+        crash_points: crash_rows(&search.counters.crash_points),
+        exclusions: rows(&search.counters.exclusions),
+        seconds: began.elapsed().as_secs_f64(),
+        divergence: divergence.map(|it| search.divergence(*it)),
+    }
+}
+
+impl Search {
+    fn explore(&mut self, max_pairs: Option<usize>) -> Result<(), Found> {
+        self.start().map_err(|it| Box::new((None, it)))?;
+        while max_pairs.is_none_or(|most| self.links.len() <= most)
+            && let Some(pair) = self.queue.pop_front()
+        {
+            for (action, next) in self.model.next_steps(&pair.state) {
+                let link = Some((pair.index, action));
+                self.verdicts.steps += 1;
+                self.take(&pair, action, &next)
+                    .and_then(|(cluster, found)| {
+                        self.meet(next, cluster, found, Some((&pair, action)))
+                    })
+                    .map_err(|it| Box::new((link, it)))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn start(&mut self) -> Result<(), Mismatch> {
+        let state = self.model.init_states().remove(0);
+        let (
+            _,
+            After {
+                mut production,
+                found,
+            },
+        ) = self.lockstep.start(&mut self.counters)?;
+        let leader = production.replica(PartitionIndex(0)).map_err(refused)?;
+        leader.use_one_key();
+        let cluster = Cluster {
+            followers: Followers::new(leader, &state),
+            txn_logs: (self.model.scenario.topic == Topic::TransactionState)
+                .then(|| TxnLogs::new(&state)),
+            leaders: production,
+        };
+        self.meet(state, cluster, found, None)
+    }
+
+    /// Takes one step and compares the results. Also returns the leaders' state in the model's terms.
+    fn take(
+        &mut self,
+        pair: &Pair,
+        action: Action,
+        after: &State,
+    ) -> Result<(Cluster, world::State), Mismatch> {
+        let (mut cluster, states) = (pair.cluster.clone(), (&pair.state, after));
+        let found = match action {
+            Action::Step(step) => self.leader_step(&mut cluster, step, states)?,
+            Action::Replica(topic, number, event) => {
+                self.replica_step(&mut cluster, topic, (number, event), states)?;
+                let frame = self.lockstep.frame(&after.world);
+                compare(
+                    &frame,
+                    &after.world,
+                    &cluster.leaders,
+                    None,
+                    &mut self.counters,
+                )?
+            }
+            _ => return Err(Mismatch::Refused(format!("no counterpart of {action}"))),
+        };
+        if pair.state.data_followers() != after.data_followers() {
+            cluster.followers.compare(after)?;
+        }
+        if let Some(logs) = &cluster.txn_logs
+            && pair.state.txn_logs() != after.txn_logs()
+        {
+            logs.compare(self.topics, after)?;
+        }
+        Ok((cluster, found))
+    }
+
+    fn leader_step(
+        &mut self,
+        cluster: &mut Cluster,
+        step: world::Action,
+        (before, after): (&State, &State),
+    ) -> Result<world::State, Mismatch> {
+        if let Some(logs) = &mut cluster.txn_logs {
+            if step == world::Action::CommitRecord {
+                logs.commit(self.topics, before).map_err(refused)?;
+                logs.fetch((before, after));
+            } else if let world::Action::Load(broker) = step {
+                let records = logs.records().map_err(refused)?;
+                let broker = cluster.leaders.broker(broker).map_err(refused)?;
+                broker.load_next(records);
+                cluster.txn_logs.take_if(|_| after.txn_logs().1.is_empty());
+            }
+        }
+        let found = self.step(&mut cluster.leaders, &before.world, step, &after.world)?;
+        let leader = &cluster.leaders.replicas()[0];
+        let fetched = cluster.followers.fetch(leader, (before, after));
+        fetched.map(|()| found).map_err(refused)
+    }
+
+    fn replica_step(
+        &mut self,
+        cluster: &mut Cluster,
+        topic: Topic,
+        step @ (_, event): (u8, Event),
+        states @ (before, _): (&State, &State),
+    ) -> Result<(), Mismatch> {
+        let mut leader = (*cluster.leaders.replicas()[0]).clone();
+        if matches!(event, Event::Elect | Event::ElectUnclean) {
+            self.stop_leader(&mut cluster.leaders, topic, &before.world)?;
+        } else if event == Event::Clean {
+            self.counters.exclusions.adapt(LEFTOVERS);
+        }
+        let taken = match &mut cluster.txn_logs {
+            Some(logs) => logs.take(step, states),
+            None => cluster
+                .followers
+                .take(&mut leader, step, states)
+                .and_then(|()| {
+                    *cluster.leaders.replica(PartitionIndex(0))? = leader;
+                    Ok(())
+                }),
+        };
+        taken.map_err(refused)
+    }
+
+    /// The model's election begins with the protocol's own fault, which fails the requests that wait at the old leader.
+    fn stop_leader(
+        &mut self,
+        leaders: &mut Production,
+        topic: Topic,
+        before: &world::State,
+    ) -> Result<(), Mismatch> {
+        let (stop, fault) = match topic {
+            Topic::Data => (world::Action::Restart(PartitionIndex(0)), Fault::Restart),
+            _ => (
+                world::Action::CrashCoordinator(BrokerId(0)),
+                Fault::CoordinatorCrash,
+            ),
+        };
+        let mut before = before.clone();
+        before.budgets = before.budgets.with(fault, 1);
+        let stopped = self.model.world.take(&before, &stop);
+        let stopped =
+            stopped.ok_or_else(|| Mismatch::Refused("the leader cannot stop".to_owned()))?;
+        self.step(leaders, &before, stop, &stopped).map(drop)
+    }
+
+    fn step(
+        &mut self,
+        leaders: &mut Production,
+        before: &world::State,
+        action: world::Action,
+        after: &world::State,
+    ) -> Result<world::State, Mismatch> {
+        match self
+            .lockstep
+            .step(before, &action, after, leaders, &mut self.counters)?
+        {
+            Edge::Taken(after) => {
+                *leaders = after.production;
+                Ok(after.found)
+            }
+            Edge::Excluded => Err(Mismatch::Refused("the step is excluded".to_owned())),
+        }
+    }
+
+    /// Queues a new pair, and checks its waiting requests and its properties.
+    fn meet(
+        &mut self,
+        state: State,
+        cluster: Cluster,
+        found: world::State,
+        parent: Option<(&Pair, Action)>,
+    ) -> Result<(), Mismatch> {
+        let leaders = &cluster.leaders;
+        let fingerprints = match parent {
+            Some((it, _)) => leaders.fingerprints(&it.cluster.leaders, &it.fingerprints),
+            None => leaders.fingerprints(leaders, &[]),
+        };
+        let fingerprint = Fingerprint::of(&(&fingerprints, &cluster.followers, &cluster.txn_logs));
+        let seen = self.seen.entry(Fingerprint::of(&state).bits()).or_default();
+        if !seen.insert(fingerprint.bits()) {
+            return Ok(());
+        }
+        let refused = self
+            .lockstep
+            .refusals(&state.world, leaders, &mut self.counters);
+        self.refused += refused.map_err(|(_, mismatch)| mismatch)?;
+        self.check_properties(&state, found)?;
+        self.queue.push_back(Pair {
+            index: self.links.len(),
+            state,
+            cluster,
+            fingerprints,
+        });
+        self.links
+            .push(parent.map(|(it, action)| (it.index, action)));
+        Ok(())
+    }
+
+    fn check_properties(&mut self, state: &State, found: world::State) -> Result<(), Mismatch> {
+        let mut production = state.clone();
+        production.world = with_ghosts(&state.world, found, false);
+        let mut actions = Vec::new();
+        self.model.actions(state, &mut actions);
+        let is_terminal = actions
+            .into_iter()
+            .all(|it| self.model.next_state(state, it).is_none());
+        let [model, production] = [state, &production].map(|it| match is_terminal {
+            true => self.model.violated(it) | self.model.violated_terminally(it),
+            false => self.model.violated(it),
+        });
+        self.verdicts.states += 1;
+        self.verdicts.terminal_states += u64::from(is_terminal);
+        Ok(self.verdicts.agree(model, production)?)
+    }
+
+    fn divergence(&self, (last, mismatch): (Option<(usize, Action)>, Mismatch)) -> Divergence {
+        let links = Vec::from_iter(std::iter::successors(last, |(parent, _)| {
+            self.links[*parent]
+        }));
+        Divergence {
+            trace: links
+                .iter()
+                .rev()
+                .map(|(_, action)| format!("{action}\n"))
+                .collect(),
+            steps: links.len(),
+            waiting: None,
+            states: Vec::new(),
+            differences: mismatch.lines(),
+            broken: Vec::new(),
+        }
+    }
+}
