@@ -14,7 +14,7 @@ pub(crate) enum ConformProfile {
     /// A few small scenarios that cover every action, random walks through large ones, and the wire-level cases against
     /// an in-process broker.
     Mutation,
-    /// Every scenario of `check`.
+    /// Every state of every default scenario of `check`.
     Nightly,
     /// Every pair of faults on one producer.
     Pairs,

@@ -1,24 +1,25 @@
 //! `fencepost conform`: runs the production state machines in lockstep with the model.
 
+use super::conform_selection::{GroupOrReplicas, of_one_producer, selected, selected_others};
 use super::{conform_broker, conform_journal, conform_scenarios};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self as cases, CaseResult, InProcessReport};
 use fencepost_junit as junit;
-use fencepost_lockstep::{self as lockstep, Deviation, GroupCase, Options, Report, Run};
+use fencepost_lockstep::{self as lockstep, Deviation, Options, Report, Run};
 use fencepost_model::args::Shard;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_model::parallel::in_order;
 use fencepost_model::select;
 use fencepost_model::traces;
-use fencepost_spec::fault::Fault;
-use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
-use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
+use fencepost_spec::scenario::{RuleSet, pairs};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::Path;
 use std::sync::{Mutex, OnceLock};
+use std::thread::available_parallelism;
 
 #[derive(Serialize)]
 struct Json<'a> {
@@ -92,14 +93,14 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         return Err(Failure::Usage(message.to_owned()));
     }
     let (args, warnings) = &conform_scenarios::resolve(args)?;
-    let (mut of_protocol, mut of_offsets) = (selected(args)?, selected_offsets(args)?);
+    let (mut of_protocol, mut of_others) = (selected(args)?, selected_others(args)?);
     if let Some(shard) = args.shard {
-        let own = shard.select((0..of_protocol.len() + of_offsets.len()).collect())?;
+        let own = shard.select((0..of_protocol.len() + of_others.len()).collect())?;
         let mut is_own = (0..).map(|index| own.contains(&index));
         of_protocol.retain(|_| is_own.next() == Some(true));
-        of_offsets.retain(|_| is_own.next() == Some(true));
+        of_others.retain(|_| is_own.next() == Some(true));
     }
-    let reachable = Reachable::new(&of_protocol, &of_offsets);
+    let reachable = Reachable::new(&of_protocol, &of_others);
     let rendered = Mutex::new(Ok(()));
     let print = |run: &Run| {
         let compared = reachable.of(run);
@@ -116,12 +117,12 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         }
     };
     let mut runs = lockstep::run_all(&of_protocol, Options::default(), &print).runs;
-    runs.extend(
-        of_offsets
-            .iter()
-            .map(|&(entry, rules)| entry.run(rules))
-            .inspect(print),
-    );
+    let run_other = |at: usize| {
+        let (entry, rules) = of_others[at];
+        Ok::<_, Failure>(entry.run(rules)).inspect(print)
+    };
+    let threads = available_parallelism().map_or(1, usize::from);
+    runs.extend(in_order(threads, of_others.len(), run_other, |_| Ok(()))?);
     let report = Report::of(runs);
     rendered.into_inner().unwrap_or(Ok(()))?;
     let compared: Vec<_> = report.runs.iter().map(|it| reachable.of(it)).collect();
@@ -129,8 +130,15 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let replayed = journal.iter().all(|it| it.divergence.is_none());
     let claim = match (replayed, report.runs.is_empty() && !journal.is_empty()) {
         (false, _) => "The broker differs from the model.".to_owned(),
-        (true, true) => "The broker follows the model on the sampled paths.".to_owned(),
-        (true, false) if report.ok => format!("{} {}", report.claim(), share(&compared)),
+        (true, true) => conform_journal::claim(&journal),
+        (true, false) if report.ok => {
+            let claims = [
+                report.claim(),
+                share(&compared),
+                conform_journal::claim(&journal),
+            ];
+            claims.join(" ").trim_end().to_owned()
+        }
         (true, false) => report.claim(),
     };
     let beside = includes_large_scenarios(args) && args.shard.is_none_or(Shard::is_first);
@@ -192,14 +200,14 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
 /// The number of reachable states of each selected run, counted on the thread that first needs it.
 struct Reachable<'a> {
     protocol: Vec<(&'a select::Run, OnceLock<u64>)>,
-    offsets: &'a [(GroupCase, RuleSet)],
+    others: Vec<(&'a (GroupOrReplicas, RuleSet), OnceLock<u64>)>,
 }
 
 impl<'a> Reachable<'a> {
-    fn new(protocol: &'a [select::Run], offsets: &'a [(GroupCase, RuleSet)]) -> Self {
+    fn new(protocol: &'a [select::Run], others: &'a [(GroupOrReplicas, RuleSet)]) -> Self {
         Self {
             protocol: protocol.iter().map(|it| (it, OnceLock::new())).collect(),
-            offsets,
+            others: others.iter().map(|it| (it, OnceLock::new())).collect(),
         }
     }
 
@@ -209,18 +217,22 @@ impl<'a> Reachable<'a> {
             .protocol
             .iter()
             .filter(|((entry, rules), _)| is_run(entry.name, entry.rules_name(*rules)));
-        let mut offsets = self
-            .offsets
+        let mut others = self
+            .others
             .iter()
-            .filter(|(entry, rules)| is_run(entry.name, rules.name()));
-        let (reachable_states, deviations) = match (protocol.next(), offsets.next()) {
+            .filter(|((entry, rules), _)| is_run(entry.name(), rules.name()));
+        let (reachable_states, mut deviations) = match (protocol.next(), others.next()) {
             (Some(((entry, rules), count)), _) => (
                 *count.get_or_init(|| lockstep::reachable_states(entry, *rules)),
                 lockstep::deviations(entry, *rules),
             ),
-            (None, Some((entry, rules))) => (entry.reachable_states(*rules), Vec::new()),
+            (None, Some(((entry, rules), count))) => (
+                *count.get_or_init(|| entry.reachable_states(*rules)),
+                entry.deviations(*rules),
+            ),
             (None, None) => unreachable!("every run was selected"),
         };
+        deviations.extend(Deviation::met_in(run));
         Compared {
             run,
             reachable_states,
@@ -247,7 +259,7 @@ fn share(runs: &[Compared<'_>]) -> String {
     if rules.is_empty() {
         return share;
     }
-    let rules = Vec::from_iter(rules).join(" and ");
+    let rules = Vec::from_iter(rules).join(", ");
     format!("{share} Where Fencepost deliberately differs from Kafka, the model ran with {rules}.")
 }
 
@@ -294,93 +306,6 @@ fn save(directory: Option<&Path>, run: &Run) -> Result<(), Failure> {
     traces::write(&directory.join(name), &divergence.to_string())
 }
 
-fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
-    if !args.names.is_empty() {
-        let mut names = args.names.clone();
-        names.retain(|name| {
-            GroupCase::find(name).is_none() && conform_journal::Entry::find(name).is_none()
-        });
-        return select::runs(&names, args.rules).map_err(of_a_broker);
-    }
-    let sets = args.rules.sets();
-    let named = |cases: &[lockstep::Case]| {
-        cases
-            .iter()
-            .filter(|case| sets.contains(&case.rules))
-            .map(|case| {
-                Ok((
-                    args.rules.applied_to(select::scenario(case.scenario)?),
-                    case.rules,
-                ))
-            })
-            .collect()
-    };
-    match args.profile {
-        ConformProfile::Default => named(lockstep::DEFAULT),
-        ConformProfile::Mutation => named(lockstep::MUTATION),
-        ConformProfile::Nightly => Ok(CATALOGUE
-            .iter()
-            .filter(|entry| entry.profile == Profile::Default)
-            .flat_map(|entry| select::runs_of(entry, args.rules))
-            .collect()),
-        ConformProfile::Pairs => Ok(pairs::all()
-            .iter()
-            .filter(|entry| entry.strike().is_some_and(of_one_producer))
-            .flat_map(|entry| select::runs_of(entry, args.rules))
-            .collect()),
-    }
-}
-
-/// The selected scenarios of the offsets and consumer group models.
-fn selected_offsets(args: &Conform) -> Result<Vec<(GroupCase, RuleSet)>, Failure> {
-    let sets = args.rules.sets();
-    let runs_of = |entry: GroupCase| {
-        let runs = entry.runs.iter().map(move |(rules, _)| (entry, *rules));
-        runs.filter(|(_, rules)| sets.contains(rules))
-    };
-    if args.names.is_empty() {
-        return Ok(match args.profile {
-            ConformProfile::Default | ConformProfile::Nightly => {
-                GroupCase::all().flat_map(runs_of).collect()
-            }
-            ConformProfile::Mutation | ConformProfile::Pairs => Vec::new(),
-        });
-    }
-    let named = args.names.iter().filter_map(|name| GroupCase::find(name));
-    if let Some(entry) = named.clone().find(|it| runs_of(*it).next().is_none()) {
-        return Err(Failure::Usage(format!(
-            "scenario `{}` has no run under these rules",
-            entry.name
-        )));
-    }
-    Ok(named.flat_map(runs_of).collect())
-}
-
-/// A name that is not a scenario may name test cases, which run against a broker.
-fn of_a_broker(failure: Failure) -> Failure {
-    match failure {
-        Failure::Unknown {
-            what: "scenario",
-            name,
-            ..
-        } if name.contains(['/', '*', '?']) || names_cases(&name) => Failure::Usage(format!(
-            "no scenario `{name}`; to run a case against a broker, add --bootstrap HOST:PORT, --serve or --kafka one-node"
-        )),
-        other => other,
-    }
-}
-
-fn names_cases(name: &str) -> bool {
-    !cases::list(&[name.to_owned()]).cases.is_empty()
-}
-
-/// Whether a fault pair is compared exhaustively. The others are sampled: most have too many states.
-fn of_one_producer(strike: FaultCombination) -> bool {
-    let alone = matches!(strike.cast, ClientSet::Alone | ClientSet::Gone);
-    let left_out = [Fault::Stranger, Fault::TopicDeletion];
-    alone && !left_out.iter().any(|fault| strike.faults.contains(*fault))
-}
-
 fn text(
     Compared {
         run,
@@ -406,7 +331,7 @@ fn text(
         run.seconds
     );
     for it in deviations {
-        let _ = writeln!(text, "  compared with --rule {}: {}", it.rule, it.reason);
+        let _ = writeln!(text, "  compared under {}: {}", it.rule, it.reason);
     }
     let crashes: u64 = run.crash_points.iter().map(|row| row.count).sum();
     let _ = writeln!(
@@ -483,4 +408,27 @@ fn case(run: &Run, is_cut: bool) -> junit::Case {
     };
     let name = format!("{} {}", run.scenario, run.rules);
     junit::Case::new(name, run.seconds, failure)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bisimilarity_is_claimed_only_if_every_state_was_compared() {
+        let entry = select::scenario("sequence-wrap").expect("a scenario");
+        let reachable_states = lockstep::reachable_states(entry, RuleSet::Tv2);
+        for max_pairs in [None, Some(3)] {
+            let options = Options {
+                max_pairs,
+                ..Options::default()
+            };
+            let claim = share(&[Compared {
+                run: &lockstep::run_case(entry, RuleSet::Tv2, options),
+                reachable_states,
+                deviations: Vec::new(),
+            }]);
+            assert_eq!(claim.contains("bisimilar"), max_pairs.is_none(), "{claim}");
+        }
+    }
 }

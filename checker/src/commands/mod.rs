@@ -8,6 +8,7 @@ mod conform;
 pub(crate) mod conform_broker;
 mod conform_journal;
 mod conform_scenarios;
+mod conform_selection;
 mod man;
 mod record;
 mod replay;

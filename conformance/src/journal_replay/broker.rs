@@ -1,41 +1,47 @@
-//! One broker process whose journal writes happen only when the caller says so.
+//! One broker process whose journal entries are committed only when the caller says so.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 use fencepost::types::Timestamp;
-use fencepost_broker::commit::{CommitGate, Journal};
 use fencepost_broker::node::{
     Clock, ConnectionId, Event, Node, NodeConfig, Outgoing, Reply, Unwatched,
 };
 use fencepost_broker::protocol::client::{Encoder, decode};
 use fencepost_storage::replica::LeaderState;
-use fencepost_storage::{Group, Options, Position, SimDisk, Storage, Writer};
+use fencepost_storage::{
+    Entry, Group, Metadata, MetadataImage, Options, Position, Random, SimDisk, Storage,
+};
 use kafka_protocol::protocol::Request;
+use uuid::Uuid;
+
+use super::log::Log;
 
 pub(super) const START: Clock = Clock {
     now: Timestamp::from_millis(1_800_000_000_000),
     elapsed: Duration::ZERO,
 };
 
-struct Proposed<const IS_REPLICATED: bool>(Option<Group>);
+/// The broker writes markers in the order of topic names, and the model writes that of `__consumer_offsets` last.
+pub(super) const DATA_TOPIC: &str = "Data";
 
-type Gate<const IS_REPLICATED: bool> = CommitGate<Proposed<IS_REPLICATED>, ConnectionId, ()>;
+/// The connection whose responses bypass the commit gate.
+const OBSERVER: ConnectionId = ConnectionId(0);
 
-enum Log {
-    Local(Gate<false>, Box<Writer>),
-    /// With the committed position, and the groups committed in this term.
-    Replicated(Gate<true>, Position, Vec<Group>),
-}
-
-impl<const IS_REPLICATED: bool> Journal for Proposed<IS_REPLICATED> {
-    const IS_REPLICATED: bool = IS_REPLICATED;
-
-    fn propose(&mut self, group: Group) {
-        self.0 = Some(group);
-    }
+/// What a journal entry is, in the terms of the model's records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// A batch or marker of this data partition.
+    Data(i32),
+    /// Transactional offsets, or their marker.
+    Offsets,
+    Membership,
+    Transaction,
+    /// Topics and producer ID blocks, which the broker records at other times than the model.
+    Metadata,
 }
 
 pub(super) struct Broker {
@@ -43,9 +49,12 @@ pub(super) struct Broker {
     pub clock: Clock,
     /// The connection of the last request. Each request has its own, because the model's network is unordered.
     pub connection: ConnectionId,
-    /// The connections whose response has passed the commit gate.
-    pub released: BTreeSet<ConnectionId>,
-    log: Log,
+    pub log: Log,
+    /// The entries that the caller has yet to match with the model's records.
+    pub appended: Vec<(Position, Kind)>,
+    topics: BTreeMap<Uuid, String>,
+    /// Chooses among equivalent request versions.
+    random: Random,
 }
 
 impl Broker {
@@ -56,14 +65,11 @@ impl Broker {
         clock: Clock,
     ) -> Result<Self, String> {
         let (storage, recovered) = Storage::open(Arc::new(disk.clone()), options).map_err(text)?;
+        let (topics, seed) = (names(&recovered.metadata), config.seed);
         let ends = (storage.journal, storage.reader);
         let node = Node::open(config, clock, Box::new(Unwatched), ends, recovered).map_err(text)?;
-        let gate = CommitGate::new(Proposed(None), node.recovered());
-        Ok(Self::new(
-            node,
-            clock,
-            Log::Local(gate, Box::new(storage.writer)),
-        ))
+        let log = Log::local(storage.writer, disk.clone(), node.recovered());
+        Ok(Self::new(node, clock, log, topics, seed))
     }
 
     /// The leader of a new term.
@@ -72,71 +78,110 @@ impl Broker {
         config: NodeConfig,
         clock: Clock,
     ) -> Result<Self, String> {
+        let (topics, seed) = (names(&state.recovered.metadata), config.seed);
         let ends = (state.journal, state.reader);
         let node =
             Node::open(config, clock, Box::new(Unwatched), ends, state.recovered).map_err(text)?;
-        let committed = node.recovered();
-        let gate = CommitGate::new(Proposed(None), committed);
-        Ok(Self::new(
-            node,
-            clock,
-            Log::Replicated(gate, committed, Vec::new()),
-        ))
+        let log = Log::replicated(node.recovered());
+        Ok(Self::new(node, clock, log, topics, seed))
     }
 
-    fn new(node: Node, clock: Clock, log: Log) -> Self {
-        Self {
+    fn new(node: Node, clock: Clock, log: Log, topics: BTreeMap<Uuid, String>, seed: u64) -> Self {
+        let mut broker = Self {
             node,
             clock,
-            connection: ConnectionId(0),
-            released: BTreeSet::new(),
+            connection: OBSERVER,
             log,
-        }
+            appended: Vec::new(),
+            topics,
+            random: Random::new(seed),
+        };
+        broker.open(OBSERVER);
+        // Transactions load before groups, so the first tick retries the markers for `__consumer_offsets`.
+        broker.pass(Duration::from_millis(100));
+        broker
     }
 
-    /// Returns the node's response, whether or not the gate releases it.
+    /// Sends a client's request at any of these versions. Returns the node's response, whether or not the gate releases it.
     pub(super) fn call<R: Request>(
         &mut self,
-        version: i16,
+        versions: RangeInclusive<i16>,
         request: &R,
     ) -> Result<R::Response, String> {
-        let frame = Encoder("").encode(version, request).map_err(text)?;
+        self.advance(Duration::from_millis(2));
         self.connection.0 += 1;
-        let (connection, host, request) =
-            (self.connection, Ipv4Addr::LOCALHOST.into(), frame.into());
+        self.open(self.connection);
+        let (response, after) = self.exchange(self.connection, versions, request)?;
+        self.collect(Some((self.connection, after)));
+        Ok(response)
+    }
+
+    /// Reads the node's state, durable or not, without involving the gate.
+    pub(super) fn observe<R: Request>(
+        &mut self,
+        versions: RangeInclusive<i16>,
+        request: &R,
+    ) -> Result<R::Response, String> {
+        Ok(self.exchange(OBSERVER, versions, request)?.0)
+    }
+
+    /// Advances the clock, and runs the timers that are due.
+    pub(super) fn pass(&mut self, time: Duration) {
+        self.wake_after(time);
+        self.collect(None);
+    }
+
+    /// Whether the gate still holds the response on this connection.
+    pub(super) fn holds(&self, connection: ConnectionId) -> bool {
+        !self.log.released.contains(&connection)
+    }
+
+    fn open(&mut self, connection: ConnectionId) {
+        let host = Ipv4Addr::LOCALHOST.into();
         self.step(Event::Opened { connection, host });
+    }
+
+    fn exchange<R: Request>(
+        &mut self,
+        connection: ConnectionId,
+        versions: RangeInclusive<i16>,
+        request: &R,
+    ) -> Result<(R::Response, Position), String> {
+        let version = versions.start() + self.random.below(versions.len() as u64) as i16;
+        let request = Encoder("").encode(version, request).map_err(text)?.into();
         let mut outgoing = self.step(Event::Request {
             connection,
             request,
         });
         if outgoing.is_empty() {
             // JoinGroup completes on the next tick.
-            outgoing = self.pass(Duration::from_millis(200));
+            outgoing = self.wake_after(Duration::from_millis(200));
         }
-        let [
-            Outgoing {
-                reply: Reply::Frame(frame),
-                after,
-                ..
-            },
-        ] = &outgoing[..]
-        else {
-            return Err(format!(
-                "expected one response to API key {}, got {outgoing:?}",
+        match &outgoing[..] {
+            [
+                Outgoing {
+                    reply: Reply::Frame(frame),
+                    after,
+                    ..
+                },
+            ] => {
+                let response = decode::<R>(version, frame.slice(size_of::<i32>()..));
+                Ok((response.map_err(text)?, *after))
+            }
+            _ => Err(format!(
+                "expected one response to API key {} v{version}, got {outgoing:?}",
                 R::KEY
-            ));
-        };
-        let released = match &mut self.log {
-            Log::Local(gate, _) => gate.submit(connection, *after, ()),
-            Log::Replicated(gate, ..) => gate.submit(connection, *after, ()),
-        };
-        self.released.extend(released.map(|it| it.0));
-        decode::<R>(version, frame.slice(size_of::<i32>()..)).map_err(text)
+            )),
+        }
     }
 
-    pub(super) fn pass(&mut self, time: Duration) -> Vec<Outgoing> {
+    fn advance(&mut self, time: Duration) {
         self.clock.now = self.clock.now.plus_millis(time.as_millis() as i64);
         self.clock.elapsed += time;
+    }
+
+    fn wake_after(&mut self, time: Duration) -> Vec<Outgoing> {
+        self.advance(time);
         self.step(Event::Wake)
     }
 
@@ -144,41 +189,43 @@ impl Broker {
         let (mut events, mut outgoing) = (VecDeque::from([event]), Vec::new());
         while let Some(event) = events.pop_front() {
             outgoing.extend(self.node.step(event, self.clock));
-            events.extend(
-                self.node
-                    .take_jobs()
-                    .into_iter()
-                    .map(|job| Event::Done(job.run())),
-            );
+            let jobs = self.node.take_jobs().into_iter();
+            events.extend(jobs.map(|job| Event::Done(job.run())));
         }
         outgoing
     }
 
-    /// Commits a group and reports it to the gate. A quorum round may have none.
-    pub(super) fn commit(&mut self, group: impl Into<Option<Group>>) -> Result<(), String> {
-        let released = match &mut self.log {
-            Log::Local(gate, writer) => {
-                gate.propose(|| group.into());
-                let written = writer.write(gate.journal().0.take().as_slice());
-                gate.commit(written.map_err(text)?)
-            }
-            Log::Replicated(gate, committed, groups) => {
-                gate.propose(|| group.into());
-                groups.extend(gate.journal().0.take().inspect(|it| *committed = it.last()));
-                gate.commit(*committed)
-            }
-        };
-        self.released.extend(released.into_iter().map(|it| it.0));
-        Ok(())
+    /// Passes the node's new entries and a response to the log.
+    fn collect(&mut self, response: Option<(ConnectionId, Position)>) {
+        let entries = Vec::from_iter(self.node.take_group().into_iter().flat_map(Group::split));
+        for group in &entries {
+            let kind = self.classify(&group.entries()[0]);
+            self.appended.push((group.last(), kind));
+        }
+        self.log.push(entries, response);
     }
 
-    /// The groups that other replicas have not received yet.
-    pub(super) fn take_committed(&mut self) -> Vec<Group> {
-        match &mut self.log {
-            Log::Local(..) => Vec::new(),
-            Log::Replicated(_, _, groups) => std::mem::take(groups),
+    fn classify(&mut self, entry: &Entry) -> Kind {
+        match entry {
+            Entry::Metadata(Metadata::TopicCreated { id, name, .. }) => {
+                self.topics.insert(*id, name.clone());
+                Kind::Metadata
+            }
+            Entry::Metadata(_) => Kind::Metadata,
+            Entry::Batch { at, batch } => match self.topics.get(&at.topic).map(String::as_str) {
+                Some(DATA_TOPIC) => Kind::Data(at.partition),
+                Some("__transaction_state") => Kind::Transaction,
+                Some("__consumer_offsets") if batch.producer().is_some() => Kind::Offsets,
+                Some("__consumer_offsets") => Kind::Membership,
+                Some(_) | None => Kind::Metadata,
+            },
         }
     }
+}
+
+fn names(metadata: &MetadataImage) -> BTreeMap<Uuid, String> {
+    let topics = metadata.topics.iter();
+    topics.map(|(id, it)| (*id, it.name.clone())).collect()
 }
 
 pub(super) fn text(error: impl ToString) -> String {

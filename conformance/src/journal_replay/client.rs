@@ -1,33 +1,33 @@
-//! The model's messages as Kafka requests, and the comparison of what the broker returns.
+//! The model's messages as Kafka requests, at any version to which the model's response applies.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fencepost::batch::{NewRecord, scan};
+use fencepost::batch::NewRecord;
 use fencepost::client::{BatchId, ProduceBatch};
 use fencepost::types::{ProducerId, ProducerIdAndEpoch, TopicPartition};
 use fencepost_broker::protocol::producer as wire;
-use fencepost_lockstep::map::{self, DATA_TOPIC, GROUP};
+use fencepost_lockstep::map::{self, GROUP};
+use fencepost_spec::fault::Fault;
 use fencepost_spec::message::{Message, TxnOffsetCommit};
-use fencepost_spec::types::{self as model, Identity, IsolationLevel, TransactionVersion};
+use fencepost_spec::scenario::Scenario;
+use fencepost_spec::types::{self as model, Identity, TransactionVersion};
 use fencepost_spec::world::State;
-use kafka_protocol::messages::create_topics_request::CreatableTopic;
-use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use kafka_protocol::messages::fetch_response::PartitionData;
+use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::{
-    AddOffsetsToTxnRequest, CreateTopicsRequest, DescribeTransactionsRequest, FetchRequest,
-    GroupId, JoinGroupRequest, OffsetFetchRequest, SyncGroupRequest, TxnOffsetCommitRequest,
+    AddOffsetsToTxnRequest, CreateTopicsRequest, GroupId, JoinGroupRequest, OffsetFetchRequest,
+    OffsetFetchResponse, SyncGroupRequest, TxnOffsetCommitRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::broker::{Broker, text};
+use super::broker::{Broker, DATA_TOPIC, text};
 
 pub(super) const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -89,8 +89,7 @@ impl Client {
                     .map(|it| wire::transactional_id(&name(it)));
                 let request =
                     wire::init_producer_id("", current, TRANSACTION_TIMEOUT.as_millis() as i32);
-                let response =
-                    broker.call(wire::INIT_PRODUCER_ID, &request.with_transactional_id(id))?;
+                let response = broker.call(4..=5, &request.with_transactional_id(id))?;
                 producer = (response.producer_id.0, response.producer_epoch);
                 response.error_code
             }
@@ -101,7 +100,7 @@ impl Client {
                     self.producer(m.identity)?,
                     [&partition],
                 );
-                let response = broker.call(wire::ADD_PARTITIONS_TO_TXN, &request)?;
+                let response = broker.call(2..=3, &request)?;
                 response.results_by_topic_v3_and_below[0].results_by_partition[0]
                     .partition_error_code
             }
@@ -112,7 +111,7 @@ impl Client {
                     .with_producer_id(id)
                     .with_producer_epoch(epoch)
                     .with_group_id(group());
-                broker.call(3, &request)?.error_code
+                broker.call(2..=4, &request)?.error_code
             }
             Message::EndTxn(m) => {
                 let request = wire::end_txn(
@@ -120,10 +119,11 @@ impl Client {
                     self.producer(m.identity)?,
                     map::result(m.result),
                 );
-                let response = broker.call(
-                    wire::end_txn_version(map::client_version(m.version)),
-                    &request,
-                )?;
+                let versions = match m.version {
+                    TransactionVersion::Tv1 => 2..=4,
+                    TransactionVersion::Tv2 => 5..=5,
+                };
+                let response = broker.call(versions, &request)?;
                 producer = (response.producer_id.0, response.producer_epoch);
                 response.error_code
             }
@@ -139,15 +139,19 @@ impl Client {
                 let id = m
                     .transactional_id
                     .ok_or("only transactional batches are replayed")?;
-                let record =
-                    NewRecord::new(broker.clock.now, None, Some(Bytes::from(vec![m.payload.0])));
+                // No key repeats, so compaction removes only aborted records, as in the model.
+                let key = Bytes::from(broker.connection.0.to_string());
+                let value = Bytes::from(vec![m.payload.0]);
+                let record = NewRecord::new(broker.clock.now, Some(key), Some(value));
                 let request = wire::produce(&name(id), &batch, vec![record]).map_err(text)?;
-                let response = broker.call(wire::produce_version(batch.version), &request)?;
+                let version = wire::produce_version(batch.version);
+                let response = broker.call(version..=version, &request)?;
                 response.responses[0].partition_responses[0].error_code
             }
             Message::TxnOffsetCommit(m) => self.commit_offset(broker, m)?,
             Message::OffsetFetch(_) => {
-                let (error, committed) = fetch_offset(broker, true)?;
+                let (error, committed) =
+                    committed_offset(&broker.call(7..=7, &offset_fetch(true))?);
                 offset = committed;
                 error
             }
@@ -196,7 +200,7 @@ impl Client {
             .with_member_id(m.member.map(|_| self.member_id.clone()).unwrap_or_default())
             .with_topics(vec![topic]);
         let version = 4 + i16::from(m.version == TransactionVersion::Tv2);
-        Ok(broker.call(version, &request)?.topics[0].partitions[0].error_code)
+        Ok(broker.call(version..=version, &request)?.topics[0].partitions[0].error_code)
     }
 
     /// Takes the group to its next generation.
@@ -217,7 +221,7 @@ impl Client {
             .with_protocols(vec![
                 JoinGroupRequestProtocol::default().with_name("replay".into()),
             ]);
-        let joined = broker.call(3, &request)?;
+        let joined = broker.call(2..=3, &request)?;
         same(
             "generation",
             expected.generation.0.into(),
@@ -228,11 +232,15 @@ impl Client {
             .with_group_id(group())
             .with_generation_id(joined.generation_id)
             .with_member_id(joined.member_id);
-        same("SyncGroup error", 0, broker.call(3, &request)?.error_code)
+        same(
+            "SyncGroup error",
+            0,
+            broker.call(0..=4, &request)?.error_code,
+        )
     }
 }
 
-fn name(id: model::TransactionalId) -> String {
+pub(super) fn name(id: model::TransactionalId) -> String {
     map::transactional_id(id).as_str().to_owned()
 }
 
@@ -240,112 +248,42 @@ fn group() -> GroupId {
     GroupId(GROUP.into())
 }
 
-pub(super) fn create_topic(broker: &mut Broker, partitions: u8) -> Result<(), String> {
+/// The topic is compacted if the model's cleaner runs. Each request then starts a segment, so a pass covers all stable records.
+pub(super) fn create_topic(broker: &mut Broker, scenario: &Scenario) -> Result<(), String> {
+    let compacted = [
+        ("cleanup.policy", "compact"),
+        ("min.cleanable.dirty.ratio", "0"),
+        ("max.compaction.lag.ms", "1"),
+        ("delete.retention.ms", "1"),
+    ];
+    let configs = compacted.map(|(name, value)| {
+        CreatableTopicConfig::default()
+            .with_name(name.into())
+            .with_value(Some(value.into()))
+    });
+    let is_compacted = scenario.budgets.left(Fault::Compaction) > 0;
     let topic = CreatableTopic::default()
         .with_name(wire::topic_name(DATA_TOPIC))
-        .with_num_partitions(partitions.into())
-        .with_replication_factor(1);
-    let response = broker.call(7, &CreateTopicsRequest::default().with_topics(vec![topic]))?;
+        .with_num_partitions(scenario.partitions.into())
+        .with_replication_factor(1)
+        .with_configs(configs.into_iter().filter(|_| is_compacted).collect());
+    let request = CreateTopicsRequest::default().with_topics(vec![topic]);
+    let response = broker.call(2..=7, &request)?;
     same("CreateTopics error", 0, response.topics[0].error_code)
 }
 
-fn fetch_offset(broker: &mut Broker, require_stable: bool) -> Result<(i16, i64), String> {
+pub(super) fn offset_fetch(require_stable: bool) -> OffsetFetchRequest {
     let topic = OffsetFetchRequestTopic::default()
         .with_name(wire::topic_name(DATA_TOPIC))
         .with_partition_indexes(vec![0]);
-    let request = OffsetFetchRequest::default()
+    OffsetFetchRequest::default()
         .with_group_id(group())
         .with_topics(Some(vec![topic]))
-        .with_require_stable(require_stable);
-    let partition = &broker.call(7, &request)?.topics[0].partitions[0];
-    Ok((partition.error_code, partition.committed_offset.max(0)))
+        .with_require_stable(require_stable)
 }
 
-/// Fetches a partition from its start. Also returns the offset after the last batch returned.
-pub(super) fn fetch(
-    broker: &mut Broker,
-    partition: model::PartitionIndex,
-    isolation: IsolationLevel,
-) -> Result<(PartitionData, i64), String> {
-    let (mut position, mut aborted) = (0, Vec::new());
-    // One response may end where the segments end.
-    loop {
-        let partition = FetchPartition::default()
-            .with_partition(partition.0.into())
-            .with_fetch_offset(position)
-            .with_partition_max_bytes(1 << 20);
-        let topic = FetchTopic::default()
-            .with_topic(wire::topic_name(DATA_TOPIC))
-            .with_partitions(vec![partition]);
-        let request = FetchRequest::default()
-            .with_isolation_level((isolation == IsolationLevel::ReadCommitted).into())
-            .with_topics(vec![topic]);
-        let mut data = broker
-            .call(12, &request)?
-            .responses
-            .remove(0)
-            .partitions
-            .remove(0);
-        aborted.extend(data.aborted_transactions.take().unwrap_or_default());
-        match scan(data.records.take().unwrap_or_default()).batches.last() {
-            Some(batch) => position = batch.next_offset().get(),
-            None => return Ok((data.with_aborted_transactions(Some(aborted)), position)),
-        }
-    }
-}
-
-/// Compares what the state machines hold, durable or not.
-pub(super) fn compare(broker: &mut Broker, model: &State, partitions: u8) -> Result<(), String> {
-    for partition in &model.partitions[..partitions.into()] {
-        let (data, position) = fetch(broker, partition.index, IsolationLevel::ReadCommitted)?;
-        same(
-            "high watermark",
-            partition.high_watermark.0.into(),
-            data.high_watermark,
-        )?;
-        same(
-            "last stable offset",
-            [partition.last_stable_offset().0.into(); 2],
-            [data.last_stable_offset, position],
-        )?;
-        for offset in 0..position {
-            let expected = partition
-                .aborted
-                .iter()
-                .any(|it| i64::from(it.first.0) == offset);
-            let mut aborted = data.aborted_transactions.iter().flatten();
-            same(
-                "an aborted transaction starts at",
-                (offset, expected),
-                (offset, aborted.any(|it| it.first_offset == offset)),
-            )?;
-        }
-    }
-    for (id, metadata) in (0..).map(model::TransactionalId).zip(&model.log.committed) {
-        let request = DescribeTransactionsRequest::default()
-            .with_transactional_ids(vec![wire::transactional_id(&name(id))]);
-        let described = broker
-            .call(0, &request)?
-            .transaction_states
-            .pop()
-            .filter(|it| it.error_code == 0);
-        same(
-            "transaction state and epoch",
-            metadata.map(|it| (format!("{:?}", it.state), it.producer_epoch.0)),
-            described.map(|it| (it.transaction_state.to_string(), it.producer_epoch)),
-        )?;
-    }
-    if let Some(group) = &model.group {
-        same(
-            "committed offset",
-            group.committed.0.into(),
-            fetch_offset(broker, false)?.1,
-        )?;
-        same(
-            "has pending offsets",
-            !group.staged.is_empty(),
-            fetch_offset(broker, true)?.0 != 0,
-        )?;
-    }
-    Ok(())
+/// The error code and the offset, which is 0 if none is committed.
+pub(super) fn committed_offset(response: &OffsetFetchResponse) -> (i16, i64) {
+    let partition = &response.topics[0].partitions[0];
+    (partition.error_code, partition.committed_offset.max(0))
 }

@@ -1,37 +1,39 @@
 //! The cluster model and the broker, side by side on one path.
 //!
 //! Like the model, this treats Raft as a contract: the model's steps decide what is committed and which node leads. The nodes,
-//! the replicated commit gate, the replicas' storage and snapshots are production code.
+//! the replicated commit gate, the replicas' storage, the log cleaner and snapshots are production code.
 
 use std::io;
+use std::time::Duration;
 
-use fencepost_spec::cluster::{Action, Cluster, Election, State};
-use fencepost_spec::journal::{self, Record};
+use fencepost_spec::cluster::{Action, Election, State};
+use fencepost_spec::journal::{self, Node};
+use fencepost_spec::types::PartitionIndex;
 use fencepost_spec::world;
-use fencepost_storage::Group;
 use fencepost_storage::replica::{EncodedGroup, LeaderState};
-use stateright::Model;
+use fencepost_storage::{Group, Position};
 
-use super::broker::{Broker, text};
-use super::path::Path;
+use super::broker::{Broker, START, text};
+use super::compare;
+use super::path::{Path, Replayer, Step, config};
 use super::replica::Replica;
-use super::walk::Walk;
 
-/// From the first election of a fail-over until a leader has loaded its state.
-#[derive(Default)]
+/// From the first election of a failover until a leader has loaded its state.
 struct FailOver {
     /// The old leader keeps running.
     is_partition: bool,
     /// The deposed leader is elected again.
     is_rejoin: bool,
-    /// How many of the model's uncommitted records the elections have dropped.
-    lost: u8,
+    /// The last entry that the elections have retained.
+    retained: Position,
+    /// Whether a new leader has committed the entries up to there.
+    is_committed: bool,
 }
 
 pub(super) struct ClusterPath<'a> {
-    model: &'a Cluster,
-    state: State,
+    model: &'a Node,
     path: Path<'a>,
+    seed: u64,
     /// The committed log.
     log: Vec<EncodedGroup>,
     term: i32,
@@ -43,12 +45,13 @@ pub(super) struct ClusterPath<'a> {
 }
 
 impl<'a> ClusterPath<'a> {
-    pub(super) fn new(model: &'a Cluster, seed: u64) -> Result<Self, String> {
+    pub(super) fn new(model: &'a Node, seed: u64) -> Result<Self, String> {
         let mut leader = Replica::new().map_err(text)?;
+        let broker = Broker::lead(leader.lead(1).map_err(text)?, config(model, seed), START)?;
         Ok(Self {
-            path: Path::new(&model.leader, seed, Some(leader.lead(1).map_err(text)?))?,
-            state: model.init_states().remove(0),
+            path: Path::new(model, broker)?,
             model,
+            seed,
             log: Vec::new(),
             term: 1,
             leader,
@@ -58,26 +61,50 @@ impl<'a> ClusterPath<'a> {
         })
     }
 
-    /// The leader's state as the journal model sees it, with commit in place of fsync.
-    fn as_journal(&self) -> journal::State {
-        let mut state = self.state.leader.clone();
-        let committed = std::mem::take(&mut state.journal.trusted);
-        state.journal.unflushed.drain(..usize::from(committed));
-        state
+    /// Commits what precedes the model's next uncommitted record, and completes a quorum round if there is none.
+    fn replicate(&mut self) -> Result<(), String> {
+        while self.path.commit_unmodelled()? {}
+        self.path.broker.log.confirm();
+        let committed = self.path.broker.log.take_committed();
+        self.append(committed);
+        Ok(())
     }
 
     fn append(&mut self, groups: Vec<Group>) {
-        self.log.extend(
-            groups
-                .into_iter()
-                .flat_map(|it| EncodedGroup::split(it, usize::MAX)),
-        );
+        let encode = |group| EncodedGroup::split(group, usize::MAX);
+        self.log.extend(groups.into_iter().flat_map(encode));
+    }
+
+    /// The new leader has this many of the uncommitted records.
+    fn elect(&mut self, election: Election, records: u8) {
+        self.term += 1;
+        let retained = self.path.position(records);
+        let fail_over = self.fail_over.get_or_insert(FailOver {
+            is_partition: election == Election::Partition,
+            is_rejoin: false,
+            retained,
+            is_committed: false,
+        });
+        fail_over.is_rejoin = election == Election::Rejoin;
+        if !fail_over.is_committed {
+            fail_over.retained = retained;
+        }
     }
 
     fn fall_behind(&mut self) -> io::Result<()> {
         let replica = self.absent.insert(Replica::new()?);
         replica.apply(&self.log)?;
         replica.checkpoint()
+    }
+
+    /// One pass of the leader's cleaner, after `delete.retention.ms`.
+    fn compact(&mut self, partition: PartitionIndex, model: &world::State) -> Result<(), String> {
+        let broker = &mut self.path.broker;
+        broker.pass(Duration::from_millis(10));
+        self.leader.apply(&self.log).map_err(text)?;
+        let stored = self.leader.compact(broker.clock.now).map_err(text)?;
+        broker.node.stored(stored.below);
+        compare::compacted(broker, &model.partitions[usize::from(partition.0)])
     }
 
     /// The next leader's replica, with the whole log.
@@ -94,13 +121,15 @@ impl<'a> ClusterPath<'a> {
         Ok((replica.lead(self.term)?, replica))
     }
 
-    fn load(&mut self) -> Result<(), String> {
+    fn load(&mut self, step: Step<'_, journal::State>) -> Result<(), String> {
         let fail_over = self.fail_over.take().ok_or("no election precedes this")?;
-        let inherited = self.path.take_uncommitted(fail_over.lost);
+        let inherited = self.path.broker.log.take_uncommitted(fail_over.retained);
         self.append(inherited);
         let (state, replica) = self.successor(fail_over.is_rejoin).map_err(text)?;
+        self.seed += 1;
+        let broker = Broker::lead(state, config(self.model, self.seed), self.path.broker.clock)?;
         let old = (
-            self.path.fail_over(state, self.as_journal())?,
+            self.path.replace(broker, step)?,
             std::mem::replace(&mut self.leader, replica),
         );
         if fail_over.is_partition {
@@ -110,7 +139,19 @@ impl<'a> ClusterPath<'a> {
     }
 }
 
-impl Walk for ClusterPath<'_> {
+/// The leader's state as the journal model sees it, with commit in place of fsync.
+fn as_journal(state: &State) -> journal::State {
+    let mut state = state.leader.clone();
+    let journal = &mut state.journal;
+    let committed = std::mem::take(&mut journal.trusted);
+    journal.unflushed.drain(..usize::from(committed));
+    for waiting in &mut journal.waiting {
+        waiting.after -= committed;
+    }
+    state
+}
+
+impl Replayer for ClusterPath<'_> {
     type State = State;
     type Action = Action;
 
@@ -118,63 +159,38 @@ impl Walk for ClusterPath<'_> {
         matches!(action, Action::Elect(..))
     }
 
-    fn state(&self) -> &State {
-        &self.state
-    }
-
-    fn enabled(&self) -> Vec<Action> {
-        let journal = &self.state.leader.journal;
-        let uncommitted = &journal.unflushed[journal.trusted.into()..];
-        // The broker's quorum round takes everything that was appended before it.
-        let commit = Action::Commit(uncommitted.len() as u8);
-        let is_possible = |action: &Action| match *action {
-            // The broker has recorded this block earlier.
-            _ if uncommitted.contains(&Record::ProducerIds) => {
-                [commit, Action::RenewLease].contains(action)
-            }
-            Action::Commit(_) => *action == commit,
-            Action::Elect(_, retained) => self.path.is_boundary(retained - journal.trusted),
-            // The cleaner chooses its own steps.
-            Action::Leader(journal::Action::Step(world::Action::Compact(_))) => false,
-            _ => true,
-        };
-        let steps = self.model.next_steps(&self.state).into_iter();
-        steps
-            .map(|(action, _)| action)
-            .filter(is_possible)
-            .collect()
-    }
-
-    fn take(&mut self, action: Action) -> Result<(), String> {
-        let next = self
-            .model
-            .next_state(&self.state, action)
-            .ok_or("the action is not enabled")?;
-        let before = std::mem::replace(&mut self.state, next);
-        let committed = self.path.take_committed();
-        self.append(committed);
-        let next = self.as_journal();
+    fn take(&mut self, action: Action, step: Step<'_, State>) -> Result<(), String> {
+        let committed = step.before.leader.journal.trusted;
+        let (before, after) = (as_journal(step.before), as_journal(step.after));
+        let step = Step::new(&before, &after, step.is_new);
+        if self.fail_over.is_none() {
+            self.replicate()?;
+        }
         match action {
-            Action::Leader(step) => self.path.take_replicated(step, next),
-            Action::Commit(records) => self
-                .path
-                .take_replicated(journal::Action::Flush(records), next),
+            Action::Leader(action) => {
+                if let journal::Action::Step(world::Action::Compact(partition)) = action {
+                    self.compact(partition, &after.world)?;
+                }
+                self.path.take(action, step)
+            }
+            Action::Commit(records) => self.path.take(journal::Action::Flush(records), step),
             Action::Deposed(world::Action::Deliver { message, .. }) => {
                 let (deposed, _) = self.deposed.as_mut().ok_or("no leader was deposed")?;
-                self.path.send_to_deposed(deposed, &message, next)
+                self.path.send_to_deposed(deposed, &message, &after)
             }
             Action::Elect(election, retained) => {
-                self.term += 1;
-                let fail_over = self.fail_over.get_or_insert_default();
-                fail_over.is_partition |= election == Election::Partition;
-                fail_over.is_rejoin = election == Election::Rejoin;
-                fail_over.lost += before.leader.journal.unflushed.len() as u8 - retained;
+                self.elect(election, retained - committed);
                 Ok(())
             }
-            Action::Load => self.load(),
+            Action::CommitTerm => {
+                let fail_over = self.fail_over.as_mut();
+                fail_over.ok_or("no election precedes this")?.is_committed = true;
+                Ok(())
+            }
+            Action::Load => self.load(step),
             Action::FallBehind => self.fall_behind().map_err(text),
             // These happen inside Raft. The broker only sees that a commit or a load is delayed.
-            Action::Apply | Action::Reject(_) | Action::RenewLease | Action::CommitTerm => Ok(()),
+            Action::Apply | Action::Reject(_) | Action::RenewLease => Ok(()),
             other => Err(format!("{other} cannot be replayed")),
         }
     }

@@ -1,27 +1,38 @@
-//! Replays paths of the journal and cluster models against the broker's node, commit gate and storage, on a simulated disk.
+//! Replays the journal and cluster models against the broker's node, commit gate and storage, on a simulated disk.
 //!
-//! A node cannot be copied, so this is a sample of complete paths rather than a search. The paths prefer transitions that
-//! no earlier path took, and are the same in every run.
+//! A node cannot be copied, so the model is searched first, and a new node replays each of a set of paths that together take
+//! every transition. The paths are the same in every run.
 
 mod broker;
 mod client;
 mod cluster;
+mod compare;
+mod graph;
+mod log;
 mod path;
 mod replica;
-mod walk;
+mod single_node;
 
-use std::collections::HashMap;
+use std::fmt::Display;
+use std::hash::Hash;
 use std::time::Instant;
 
+use fencepost_lockstep::Deviation;
 use fencepost_spec::cluster::{Cluster, Entry as ClusterEntry};
 use fencepost_spec::journal::Node;
 use fencepost_spec::journal::catalogue::Entry;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_storage::Random;
 use serde::Serialize;
+use stateright::Model;
 
 use cluster::ClusterPath;
-use path::Path;
-use walk::{Walk, walk};
+use graph::Graph;
+use path::{Replayer, Step};
+use single_node::SingleNodePath;
+
+/// Ends a sampled path on which a client retries for ever.
+const MAX_PROLONGATION: usize = 100;
 
 /// The result for one scenario under one rule set.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -33,67 +44,121 @@ pub struct Replay {
     pub rules: &'static str,
     /// The paths replayed.
     pub paths: u64,
-    /// The distinct model transitions on them.
+    /// The distinct model states on them.
+    pub model_states: usize,
+    /// The model's reachable states.
+    pub reachable_states: usize,
+    /// The distinct model transitions on the paths.
     pub transitions: usize,
-    /// The kills, power losses and elections on them.
+    /// The transitions between reachable states.
+    pub reachable_transitions: usize,
+    /// The kills, power losses and elections on the paths.
     pub crashes: u64,
+    /// The rules under which the model ran instead of the scenario's.
+    pub deviations: Vec<Deviation>,
     /// Wall time.
     pub seconds: f64,
     /// The steps up to the first difference, and the difference.
     pub divergence: Option<String>,
 }
 
-/// Replays up to `paths` paths, stopping at the first difference.
+impl Replay {
+    /// Whether the broker agreed on every transition, and so in every state.
+    pub fn is_complete(&self) -> bool {
+        self.divergence.is_none() && self.transitions == self.reachable_transitions
+    }
+}
+
+/// Replays every transition, or a sample if that takes more than `paths` paths. Stops at the first difference.
 pub fn replay(entry: &Entry, rules: RuleSet, paths: u64) -> Replay {
-    let model = replayable(entry.node(rules, None));
-    sample(entry.name, rules, paths, |seed| {
-        Path::new(&model, seed, None)
-    })
+    let mut model = entry.node(rules, None);
+    let is_stepwise = std::mem::take(&mut model.scenario.stepwise);
+    let responding = responding(&model);
+    Replay {
+        scenario: entry.name,
+        rules: rules.name(),
+        deviations: Vec::from_iter(is_stepwise.then_some(Deviation::RUN_TO_COMPLETION)),
+        ..run(&model, paths, |seed| SingleNodePath::new(&responding, seed))
+    }
 }
 
 /// As [`replay`], for a scenario of the cluster model.
 pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Replay {
-    let mut model = Cluster::new(entry, rules, None);
-    model.leader = replayable(model.leader);
-    sample(entry.name, rules, paths, |seed| {
-        ClusterPath::new(&model, seed)
-    })
-}
-
-/// The node handles each request in one step, and responds even if the error is retriable or the client no longer waits.
-fn replayable(mut model: Node) -> Node {
-    model.scenario.stepwise = false;
-    model.scenario.actors.prune = false;
-    model.scenario.actors.blocking = false;
-    Node::new(model.scenario, model.rules)
-}
-
-fn sample<W: Walk>(
-    scenario: &'static str,
-    rules: RuleSet,
-    paths: u64,
-    start: impl Fn(u64) -> Result<W, String>,
-) -> Replay {
-    let began = Instant::now();
-    let mut replay = Replay {
-        scenario,
+    let model = Cluster::new(entry, rules, None);
+    let responding = responding(&model.leader);
+    Replay {
+        scenario: entry.name,
         rules: rules.name(),
+        ..run(&model, paths, |seed| ClusterPath::new(&responding, seed))
+    }
+}
+
+/// The same node, responding even if the error is retriable or the client no longer waits, as the broker does.
+fn responding(model: &Node) -> Node {
+    let mut scenario = model.scenario.clone();
+    scenario.actors.prune = false;
+    scenario.actors.blocking = false;
+    Node::new(scenario, model.rules.clone())
+}
+
+fn run<M, R>(model: &M, max_paths: u64, start: impl Fn(u64) -> Result<R, String>) -> Replay
+where
+    M: Model<State: Hash, Action: Copy + Display>,
+    R: Replayer<State = M::State, Action = M::Action>,
+{
+    let began = Instant::now();
+    let graph = Graph::of(model);
+    let mut is_compared = vec![false; graph.transitions.len()];
+    let mut replay = Replay {
+        reachable_states: graph.states(),
+        reachable_transitions: graph.transitions.len(),
         ..Replay::default()
     };
-    let mut visits = HashMap::new();
-    while replay.paths < paths && replay.divergence.is_none() {
+    for path in select(&graph, max_paths) {
         let mut actions = Vec::new();
-        replay.divergence = start(replay.paths)
-            .and_then(|path| walk(path, replay.paths, &mut visits, &mut actions))
-            .err()
-            .map(|difference| {
-                let lines = actions.iter().map(|action| format!("  {action}\n"));
-                lines.chain([difference]).collect()
-            });
+        let result = start(replay.paths).and_then(|mut broker| {
+            let mut state = model.init_states().remove(0);
+            for transition in path {
+                let action = graph.transitions[transition].0;
+                let next = model.next_state(&state, action);
+                let next = next.expect("the search has taken this action");
+                actions.push(action);
+                let is_new = !is_compared[transition];
+                broker.take(action, Step::new(&state, &next, is_new))?;
+                (state, is_compared[transition]) = (next, true);
+            }
+            Ok(())
+        });
         replay.paths += 1;
-        replay.crashes += actions.iter().filter(|it| W::is_crash(it)).count() as u64;
+        replay.crashes += actions.iter().filter(|it| R::is_crash(it)).count() as u64;
+        if let Err(difference) = result {
+            let lines = actions.iter().map(|action| format!("  {action}\n"));
+            replay.divergence = Some(lines.chain([difference]).collect());
+            break;
+        }
     }
-    replay.transitions = visits.len();
+    let mut is_reached = vec![false; graph.states()];
+    is_reached[0] = replay.paths > 0;
+    for ((_, target), is_compared) in graph.transitions.iter().zip(is_compared) {
+        is_reached[*target] |= is_compared;
+        replay.transitions += usize::from(is_compared);
+    }
+    replay.model_states = is_reached.into_iter().filter(|it| *it).count();
     replay.seconds = began.elapsed().as_secs_f64();
     replay
+}
+
+/// The whole cover if it has at most `max_paths` paths. Otherwise evenly spaced ones, each continued to its end.
+fn select<A>(graph: &Graph<A>, max_paths: u64) -> Vec<Vec<usize>> {
+    let mut cover = graph.cover();
+    let count = cover.len() as u64;
+    if count <= max_paths {
+        return cover;
+    }
+    let sample = |index| {
+        let mut path = std::mem::take(&mut cover[(index * count / max_paths) as usize]);
+        graph.prolong(&mut path, MAX_PROLONGATION, &mut Random::new(index));
+        path
+    };
+    (0..max_paths).map(sample).collect()
 }

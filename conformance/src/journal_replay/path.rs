@@ -1,26 +1,45 @@
-//! The model and the broker, side by side on one path.
+//! A serving broker beside the journal model: requests, responses, and the journal entry of each of the model's records.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use fencepost_broker::node::{ConnectionId, NodeConfig, Position};
 use fencepost_lockstep::map;
-use fencepost_spec::journal::{Action, Fsync, Node, Record, State};
+use fencepost_spec::journal::{Action, Node, Record, State};
 use fencepost_spec::message::Message;
 use fencepost_spec::types::ProducerId;
 use fencepost_spec::world;
-use fencepost_storage::replica::LeaderState;
-use fencepost_storage::{self as storage, Disk, Group, Options, SimDisk};
 
-use super::broker::{Broker, START, text};
+use super::broker::{Broker, Kind, text};
 use super::client::{self, Client, TRANSACTION_TIMEOUT, same};
-use super::walk::Walk;
+use super::compare;
 
-/// What one step appended.
-struct Append {
-    /// The number of the model's records. Zero if only the broker appended, as when it prefetches producer IDs.
-    records: u8,
-    last: Position,
-    unwritten: Option<Group>,
+/// A broker that follows one path of a model.
+pub(super) trait Replayer {
+    type State;
+    type Action;
+
+    fn is_crash(action: &Self::Action) -> bool;
+
+    /// Takes the model's action, and compares the responses.
+    fn take(&mut self, action: Self::Action, step: Step<'_, Self::State>) -> Result<(), String>;
+}
+
+/// A transition of the model.
+pub(super) struct Step<'a, S> {
+    pub before: &'a S,
+    pub after: &'a S,
+    /// No earlier path has taken it, so the states after it must be compared too.
+    pub is_new: bool,
+}
+
+impl<'a, S> Step<'a, S> {
+    pub(super) fn new(before: &'a S, after: &'a S, is_new: bool) -> Self {
+        Self {
+            before,
+            after,
+            is_new,
+        }
+    }
 }
 
 /// A response that the model's client has not received.
@@ -31,157 +50,75 @@ struct Undelivered {
 }
 
 pub(super) struct Path<'a> {
+    /// The model in which every request has a response.
     model: &'a Node,
-    state: State,
-    disk: SimDisk,
-    options: Options,
-    config: NodeConfig,
-    broker: Broker,
+    pub broker: Broker,
     client: Client,
-    /// The appends that the model takes for unsynced, oldest first.
-    unsynced: VecDeque<Append>,
+    /// For each of the model's unflushed records, the position of the broker's entry.
+    positions: VecDeque<Position>,
+    /// The entry of the last record that the model has flushed.
+    pub flushed: Position,
+    /// The uncommitted entries that the model has no record for.
+    unmodelled: Vec<Position>,
     undelivered: Vec<Undelivered>,
     /// The last Fetch of each consumer.
     fetches: BTreeMap<usize, ConnectionId>,
 }
 
+/// The settings of a broker that runs this model.
+pub(super) fn config(model: &Node, seed: u64) -> NodeConfig {
+    let version = map::cluster_version(model.rules.protocol.transaction_version);
+    let mut config = NodeConfig::new(("broker".to_owned(), 9092), version);
+    config.coordinator.transaction_log_partitions = 1;
+    config.coordinator.offsets_partitions = 1;
+    config.group.initial_rebalance_delay_ms = 0;
+    config.producer_id_block = model.scenario.producer_ids.into();
+    config.seed = seed;
+    config
+}
+
 impl<'a> Path<'a> {
-    /// On a single node, unless `leader` is given.
-    pub(super) fn new(
-        model: &'a Node,
-        seed: u64,
-        leader: Option<LeaderState>,
-    ) -> Result<Self, String> {
-        let (state, disk) = (model.initial(), SimDisk::new(seed));
-        let options = Options {
-            fsync: match model.scenario.fsync {
-                Fsync::Group => storage::Fsync::Group,
-                Fsync::Never => storage::Fsync::Never,
-            },
-            journal_file_bytes: 128 << 10,
-            ..Options::default()
-        };
-        let mut config = NodeConfig::new(
-            ("broker".to_owned(), 9092),
-            map::cluster_version(state.world.version),
-        );
-        config.coordinator.transaction_log_partitions = 1;
-        config.coordinator.offsets_partitions = 1;
-        config.group.initial_rebalance_delay_ms = 0;
-        config.producer_id_block = model.scenario.producer_ids.into();
-        let mut broker = match leader {
-            Some(state) => Broker::lead(state, config.clone(), START)?,
-            None => Broker::start(&disk, options, config.clone(), START)?,
-        };
+    /// Brings an empty broker to the model's initial state.
+    pub(super) fn new(model: &'a Node, mut broker: Broker) -> Result<Self, String> {
         let mut client = Client::default();
-        client::create_topic(&mut broker, model.scenario.actors.partitions)?;
-        client.rebalance(&mut broker, &state.world)?;
-        let setup = broker
-            .node
-            .take_group()
-            .ok_or("CreateTopics appended nothing")?;
-        broker.commit(setup)?;
+        client::create_topic(&mut broker, &model.scenario.actors)?;
+        client.rebalance(&mut broker, &model.initial().world)?;
+        let (flushed, _) = *broker.appended.last().ok_or("nothing was appended")?;
+        broker.appended.clear();
+        broker.log.commit_through(flushed).map_err(text)?;
         Ok(Self {
             model,
-            state,
-            disk,
-            options,
-            config,
             broker,
             client,
-            unsynced: VecDeque::new(),
+            positions: VecDeque::new(),
+            flushed,
+            unmodelled: Vec::new(),
             undelivered: Vec::new(),
             fetches: BTreeMap::new(),
         })
     }
 
-    /// Whether a group ends after this many of the model's unsynced records.
-    pub(super) fn is_boundary(&self, records: u8) -> bool {
-        records == 0 || self.ends().any(|end| end == records)
+    /// The entry of the last of the model's first `records` unflushed records.
+    pub(super) fn position(&self, records: u8) -> Position {
+        let last = usize::from(records).checked_sub(1);
+        last.map_or(self.flushed, |it| self.positions[it])
     }
 
-    /// The number of the model's unsynced records up to the end of each append.
-    fn ends(&self) -> impl Iterator<Item = u8> {
-        self.unsynced.iter().scan(0, |end, append| {
-            *end += append.records;
-            Some(*end)
-        })
-    }
-
-    /// As [`Self::take`], for a step that the cluster model has taken. A quorum round follows if nothing is uncommitted.
-    pub(super) fn take_replicated(&mut self, action: Action, next: State) -> Result<(), String> {
-        let before = std::mem::replace(&mut self.state, next);
-        self.follow(action, before)?;
-        if self.state.journal.unflushed.is_empty() {
-            self.take_uncommitted(0)
-                .into_iter()
-                .try_for_each(|it| self.broker.commit(it))?;
-            self.broker.commit(None)?;
-        }
-        Ok(())
-    }
-
-    /// Removes the unsynced groups, and returns them except for those with the model's last `lost` records.
-    pub(super) fn take_uncommitted(&mut self, lost: u8) -> Vec<Group> {
-        let kept = self.ends().last().unwrap_or(0) - lost;
-        let count = self.ends().take_while(|end| *end <= kept).count();
-        self.unsynced
-            .drain(..)
-            .take(count)
-            .filter_map(|it| it.unwritten)
-            .collect()
-    }
-
-    /// The groups that the leader has committed since the last call.
-    pub(super) fn take_committed(&mut self) -> Vec<Group> {
-        self.broker.take_committed()
-    }
-
-    /// Continues on a new leader, and returns the old one. Responses that it has released may still arrive.
-    pub(super) fn fail_over(&mut self, leader: LeaderState, next: State) -> Result<Broker, String> {
-        self.config.seed += 1;
-        let new = Broker::lead(leader, self.config.clone(), self.broker.clock)?;
-        let old = std::mem::replace(&mut self.broker, new);
-        (self.broker.connection, self.broker.released) = (old.connection, old.released.clone());
-        self.undelivered.retain(|it| {
-            old.released.contains(&it.connection) && next.world.network.contains(&it.response)
-        });
-        self.fetches.clear();
-        self.take_replicated(Action::Flush(0), next).map(|()| old)
-    }
-
-    /// A deposed leader completes no quorum round, so it must hold even a response that appends nothing.
-    pub(super) fn send_to_deposed(
-        &mut self,
-        deposed: &mut Broker,
-        request: &Message,
-        next: State,
-    ) -> Result<(), String> {
-        self.client.send(deposed, request)?;
-        self.undelivered
-            .retain(|it| next.world.network.contains(&it.response));
-        self.state = next;
-        same(
-            "the deposed leader responds",
-            false,
-            deposed.released.contains(&deposed.connection),
-        )
-    }
-
-    /// Takes the model's last action on the broker.
-    fn follow(&mut self, action: Action, before: State) -> Result<(), String> {
+    /// Takes the action of a client, or of the journal, on the broker.
+    pub(super) fn take(&mut self, action: Action, step: Step<'_, State>) -> Result<(), String> {
+        let Step { before, after, .. } = step;
         match action {
-            Action::Step(world::Action::Deliver { message, .. }) if message.is_from_producer() => {
-                self.request(&message, &before)?
+            Action::Step(delivery @ world::Action::Deliver { message, .. }) => {
+                match message.is_from_producer() {
+                    true => self.request(&message, delivery, &step)?,
+                    false => self.deliver(&message)?,
+                }
             }
-            Action::Step(world::Action::Deliver { message, .. }) => return self.deliver(&message),
-            Action::Step(world::Action::Timeout(..)) => {
-                drop(self.broker.pass(2 * TRANSACTION_TIMEOUT))
-            }
+            Action::Step(world::Action::Timeout(..)) => self.broker.pass(2 * TRANSACTION_TIMEOUT),
             Action::Step(world::Action::CompleteRebalance(_)) => {
-                self.client.rebalance(&mut self.broker, &self.state.world)?
+                self.client.rebalance(&mut self.broker, &after.world)?;
             }
-            Action::Fetch(reader) => self.fetch(reader.into())?,
+            Action::Fetch(reader) => self.fetch(reader.into(), after)?,
             Action::Step(_)
             | Action::ReserveProducerIds
             | Action::Write(_)
@@ -189,222 +126,216 @@ impl<'a> Path<'a> {
             | Action::CutPower
             | Action::Kill(_) => {}
         }
-        self.follow_journal()?;
-        if matches!(action, Action::Flush(_)) && self.model.scenario.fsync == Fsync::Never {
-            self.write_back().map_err(text)?;
-        }
-        self.compare_gate()?;
-        let (old, new) = (&before.world, &self.state.world);
-        if (&old.log, &old.partitions) != (&new.log, &new.partitions) {
-            client::compare(&mut self.broker, new, self.model.scenario.actors.partitions)?;
+        let has_appended = !self.broker.appended.is_empty();
+        self.follow_journal(after)?;
+        let (old, new) = (&before.world, &after.world);
+        let has_changed =
+            has_appended || (&old.log, &old.partitions) != (&new.log, &new.partitions);
+        if step.is_new && has_changed {
+            compare::states(&mut self.broker, new, self.model.scenario.actors.partitions)?;
         }
         Ok(())
     }
 
-    /// Returns the previous state.
-    fn step_model(&mut self, action: Action) -> Result<State, String> {
-        let next = self
-            .model
-            .take(&self.state, &action)
-            .ok_or("the action is not enabled")?;
-        Ok(std::mem::replace(&mut self.state, next))
-    }
-
-    /// Returns how many of the model's unsynced records the broker recovered.
-    fn restart(&mut self) -> Result<u8, String> {
-        self.config.seed += 1;
-        self.broker = Broker::start(
-            &self.disk,
-            self.options,
-            self.config.clone(),
-            self.broker.clock,
-        )?;
-        self.undelivered.clear();
+    /// Continues on a restarted broker or a new leader, and returns the old one. Responses that it has released may still arrive.
+    pub(super) fn replace(&mut self, new: Broker, step: Step<'_, State>) -> Result<Broker, String> {
+        let old = std::mem::replace(&mut self.broker, new);
+        self.broker.connection = old.connection;
+        self.broker.log.released.clone_from(&old.log.released);
+        self.undelivered.retain(|it| !old.holds(it.connection));
+        self.flushed = self.broker.node.recovered();
+        self.positions.clear();
+        self.unmodelled.clear();
         self.fetches.clear();
-        let recovered = self.broker.node.recovered();
-        let survivors = self.unsynced.drain(..).filter(|it| it.last <= recovered);
-        Ok(survivors.map(|it| it.records).sum())
+        self.follow_journal(step.after)?;
+        if step.is_new {
+            let partitions = self.model.scenario.actors.partitions;
+            compare::states(&mut self.broker, &step.after.world, partitions)?;
+        }
+        Ok(old)
     }
 
-    fn request(&mut self, request: &Message, before: &State) -> Result<(), String> {
-        let copies = |state: &State, message| {
-            state
-                .world
-                .network
-                .iter()
-                .filter(|it| **it == message)
-                .count()
+    /// A deposed leader completes no quorum round, so it must hold even a response that appends nothing.
+    pub(super) fn send_to_deposed(
+        &mut self,
+        deposed: &mut Broker,
+        request: &Message,
+        after: &State,
+    ) -> Result<(), String> {
+        self.client.send(deposed, request)?;
+        self.drop_lost_responses(after);
+        let responds = !deposed.holds(deposed.connection);
+        same("the deposed leader responds", false, responds)
+    }
+
+    /// Commits the oldest entry if the model has no record for it, and so cannot schedule it. Returns whether it did.
+    pub(super) fn commit_unmodelled(&mut self) -> Result<bool, String> {
+        let next = self.broker.log.next();
+        let Some(next) = next.filter(|it| self.unmodelled.contains(it)) else {
+            return Ok(false);
         };
-        let mut network = self.state.world.network.iter().copied();
-        let response = network
-            .find(|it| copies(&self.state, *it) > copies(before, *it))
-            .ok_or("the model does not respond")?;
-        let producer_id = self.client.exchange(&mut self.broker, request, &response)?;
-        self.undelivered.push(Undelivered {
-            response,
-            connection: self.broker.connection,
-            producer_id,
+        self.broker.log.commit_through(next).map_err(text)?;
+        Ok(true)
+    }
+
+    fn request(
+        &mut self,
+        request: &Message,
+        delivery: world::Action,
+        Step { before, after, .. }: &Step<'_, State>,
+    ) -> Result<(), String> {
+        let sent = new_response(before, after);
+        let response = sent.or_else(|| {
+            let responded = self.model.take(before, &Action::Step(delivery))?;
+            new_response(before, &responded)
         });
+        let response = response.ok_or("the model does not respond")?;
+        let producer_id = self.client.exchange(&mut self.broker, request, &response)?;
+        let connection = self.broker.connection;
+        if sent.is_some() {
+            self.undelivered.push(Undelivered {
+                response,
+                connection,
+                producer_id,
+            });
+        } else if !self.broker.holds(connection) && awaits_entry(after, u8::MAX) {
+            return Err(released_early(&response));
+        }
         Ok(())
     }
 
     fn deliver(&mut self, response: &Message) -> Result<(), String> {
-        let at = self
-            .undelivered
-            .iter()
-            .position(|it| it.response == *response);
-        let delivered = self
-            .undelivered
-            .remove(at.ok_or("the broker has no such response")?);
-        // The model cannot schedule an append that only the broker makes, so that is written when a response needs it.
-        while !self.broker.released.contains(&delivered.connection) {
-            let next = self.unsynced.iter_mut().find(|it| it.unwritten.is_some());
-            let group = next
-                .filter(|it| it.records == 0)
-                .and_then(|it| it.unwritten.take());
-            self.broker.commit(
-                group.ok_or("the commit gate holds a response that the model has released")?,
-            )?;
+        let mut undelivered = self.undelivered.iter();
+        let at = undelivered.position(|it| it.response == *response);
+        let at = at.ok_or("the broker has no such response")?;
+        let delivered = self.undelivered.remove(at);
+        while self.broker.holds(delivered.connection) {
+            if !self.commit_unmodelled()? {
+                return Err("the commit gate holds a response that the model has released".into());
+            }
         }
-        delivered
-            .producer_id
-            .map_or(Ok(()), |it| self.client.adopt(it))
+        let producer_id = delivered.producer_id;
+        producer_id.map_or(Ok(()), |it| self.client.adopt(it))
     }
 
-    fn fetch(&mut self, index: usize) -> Result<(), String> {
-        let reader = &self.state.world.readers[index];
-        let expected =
-            self.state.journal.fetches[index].map_or(reader.position, |(position, _)| position);
-        let (_, position) = client::fetch(&mut self.broker, reader.partition, reader.isolation)?;
+    fn fetch(&mut self, index: usize, after: &State) -> Result<(), String> {
+        let reader = &after.world.readers[index];
+        let expected = after.journal.fetches[index].map_or(reader.position, |(it, _)| it);
+        let fetched = compare::fetch(reader.partition, reader.isolation, |versions, request| {
+            self.broker.call(versions, request)
+        })?;
         self.fetches.insert(index, self.broker.connection);
-        same("position after Fetch", expected.0.into(), position)
+        same("position after Fetch", expected.0.into(), fetched.position)
     }
 
-    /// Closes the step's group, and writes the groups that the model has written or synced.
-    fn follow_journal(&mut self) -> Result<(), String> {
-        let (unflushed, known) = (
-            self.state.journal.unflushed.len() as u8,
-            self.ends().last().unwrap_or(0),
-        );
-        if let Some(group) = self.broker.node.take_group() {
-            self.unsynced.push_back(Append {
-                records: unflushed.saturating_sub(known),
-                last: group.last(),
-                unwritten: Some(group),
-            });
+    /// Matches new entries with new records, commits those that the model has written, and checks the gate.
+    fn follow_journal(&mut self, after: &State) -> Result<(), String> {
+        let journal = &after.journal;
+        let appended = std::mem::take(&mut self.broker.appended);
+        while self.positions.len() > journal.unflushed.len() {
+            self.flushed = self.positions.pop_front().unwrap_or(self.flushed);
         }
-        let mut synced = known.saturating_sub(unflushed);
-        self.write(synced + self.state.journal.trusted)?;
-        while synced > 0
-            && let Some(append) = self.unsynced.pop_front()
-        {
-            synced -= append.records;
+        if journal.unflushed.is_empty() {
+            // Once no failure remains, the model flushes records in the step that appends them.
+            let last = appended.iter().rfind(|(_, kind)| *kind != Kind::Metadata);
+            self.flushed = last.map_or(self.flushed, |(position, _)| *position);
+            self.unmodelled.extend(appended.iter().map(|it| it.0));
+        } else {
+            self.match_entries(&journal.unflushed[self.positions.len()..], appended)?;
+        }
+        let written = self.position(journal.trusted);
+        self.broker.log.commit_through(written).map_err(text)?;
+        self.drop_lost_responses(after);
+        self.compare_gate(after)
+    }
+
+    /// The entries must be in the order of the records. Only those that change nothing in the model may lack one.
+    fn match_entries(
+        &mut self,
+        records: &[Record],
+        entries: Vec<(Position, Kind)>,
+    ) -> Result<(), String> {
+        let differs = || format!("journal: the model appends {records:?}, the broker {entries:?}");
+        let mut unmatched = entries.iter().copied();
+        let mut skipped = Vec::new();
+        for record in records {
+            let kind = match *record {
+                Record::Partition(it) if it.0 < self.model.scenario.actors.partitions => {
+                    Kind::Data(it.0.into())
+                }
+                Record::Partition(_) => Kind::Offsets,
+                Record::Transaction(..) => Kind::Transaction,
+                Record::Membership(_) => Kind::Membership,
+                Record::ProducerIds => {
+                    let previous = self.position(self.positions.len() as u8);
+                    self.positions.push_back(previous);
+                    continue;
+                }
+            };
+            let entry = loop {
+                match unmatched.next().ok_or_else(differs)? {
+                    entry if entry.1 == kind => break entry,
+                    entry => skipped.push(entry),
+                }
+            };
+            self.positions.push_back(entry.0);
+        }
+        for (position, kind) in skipped.into_iter().chain(unmatched) {
+            match kind {
+                Kind::Data(_) | Kind::Offsets => return Err(differs()),
+                // A retried InitProducerId writes the same value again.
+                Kind::Transaction | Kind::Membership | Kind::Metadata => {
+                    self.unmodelled.push(position);
+                }
+            }
         }
         Ok(())
     }
 
-    /// Writes the groups of the model's first `records` unsynced records.
-    fn write(&mut self, records: u8) -> Result<(), String> {
-        let count = self.ends().take_while(|end| *end < records).count() + usize::from(records > 0);
-        let mut groups = self
-            .unsynced
-            .iter_mut()
-            .take(count)
-            .filter_map(|it| it.unwritten.take());
-        groups.try_for_each(|group| self.broker.commit(group))
-    }
-
-    /// With `fsync=never` it is the kernel that syncs the journal.
-    fn write_back(&self) -> std::io::Result<()> {
-        let files = self.disk.files();
-        let mut journal = files
-            .iter()
-            .filter(|(path, _)| path.starts_with("journal/"));
-        journal.try_for_each(|(path, _)| self.disk.open(path)?.sync())
+    fn drop_lost_responses(&mut self, after: &State) {
+        let network = &after.world.network;
+        self.undelivered.retain(|it| network.contains(&it.response));
     }
 
     /// The gate must hold every response that the model holds.
-    fn compare_gate(&self) -> Result<(), String> {
-        let journal = &self.state.journal;
-        let is_held = |connection| !self.broker.released.contains(connection);
-        for response in journal.waiting.iter().map(|it| it.answer) {
-            let held = self
-                .undelivered
-                .iter()
-                .filter(|it| it.response == response && is_held(&it.connection));
-            if held.count()
-                < journal
-                    .waiting
-                    .iter()
-                    .filter(|it| it.answer == response)
-                    .count()
-            {
-                return Err(format!(
-                    "the commit gate released {response:?} before its records were durable"
-                ));
+    fn compare_gate(&self, after: &State) -> Result<(), String> {
+        let journal = &after.journal;
+        let waiting = || {
+            let waiting = journal.waiting.iter();
+            waiting.filter_map(|it| awaits_entry(after, it.after).then_some(it.answer))
+        };
+        for response in waiting() {
+            let copies = self.undelivered.iter().filter(|it| it.response == response);
+            let held = copies.filter(|it| self.broker.holds(it.connection));
+            if held.count() < waiting().filter(|it| *it == response).count() {
+                return Err(released_early(&response));
             }
         }
-        match self
-            .fetches
-            .iter()
-            .all(|(reader, it)| journal.fetches[*reader].is_none() || is_held(it))
-        {
-            true => Ok(()),
-            false => Err(
-                "the commit gate released a Fetch response before its records were durable"
-                    .to_owned(),
-            ),
+        for (reader, connection) in &self.fetches {
+            if journal.fetches[*reader].is_some() && !self.broker.holds(*connection) {
+                return Err(released_early(&format_args!("a Fetch response")));
+            }
         }
+        Ok(())
     }
 }
 
-impl Walk for Path<'_> {
-    type State = State;
-    type Action = Action;
+/// Whether one of the first `records` unflushed records is unwritten. The broker has recorded each block of producer IDs earlier.
+fn awaits_entry(state: &State, records: u8) -> bool {
+    let awaited = state.journal.unflushed.iter().take(records.into());
+    let mut unwritten = awaited.skip(state.journal.trusted.into());
+    unwritten.any(|it| *it != Record::ProducerIds)
+}
 
-    fn is_crash(action: &Action) -> bool {
-        matches!(action, Action::CutPower | Action::Kill(_))
-    }
+fn new_response(before: &State, after: &State) -> Option<Message> {
+    let copies = |state: &State, message| {
+        let network = state.world.network.iter();
+        network.filter(|it| **it == message).count()
+    };
+    let mut network = after.world.network.iter().copied();
+    network.find(|it| it.is_answer_to_producer() && copies(after, *it) > copies(before, *it))
+}
 
-    fn state(&self) -> &State {
-        &self.state
-    }
-
-    fn enabled(&self) -> Vec<Action> {
-        let journal = &self.state.journal;
-        let actions = self
-            .model
-            .enabled(&self.state)
-            .into_iter()
-            .map(|(action, _)| action);
-        let is_possible = |action: &Action| match *action {
-            // The broker has recorded this block earlier, so there is no write for a crash to interrupt.
-            _ if journal.unflushed.contains(&Record::ProducerIds) => {
-                *action == Action::Flush(journal.unflushed.len() as u8)
-            }
-            Action::Write(records) => self.is_boundary(journal.trusted + records),
-            Action::Flush(records) | Action::Kill(records) => {
-                records >= journal.trusted && self.is_boundary(records)
-            }
-            Action::Step(_) | Action::Fetch(_) | Action::ReserveProducerIds | Action::CutPower => {
-                true
-            }
-        };
-        actions.filter(is_possible).collect()
-    }
-
-    fn take(&mut self, action: Action) -> Result<(), String> {
-        if let Action::Kill(written) = action {
-            self.write(written)?;
-            self.disk.kill();
-            self.restart()?;
-        } else if action == Action::CutPower {
-            self.disk.lose_power();
-            // The disk chooses how much of the page cache survives. To the model that is an fsync just before.
-            let survived = self.restart()?;
-            self.step_model(Action::Flush(survived))?;
-        }
-        let before = self.step_model(action)?;
-        self.follow(action, before)
-    }
+fn released_early(response: &impl std::fmt::Debug) -> String {
+    format!("the commit gate released {response:?} before its records were durable")
 }

@@ -3,12 +3,12 @@
 use std::io;
 use std::sync::Arc;
 
-use fencepost::types::LeaderEpoch;
+use fencepost::types::{LeaderEpoch, Timestamp};
 use fencepost_broker::cluster::engine_config;
 use fencepost_storage::replica::{
     Applier, Directory, EncodedGroup, LeaderState, ReplicaStore, convert,
 };
-use fencepost_storage::{Config, Disk, Options, SimDisk};
+use fencepost_storage::{Config, Disk, Options, SimDisk, Stored};
 
 use super::broker::START;
 
@@ -25,7 +25,7 @@ impl Replica {
         let disk: Arc<dyn Disk> = Arc::new(SimDisk::new(0));
         // Every path creates replicas, and each preallocates journal files.
         let options = Options {
-            journal_file_bytes: 32 << 10,
+            journal_file_bytes: 16 << 10,
             ..Options::default()
         };
         let store = convert(&disk, options, "replay", |_| Ok("unused".into()))
@@ -47,6 +47,14 @@ impl Replica {
 
     pub(super) fn checkpoint(&mut self) -> io::Result<()> {
         self.store.background().checkpoint(START.now).map(drop)
+    }
+
+    /// Compacts what it has applied. Returns what a leader may now read from segments.
+    pub(super) fn compact(&mut self, now: Timestamp) -> io::Result<Stored> {
+        self.applier.caught_up();
+        let background = self.store.background();
+        background.compact(now)?;
+        background.checkpoint(now)
     }
 
     pub(super) fn install_snapshot(mut self, sender: &mut Self) -> io::Result<Self> {

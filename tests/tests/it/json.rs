@@ -170,14 +170,13 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
 }
 
 #[test]
-fn conform_claims_bisimilarity_only_if_it_compared_every_state() {
-    // Production rejects keepPreparedTxn under TV1, and the model has no rule for that.
-    let cut = "P: id 0, send p0;Q: id 0, send p0, takes over P;rules: tv1";
+fn conform_compares_every_state_that_check_reaches_under_the_same_rules() {
     let deviation = "storage.compact_after_replicas=on";
-    for (scenario, rule, is_whole) in [
-        ("smoke", None, true),
-        ("compaction-replica", Some(deviation), true),
-        (cut, None, false),
+    for (scenario, list, rule) in [
+        ("smoke", "runs", None),
+        ("compaction-replica", "runs", Some(deviation)),
+        ("replicas-truncation", "runs", None),
+        ("power-cut-pipeline", "journal", None),
     ] {
         let report = json(&fencepost(&[
             "conform", scenario, "--rules", "tv1", "--json",
@@ -185,18 +184,13 @@ fn conform_claims_bisimilarity_only_if_it_compared_every_state() {
         let mut check = vec!["check", scenario, "--rules", "tv1", "--json"];
         check.extend(rule.into_iter().flat_map(|it| ["--rule", it]));
         let checked = json(&fencepost(&check));
-        let run = &report["runs"][0];
+        let run = &report[list][0];
         assert_eq!(run["deviations"][0]["rule"].as_str(), rule);
         assert!(run["reachable_states"].is_u64(), "{run}");
         assert_eq!(run["reachable_states"], checked["runs"][0]["distinct"]);
-        assert_eq!(run["model_states"] == run["reachable_states"], is_whole);
-        assert_eq!(
-            report["claim"]
-                .as_str()
-                .expect("text")
-                .contains("bisimilar"),
-            is_whole
-        );
+        assert_eq!(run["model_states"], run["reachable_states"]);
+        let claim = report["claim"].as_str().expect("text");
+        assert_eq!(claim.contains("bisimilar"), list == "runs", "{claim}");
     }
 }
 
