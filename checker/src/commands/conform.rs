@@ -349,7 +349,7 @@ fn text(
         if properties.ok {
             ", as expected".to_owned()
         } else {
-            format!(", NOT AS EXPECTED: {}", list(&properties.expected))
+            format!(", but the scenario declares {}", list(&properties.expected))
         }
     );
     for row in &run.hidden_reasons {

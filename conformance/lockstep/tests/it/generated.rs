@@ -44,6 +44,19 @@ fn divergence(scenario: &str, rules: RuleSet) -> Option<Divergence> {
 }
 
 #[test]
+fn a_pipelined_batch_that_can_only_expire_agrees() {
+    for (rest, rules) in [
+        (";faults: partition-fail-over 1", RuleSet::Tv1),
+        (", 2 transactions;faults: topic-deletion 1", RuleSet::Tv2),
+    ] {
+        let scenario = format!("P: send p0, send p0, 2 in flight{rest}");
+        if let Some(divergence) = divergence(&scenario, rules) {
+            panic!("{scenario}: {divergence}");
+        }
+    }
+}
+
+#[test]
 fn every_fault_of_a_partition_agrees_after_its_topic_is_deleted() {
     for fault in [
         "partition-fail-over 1",

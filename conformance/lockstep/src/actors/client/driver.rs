@@ -160,12 +160,17 @@ pub(super) fn batch_id(txn: u8, item: u8) -> BatchId {
     BatchId(u64::from(txn) << 8 | u64::from(item))
 }
 
+/// The script item that a [`batch_id`] names.
+pub(super) fn item_of(batch: BatchId) -> u8 {
+    batch.0 as u8
+}
+
 /// The payload of a script item's record.
 pub(super) fn payload(workload: &Workload, position: Payload, batch: BatchId) -> Payload {
     if workload.inputs > 0 && workload.transactional_id.is_some() {
         position
     } else {
         // The item index is the low byte of the batch ID.
-        Payload(batch.0 as u8 + 1)
+        Payload(item_of(batch) + 1)
     }
 }

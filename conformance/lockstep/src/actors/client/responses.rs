@@ -1,7 +1,7 @@
 //! Matches responses to requests and delivers them to the client.
 
 use super::application::input;
-use super::driver::{Early, Sent, partition_of};
+use super::driver::{Early, Sent, item_of, partition_of};
 use super::{ClientOutput, Running, StepContext};
 use crate::actors::Difference;
 use crate::map::{self, impl_error};
@@ -178,6 +178,10 @@ impl Running {
         let input = match impl_error(error)? {
             // The client retries until the batch expires. The model never recreates a deleted topic, so this is one step.
             ImplError::UnknownTopicOrPartition => Input::BatchExpired { partition, batch },
+            // It also retries a batch that a later one has overtaken until it expires (KAFKA-14359).
+            ImplError::OutOfOrderSequenceNumber if self.is_overtaken(context, &sent) => {
+                Input::BatchExpired { partition, batch }
+            }
             code => Input::BatchAnswered {
                 partition,
                 batch,
@@ -219,6 +223,16 @@ impl Running {
         Ok(())
     }
 
+    /// Whether a transaction's oldest batch in flight to a partition has been overtaken by a later one that is acknowledged.
+    fn is_overtaken(&self, context: StepContext<'_>, sent: &Sent) -> bool {
+        let in_flight = || self.in_flight().filter(|it| it.partition == sent.partition);
+        let is_oldest = in_flight().next().is_some_and(|it| it.batch == sent.batch);
+        let items = context.workload.items[..usize::from(self.item)].iter();
+        let later = items.skip(usize::from(item_of(sent.batch)) + 1);
+        let later = later.filter(|it| **it == Item::Send(sent.partition));
+        !self.core.is_idempotent() && is_oldest && later.count() >= in_flight().count()
+    }
+
     fn note_answered(&mut self, batch: BatchId) {
         for sent in &mut self.sent {
             if sent.batch == batch {
@@ -244,7 +258,15 @@ impl Running {
             return Ok(());
         }
         self.note_answered(sent.batch);
-        match classify(Api::Produce, impl_error(error)?) {
+        let class = match impl_error(error)? {
+            // As in `batch_answered`, the retries can only end with the batch's expiry.
+            ImplError::UnknownTopicOrPartition => Class::Abortable,
+            ImplError::OutOfOrderSequenceNumber if self.is_overtaken(context, &sent) => {
+                Class::Abortable
+            }
+            code => classify(Api::Produce, code),
+        };
+        match class {
             Class::Retry | Class::FindAndRetry | Class::OutOfOrder => {
                 self.copy_early(context, &sent, output)
             }
