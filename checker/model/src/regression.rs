@@ -6,7 +6,7 @@
 use crate::exit::Failure;
 use crate::model::{Model, Target};
 use crate::search::{Counterexample, Searched, search};
-use crate::traces::{Cause, Execution};
+use crate::traces::{Cause, Execution, known_defect};
 use fencepost_search::Options;
 use fencepost_spec::fault::Budgets;
 use fencepost_spec::properties::Id;
@@ -77,7 +77,7 @@ impl Comparison {
             return Cause::of_modification(target);
         }
         if !self.masked.contains(&id) || !run.diverges() {
-            return Cause::of(target, id, run);
+            return Cause::of(target, id, run).or_else(|| known_defect(&found.trace, id, run));
         }
         let change = target.modification()?;
         let mut cause = Cause::known(target, id).unwrap_or_else(|| Cause {

@@ -221,7 +221,7 @@ fn refinement_lines(report: &Report) -> Vec<String> {
     }
     let is_taken = |action: &&String| runs.iter().any(|it| it.actions.contains(*action));
     let mut lines = vec![format!(
-        "Refinement: {} transitions of {} follow the abstract protocol, and take {} of its {} actions. The assumptions exclude {} more.",
+        "Refinement: {} transitions of {} follow the abstract protocol, and take {} of its {} actions. The assumptions exclude {} more transitions: operators' markers and arbitrary clients' requests.",
         count(runs.iter().map(|it| it.transitions).sum()),
         several(runs.len(), "scenario"),
         report.actions.iter().filter(is_taken).count(),

@@ -50,7 +50,7 @@ impl Cause {
         Some(Self::new(text, reference.as_slice()))
     }
 
-    fn new(text: &str, references: &[&'static str]) -> Self {
+    pub(super) fn new(text: &str, references: &[&'static str]) -> Self {
         let mut text = text.trim_end_matches('.').to_owned();
         if let Some(initial) = text.get_mut(..1) {
             initial.make_ascii_uppercase();
