@@ -194,7 +194,7 @@ impl GroupCoordinator {
         if let Some(group) = self.consumers.get(&commit.group) {
             let known = group.member(&member.member_id);
             let has_epoch = known.is_some_and(|it| !it.speaks_classic());
-            return match group.may_commit(member, offsets, self.topics.as_ref()) {
+            return match group.may_commit_in_transaction(member, offsets, self.topics.as_ref()) {
                 _ if member.is_anonymous() => Ok(()),
                 Err(ErrorCode::IllegalGeneration) if has_epoch => Err(Error::StaleMemberEpoch),
                 result => Ok(result?),

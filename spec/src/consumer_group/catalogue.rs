@@ -38,7 +38,20 @@ impl Entry {
             .iter()
             .find(|it| it.name.eq_ignore_ascii_case(name))
     }
+
+    /// The scenario that stands for it under `tv2-fixed`.
+    #[doc(hidden)]
+    pub fn fixed(&'static self) -> &'static Self {
+        Self::find(&format!("{}{FIXED}", self.name)).unwrap_or(self)
+    }
+
+    pub(super) fn is_fixed(&self) -> bool {
+        self.name.ends_with(FIXED)
+    }
 }
+
+/// Ends the name of a scenario that has the fix.
+const FIXED: &str = "-fixed";
 
 const TWO_MEMBERS: Scenario = Scenario {
     members: 2,
@@ -86,6 +99,15 @@ pub const CATALOGUE: &[Entry] = &[
         name: "consumer-two-revocations",
         description: "A KIP-848 member keeps its epoch between two revocations, so its open transaction can commit a partition that has moved.",
         runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
+        scenario: Scenario {
+            ends_before_revoking: false,
+            ..THREE_MEMBERS
+        },
+    },
+    Entry {
+        name: "consumer-two-revocations-fixed",
+        description: "A KIP-848 member revokes twice during a transaction, and may commit only partitions that it holds until it reaches the group epoch.",
+        runs: &[(Tv2, &[])],
         scenario: Scenario {
             ends_before_revoking: false,
             ..THREE_MEMBERS

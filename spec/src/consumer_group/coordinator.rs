@@ -182,7 +182,8 @@ impl Coordinator {
                 OlderEpoch::None => false,
             }
         } else {
-            epoch == member.epoch && (rules.current_epoch_suffices || held.is_some())
+            let must_hold = rules.lagging_member_must_hold && member.epoch < self.epoch;
+            epoch == member.epoch && (!must_hold || held.is_some())
         };
         is_valid.then_some(()).ok_or(GroupError::StaleMemberEpoch)
     }

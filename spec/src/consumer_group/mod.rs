@@ -43,7 +43,10 @@ pub struct ConsumerGroup {
 impl ConsumerGroup {
     /// The model of a built-in scenario, optionally with an injected bug.
     pub fn new(entry: &Entry, rules: RuleSet, mutant: Option<&Mutant>) -> Self {
-        let mut edited = Rules::KAFKA;
+        let mut edited = Rules {
+            lagging_member_must_hold: entry.is_fixed(),
+            ..Rules::KAFKA
+        };
         if let Some(mutant) = mutant {
             (mutant.edit)(&mut edited);
         }
@@ -55,6 +58,13 @@ impl ConsumerGroup {
             },
             rules: edited,
         }
+    }
+
+    /// The same with the commit check that `tv2-fixed` and Fencepost's coordinator add.
+    #[doc(hidden)]
+    pub fn fixed(mut self) -> Self {
+        self.rules.lagging_member_must_hold = true;
+        self
     }
 
     /// The initial state.
@@ -107,10 +117,9 @@ mod tests {
     }
 
     #[test]
-    fn checking_partitions_at_the_current_epoch_too_removes_every_violation() {
+    fn checking_the_partitions_of_a_lagging_member_removes_every_violation() {
         for entry in CATALOGUE {
-            let mut group = ConsumerGroup::new(entry, RuleSet::Tv2, None);
-            group.rules.current_epoch_suffices = false;
+            let group = ConsumerGroup::new(entry, RuleSet::Tv2, None).fixed();
             assert_eq!(violations(&group), [], "{}", entry.name);
         }
     }

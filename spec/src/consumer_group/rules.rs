@@ -17,8 +17,9 @@ pub(super) enum OlderEpoch {
 pub(super) struct Rules {
     /// TxnOffsetCommit rejects an unknown member ID.
     pub checks_member: bool,
-    /// At its current epoch a member may commit any partition, even one that it does not hold.
-    pub current_epoch_suffices: bool,
+    /// A member that has not reached the group epoch may commit, at its own epoch, only partitions that it holds. Kafka
+    /// accepts any partition at the member's epoch.
+    pub lagging_member_must_hold: bool,
     pub older_epoch: OlderEpoch,
     /// A partition is assigned only once its previous owner has acknowledged the revocation.
     pub waits_for_revocation: bool,
@@ -31,7 +32,7 @@ pub(super) struct Rules {
 impl Rules {
     pub(super) const KAFKA: Self = Self {
         checks_member: true,
-        current_epoch_suffices: true,
+        lagging_member_must_hold: false,
         older_epoch: OlderEpoch::HeldSince,
         waits_for_revocation: true,
         fetch_is_stable: true,

@@ -61,10 +61,9 @@ impl GroupCase {
         match self.source {
             Source::Offsets(entry) => run_offsets_case(entry, rules),
             Source::ConsumerGroup(entry) => {
-                let run = self.runs.iter().find(|(set, _)| *set == rules);
-                let known = run.map_or(&[][..], |(_, known)| known);
-                let model = ConsumerGroup::new(entry, rules, None);
-                search::run::<_, Members>(&model, self.name, rules, known)
+                // Production always has the fix for a member that revokes twice, under which every property holds.
+                let model = ConsumerGroup::new(entry, rules, None).fixed();
+                search::run::<_, Members>(&model, self.name, rules, &[])
             }
         }
     }
@@ -73,7 +72,7 @@ impl GroupCase {
     pub fn reachable_states(self, rules: RuleSet) -> u64 {
         match self.source {
             Source::Offsets(entry) => reachable_offsets_states(entry, rules),
-            Source::ConsumerGroup(entry) => count(&ConsumerGroup::new(entry, rules, None)),
+            Source::ConsumerGroup(entry) => count(&ConsumerGroup::new(entry, rules, None).fixed()),
         }
     }
 }
@@ -82,12 +81,21 @@ impl GroupCase {
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_coordinator_rejects_the_commit_that_kafka_accepts_between_two_revocations() {
+        let entry = consumer_group::Entry::find("consumer-two-revocations").unwrap();
+        let kafka = ConsumerGroup::new(entry, RuleSet::Tv2, None);
+        let run = search::run::<_, Members>(&kafka, entry.name, RuleSet::Tv2, &[]);
+        let differences = run.divergence.expect("a divergence").differences.concat();
+        assert!(differences.contains("TxnOffsetCommit"), "{differences}");
+    }
+
     /// G08 changes only what the application does.
     #[test]
     fn the_coordinator_diverges_from_each_mutant_of_its_rules() {
         for mutant in consumer_group::MUTANTS.iter().filter(|it| it.id != "G08") {
             let entry = consumer_group::Entry::find(mutant.scenario).unwrap();
-            let model = ConsumerGroup::new(entry, RuleSet::Tv2, Some(mutant));
+            let model = ConsumerGroup::new(entry, RuleSet::Tv2, Some(mutant)).fixed();
             let run = search::run::<_, Members>(&model, entry.name, RuleSet::Tv2, &[]);
             assert!(run.divergence.is_some(), "{}", mutant.id);
         }

@@ -1,6 +1,6 @@
 //! Which members of a consumer group may commit and fetch offsets.
 
-use super::{ConsumerGroup, ConsumerGroupError};
+use super::{ConsumerGroup, ConsumerGroupError, ConsumerMember};
 use crate::error_code::ErrorCode;
 use crate::group::{GroupCoordinator, MemberIdentity, OffsetToCommit, Output, Topics};
 use crate::types::{GenerationId, GroupId, MemberId, Timestamp};
@@ -24,19 +24,49 @@ impl ConsumerGroup {
         let known = self.members.get(&member.member_id);
         let known = known.ok_or(ErrorCode::UnknownMemberId)?;
         let epoch = GenerationId::to_wire(member.generation);
-        let has_had = |offset: &&OffsetToCommit| {
-            let topic = topics.and_then(|it| it.get(&offset.partition.topic));
-            let since = topic.and_then(|it| known.held_since(&it.id, offset.partition.partition));
-            since.is_some_and(|since| epoch >= since)
-        };
         let is_good = epoch == known.current.epoch
-            || (epoch < known.current.epoch && offsets.iter().all(has_had));
+            || (epoch < known.current.epoch && has_held(known, epoch, offsets, topics));
         if is_good {
             Ok(())
         } else {
             Err(ErrorCode::IllegalGeneration)
         }
     }
+
+    /// Like [`Self::may_commit`], but a member behind the assignment epoch must also hold the partitions.
+    ///
+    /// A member that releases one partition and must then revoke another keeps its epoch, while the first partition moves on.
+    /// Kafka accepts its offset, and so commits a record's output twice. One heartbeat later Kafka rejects the same request, so
+    /// clients already handle this error.
+    pub(in crate::group) fn may_commit_in_transaction(
+        &self,
+        member: &MemberIdentity,
+        offsets: &[&OffsetToCommit],
+        topics: Option<&Topics>,
+    ) -> Result<(), ErrorCode> {
+        self.may_commit(member, offsets, topics)?;
+        let known = self.members.get(&member.member_id);
+        match known.filter(|it| it.current.epoch < self.assignment.epoch) {
+            Some(lagging) if !has_held(lagging, lagging.current.epoch, offsets, topics) => {
+                Err(ErrorCode::IllegalGeneration)
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+}
+
+/// Whether the member has held the partition of every offset since `epoch`.
+fn has_held(
+    member: &ConsumerMember,
+    epoch: i32,
+    offsets: &[&OffsetToCommit],
+    topics: Option<&Topics>,
+) -> bool {
+    offsets.iter().all(|offset| {
+        let topic = topics.and_then(|it| it.get(&offset.partition.topic));
+        let since = topic.and_then(|it| member.held_since(&it.id, offset.partition.partition));
+        since.is_some_and(|since| epoch >= since)
+    })
 }
 
 impl GroupCoordinator {
