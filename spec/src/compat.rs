@@ -1,4 +1,4 @@
-//! The released request handlers, which take a [`Context`] without a guard order.
+//! The released handlers, which take a [`Context`] without a guard order, and a marker without its log.
 
 use crate::coordinator::Coordinator;
 use crate::error_code::ErrorCode;
@@ -58,6 +58,22 @@ impl Partition {
 }
 
 impl Group {
+    /// Applies the oldest queued marker. Without the log, only its epoch can tell a duplicate marker from the next
+    /// transaction's, so under TV1 the result may differ from that of [`World::take`](crate::world::World::take).
+    pub fn materialise(&mut self, ctx: &Context<'_>, out: &mut Out) -> Step {
+        let mut decided = self.decided_offsets();
+        if let Some(marker) = self.unapplied.first().map(|it| it.identity) {
+            let mut queued = self.unapplied.iter().map(|it| it.identity);
+            let is_superseded = queued.any(|it| {
+                it.producer_id == marker.producer_id && it.producer_epoch > marker.producer_epoch
+            });
+            if is_superseded && ctx.rules.group.ack_after_apply {
+                decided.retain(|it| it.identity.producer_epoch < marker.producer_epoch);
+            }
+        }
+        self.complete(&decided, ctx, out)
+    }
+
     /// Handles TxnOffsetCommit.
     pub fn txn_offset_commit(
         &mut self,

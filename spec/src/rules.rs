@@ -284,17 +284,17 @@ rules! {
         mapping_error_is_fatal: bool = "KAFKA-18019",
         /// The producer bumps its epoch after a batch expires.
         bump_after_give_up: bool = "KIP-360",
-        /// The producer resolves its in-flight batches before it bumps the epoch.
+        /// An idempotent producer completes every batch in flight before it bumps its epoch. Kafka's does not; `tv2-fixed` turns this on.
         drain_before_bump: bool = "KAFKA-14034",
         /// An epoch bump resets the sequence of every partition.
         bump_resets_all_partitions: bool = "KAFKA-12152",
         /// Only an epoch change resets a sequence.
         keeps_sequence: bool = "KIP-98",
-        /// After a failed send the transaction can only abort.
+        /// After a failed send a transaction can only abort, and an idempotent producer's partition waits until its sequence is resolved.
         error_latch: bool = "KAFKA-9279",
         /// EndTxn waits for every acknowledgement.
         end_waits_for_acks: bool = "KAFKA-5449",
-        /// EndTxn waits for AddPartitionsToTxn, or under TV2 for the first batch. kafka-clients 4.4.0 has a race here.
+        /// EndTxn waits for AddPartitionsToTxn, or under TV2 for the first batch. The scenario `sender-race` turns this off.
         end_waits_for_registration: bool = "KAFKA-5251",
         /// An EndTxn error is reported to the application.
         reports_end_error: bool = "KIP-98",
@@ -320,6 +320,15 @@ impl Rules {
         .flatten()
     }
 
+    /// Kafka's rules on a broker with `transaction.two.phase.commit.enable=true` that implements all of KIP-939.
+    #[doc(hidden)]
+    pub fn with_kip_939(version: TransactionVersion) -> Self {
+        Self {
+            two_phase: true,
+            ..Self::kafka(version)
+        }
+    }
+
     /// Apache Kafka's rules at the given `transaction.version`.
     pub fn kafka(version: TransactionVersion) -> Self {
         use EndTxnGuard::*;
@@ -328,7 +337,7 @@ impl Rules {
             upgrade: false,
             verification: true,
             strict_marker_epoch: true,
-            two_phase: true,
+            two_phase: false,
             init: InitRules {
                 answer_after_durable: true,
                 ongoing_compares_epoch: false,
@@ -435,7 +444,7 @@ impl Rules {
             client: ClientRules {
                 mapping_error_is_fatal: true,
                 bump_after_give_up: true,
-                drain_before_bump: true,
+                drain_before_bump: false,
                 bump_resets_all_partitions: true,
                 keeps_sequence: true,
                 error_latch: true,

@@ -23,7 +23,7 @@ pub const ASSUMPTIONS: [&str; 6] = [
 
 /// The rules to prove: Kafka's under transaction version 2, with the assumed fixes and then the mutant's edit.
 pub fn rules(mutant: Option<&Mutant>) -> Rules {
-    assumed(Rules::kafka(TransactionVersion::Tv2), mutant)
+    assumed(Rules::with_kip_939(TransactionVersion::Tv2), mutant)
 }
 
 /// A scenario under those rules.

@@ -3,7 +3,7 @@
 use super::compacted::{align, align_log};
 use super::{Counters, Exclusion, Exclusions, Mismatch};
 use crate::actors::{Difference, Frame, Production};
-use crate::map::{materialised, normal_coordinator, normal_group, normal_partition};
+use crate::map::{applied_group, normal_coordinator, normal_group, normal_partition};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::partition::{Partition, Record};
 use fencepost_spec::step::Context;
@@ -19,6 +19,7 @@ pub(super) fn normal(frame: &Frame<'_>, state: &State) -> State {
         version: state.version,
         blocking: frame.blocking,
     };
+    let group = applied_group(state, &ctx);
     let mut state = state.clone();
     for coordinator in &mut state.coordinators {
         **coordinator = normal_coordinator(coordinator);
@@ -30,7 +31,7 @@ pub(super) fn normal(frame: &Frame<'_>, state: &State) -> State {
             forget_batches(partition);
         }
     }
-    state.group = state.group.map(|group| normal_group(&group, &ctx).into());
+    state.group = group.map(|group| normal_group(&group, &ctx).into());
     state
 }
 
@@ -42,10 +43,7 @@ pub(super) fn applied(frame: &Frame<'_>, state: &State) -> State {
         blocking: frame.blocking,
     };
     State {
-        group: state
-            .group
-            .as_ref()
-            .map(|group| materialised(group, &ctx).into()),
+        group: applied_group(state, &ctx).map(Into::into),
         ..state.clone()
     }
 }

@@ -281,10 +281,12 @@ fn recovered_partition(
         version: state.version,
         blocking: frame.blocking,
     };
-    let group = state.group.as_ref().filter(|_| is_offsets);
+    let group = is_offsets
+        .then(|| crate::map::applied_group(state, &ctx))
+        .flatten();
     RecoveredPartition {
         partition: compared(frame, normal_partition(&recovered, is_offsets)),
-        offsets: group.map(|group| without_members(normal_group(group, &ctx))),
+        offsets: group.map(|group| without_members(normal_group(&group, &ctx))),
     }
 }
 

@@ -4,6 +4,7 @@ use crate::{Run, keep_prepared};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
+use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::World;
 use serde::Serialize;
 
@@ -16,6 +17,16 @@ pub struct Deviation {
     /// How the two brokers differ.
     pub reason: &'static str,
 }
+
+const EARLY_BUMP: Deviation = Deviation {
+    rule: "client.drain_before_bump=on",
+    reason: "Kafka's idempotent producer renumbers batches that are in flight, and Fencepost's waits for them",
+};
+
+const SENDER_RACE: Deviation = Deviation {
+    rule: "client.end_waits_for_registration=on",
+    reason: "the EndTxn of Kafka's producer can overtake its first batch, and that of Fencepost's cannot",
+};
 
 const LEADERLESS: Deviation = Deviation {
     rule: "markers.drop_leaderless=off",
@@ -66,7 +77,20 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
     let drops = has(Fault::Leaderless) && rules.markers.drop_leaderless;
     let compacts =
         has(Fault::Compaction) && scenario.follower && !rules.storage.compact_after_replicas;
-    let all = [(drops, LEADERLESS), (compacts, COMPACTION)].into_iter();
+    let is_idempotent = scenario
+        .workloads
+        .iter()
+        .any(|it| it.transactional_id.is_none());
+    let bumps_early = is_idempotent && !rules.client.drain_before_bump;
+    let races = rules.transaction_version == TransactionVersion::Tv2
+        && !rules.client.end_waits_for_registration;
+    let all = [
+        (drops, LEADERLESS),
+        (compacts, COMPACTION),
+        (bumps_early, EARLY_BUMP),
+        (races, SENDER_RACE),
+    ]
+    .into_iter();
     all.filter_map(|(applies, it)| applies.then_some(it))
         .collect()
 }

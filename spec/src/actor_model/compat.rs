@@ -242,9 +242,13 @@ impl Role {
             (Self::Log(_), RoleState::Log(log), Tick::CommitRecord) => log.commit(out),
             (
                 Self::Partition(world, _),
-                RoleState::Partition(_, Some(group)),
+                RoleState::Partition(partition, Some(group)),
                 Tick::Materialise,
-            ) => group.materialise(&world.context(world.rules.transaction_version), out),
+            ) => group.apply_marker(
+                partition,
+                &world.context(world.rules.transaction_version),
+                out,
+            ),
             (_, _, _) => Step::NotEnabled,
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! SOURCE: KIP-98; KAFKA-5449 (EndTxn after every acknowledgement); KIP-939 (prepare, take-over).
 
-use super::{ClientContext, InFlight, Item, Outcome, Phase, Producer};
+use super::{ClientContext, InFlight, Outcome, Phase, Producer};
 use crate::message::{Message, RequestKind};
 use crate::step::{Out, Step};
 use crate::types::*;
@@ -51,15 +51,16 @@ impl Producer {
     /// partition.
     pub fn unwritten(&self, ctx: &ClientContext<'_>) -> Vec<Message> {
         let waits = ctx.rules.client.end_waits_for_registration;
-        if waits || self.resent || self.version != TransactionVersion::Tv2 || ctx.workload.two_phase
+        if waits
+            || self.resent
+            || self.version != TransactionVersion::Tv2
+            || !ctx.workload.may_race_with_sender()
         {
             return Vec::new();
         }
         let is_first = |batch: &InFlight| batch.copies == 1 && !batch.answered;
-        let sends = |item: &Item| matches!(item, Item::Send(_));
-        let nothing_written = usize::from(self.item) == self.in_flight.len()
-            && self.in_flight.iter().all(is_first)
-            && ctx.workload.items.iter().all(sends);
+        let nothing_written =
+            usize::from(self.item) == self.in_flight.len() && self.in_flight.iter().all(is_first);
         if !nothing_written {
             return Vec::new();
         }

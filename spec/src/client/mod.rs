@@ -7,6 +7,7 @@ mod consumer;
 mod end;
 mod errors;
 mod failure;
+mod idempotent;
 mod reconnect;
 mod responses;
 mod sending;
@@ -139,7 +140,7 @@ pub struct Producer {
     pub version: TransactionVersion,
     /// The next item of the script.
     pub item: u8,
-    /// Partitions registered in the current transaction (TV1).
+    /// Partitions registered in the current transaction (TV1). For an idempotent producer, those with an unresolved sequence.
     pub registered: PartitionSet,
     /// The request awaiting a response.
     pub request: Option<RequestKind>,

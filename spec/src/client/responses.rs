@@ -258,6 +258,13 @@ impl Producer {
                 self.batch_failed(ctx, at, out);
             }
             ErrorClass::Retriable => self.repeat_batch(ctx, at, out),
+            ErrorClass::Abortable if is_gap && self.is_unresolved(ctx, batch.partition) => {
+                // Batches expire oldest first and responses arrive in order, so no earlier batch is in flight at a bump.
+                match !earlier && self.follows_expired_batch(ctx, &batch) {
+                    true => self.bump_locally(ctx, Some(batch.partition), out),
+                    false => self.repeat_batch(ctx, at, out),
+                }
+            }
             // A sequence gap behind an unacknowledged batch closes once that batch completes.
             ErrorClass::Abortable if is_gap && earlier => self.repeat_batch(ctx, at, out),
             // KIP-360: an idempotent producer closes a gap by starting again under a new epoch. A batch that has been overtaken
@@ -266,14 +273,16 @@ impl Producer {
                 self.refused_now();
                 self.bump_locally(ctx, Some(batch.partition), out);
             }
+            ErrorClass::Abortable if is_idempotent && !is_gap => {
+                self.in_flight.remove(at);
+                self.refused_now();
+                self.idempotent_batch_rejected(ctx, batch.partition, out);
+            }
             ErrorClass::Abortable => self.batch_failed(ctx, at, out),
             ErrorClass::Fine => {
                 self.in_flight.remove(at);
                 if is_idempotent {
-                    self.acked |= 1 << (batch.payload.0 - 1);
-                }
-                if self.needs_bump && is_idempotent && self.in_flight.is_empty() {
-                    self.bump_locally(ctx, None, out);
+                    self.idempotent_batch_acknowledged(ctx, &batch, out);
                 } else {
                     self.proceed(ctx, out);
                     self.abort_if_possible(ctx, out);
@@ -283,25 +292,12 @@ impl Producer {
         }
     }
 
-    /// Whether an idempotent producer's later batch for the same partition has been acknowledged.
-    fn is_overtaken(&self, ctx: &ClientContext<'_>, batch: &super::InFlight) -> bool {
-        let mut later = ctx
-            .workload
-            .items
-            .iter()
-            .enumerate()
-            .skip(batch.payload.0.into());
-        later.any(|(at, item)| {
-            *item == super::Item::Send(batch.partition) && self.acked >> at & 1 == 1
-        })
-    }
-
     /// Fails a send. A transaction must then abort, while an idempotent producer continues with its next record.
     fn batch_failed(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
-        self.in_flight.remove(at);
+        let batch = self.in_flight.remove(at);
         self.refused_now();
         if ctx.workload.transactional_id.is_none() {
-            self.give_up_idempotent(ctx, out);
+            self.idempotent_batch_expired(ctx, batch.partition, out);
         } else {
             self.needs_bump |= self.version == TransactionVersion::Tv1;
             self.fail_transaction(ctx, out);

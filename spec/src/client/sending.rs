@@ -198,6 +198,7 @@ impl Producer {
             };
             match item {
                 Item::Send(partition) if self.has_batch_of_older_epoch(partition) => return,
+                Item::Send(partition) if self.is_unresolved(ctx, partition) => return,
                 Item::Send(partition) => {
                     if self.must_register(ctx, partition) {
                         self.ask(ctx, RequestKind::AddPartitionsToTxn);

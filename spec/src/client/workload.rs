@@ -51,6 +51,12 @@ impl Workload {
         self.items.iter().any(|it| *it != Item::FetchOffset)
     }
 
+    /// Whether the application can run a whole transaction without waiting for the producer's sender thread.
+    pub(crate) fn may_race_with_sender(&self) -> bool {
+        let only_sends = self.items.iter().all(|it| matches!(it, Item::Send(_)));
+        self.transactional_id.is_some() && !self.two_phase && only_sends
+    }
+
     /// How many records a transaction sends to `partition`.
     pub(crate) fn sends_to(&self, partition: PartitionIndex) -> usize {
         let sends = self.items.iter().filter(|it| **it == Item::Send(partition));

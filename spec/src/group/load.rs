@@ -14,10 +14,24 @@ use crate::types::*;
 impl Group {
     /// Drops all in-memory state and fails unacknowledged markers, so that they are resent.
     pub fn unload(&mut self, out: &mut Out) {
+        self.retain_tombstone();
         self.committed = Payload(0);
-        self.staged.clear();
+        self.staged.retain(|it| it.is_tombstone());
         for marker in std::mem::take(&mut self.unapplied) {
             out.send(refused(&marker));
+        }
+    }
+
+    /// Hands the tombstone of an expired offset to the next leader, unless a queued commit follows it in the log. The model's
+    /// log has only transactional records, so the tombstone is pending until [`Self::load`] applies it.
+    pub(crate) fn retain_tombstone(&mut self) {
+        let has_expired = self.committed == Payload(0) && !self.ghost_published.is_empty();
+        let mut queued = self.unapplied.iter();
+        let is_overwritten = self.staged.iter().any(|it| it.decided)
+            && queued.any(|it| it.result == TransactionResult::Commit);
+        if has_expired && !is_overwritten {
+            self.staged.push(Staged::TOMBSTONE);
+            self.staged.sort();
         }
     }
 
@@ -26,6 +40,10 @@ impl Group {
         self.ghost_published.clear();
         for record in &partition.log {
             self.replay(rules, record);
+        }
+        if let Some(at) = self.staged.iter().position(Staged::is_tombstone) {
+            self.staged.remove(at);
+            self.committed = Payload(0);
         }
         self.staged.sort();
         self.ghost_published.sort();

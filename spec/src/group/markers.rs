@@ -6,7 +6,8 @@
 use super::{Group, GroupState, Staged};
 use crate::error_code::ErrorCode;
 use crate::message::WriteTxnMarkers;
-use crate::partition::{Partition, marker_answer};
+use crate::partition::{Partition, RecordKind, marker_answer};
+use crate::rules::GroupRules;
 use crate::step::{Context, Out, Step};
 use crate::types::*;
 
@@ -39,44 +40,83 @@ impl Group {
         Step::Handled
     }
 
-    /// Applies the oldest marker that is only in the log.
-    pub fn materialise(&mut self, ctx: &Context<'_>, out: &mut Out) -> Step {
+    /// Applies the oldest marker that is only in the log of `partition`, the offsets partition.
+    #[doc(hidden)]
+    pub fn apply_marker(
+        &mut self,
+        partition: &Partition,
+        ctx: &Context<'_>,
+        out: &mut Out,
+    ) -> Step {
+        let mut decided = self.decided_offsets();
+        // If markers are acknowledged before they are applied, this one also takes its producer's newer pending offsets.
+        if ctx.rules.group.ack_after_apply && self.has_later_marker() {
+            let own = self.offset_before_marker(&ctx.rules.group, partition);
+            decided = own.into_iter().filter(|it| decided.contains(it)).collect();
+        }
+        self.complete(&decided, ctx, out)
+    }
+
+    /// The pending offsets that any queued marker of the oldest marker's producer has decided.
+    pub(crate) fn decided_offsets(&self) -> List<Staged, 2> {
+        let producer_id = self.unapplied.first().map(|it| it.identity.producer_id);
+        let is_decided = |it: &Staged| it.decided && Some(it.identity.producer_id) == producer_id;
+        self.staged.iter().copied().filter(is_decided).collect()
+    }
+
+    /// Whether another marker of the same producer is queued behind the oldest.
+    fn has_later_marker(&self) -> bool {
+        let mut producers = self.unapplied.iter().map(|it| it.identity.producer_id);
+        producers
+            .next()
+            .is_some_and(|first| producers.any(|it| it == first))
+    }
+
+    /// The pending offset that the oldest queued marker decides. Under TV1 consecutive transactions share an epoch, so only
+    /// the order of the log distinguishes a duplicate marker, which decides nothing, from the next transaction's.
+    fn offset_before_marker(&self, rules: &GroupRules, partition: &Partition) -> Option<Staged> {
+        let marker = self.unapplied.first()?.identity;
+        let mut records = partition.log.iter().rev();
+        // The queued markers are the last ones in the log.
+        let mut markers = records
+            .by_ref()
+            .filter(|it| matches!(it.kind, RecordKind::Marker(_)));
+        markers.nth(self.unapplied.len() - 1)?;
+        let previous = records.find(|it| it.identity.producer_id == marker.producer_id)?;
+        let staged = Staged {
+            identity: previous.identity,
+            offset: previous.payload,
+            decided: true,
+            ghost: previous.ghost,
+        };
+        (previous.kind == RecordKind::Data && staged.is_decided_by(rules, marker)).then_some(staged)
+    }
+
+    /// Commits or drops `decided` as the oldest queued marker says, and acknowledges that marker.
+    pub(crate) fn complete(
+        &mut self,
+        decided: &[Staged],
+        ctx: &Context<'_>,
+        out: &mut Out,
+    ) -> Step {
         if self.unapplied.is_empty() {
             return Step::NotEnabled;
         }
         let marker = self.unapplied.remove(0);
-        let rules = &ctx.rules.group;
-        let mine = |s: &Staged| {
-            s.decided
-                && s.identity.producer_id == marker.identity.producer_id
-                // If markers are acknowledged before they are applied, this one also matches its producer's newer
-                // pending offsets.
-                && !(rules.ack_after_apply && self.is_decided_later(s, marker.identity))
-        };
-        let (decided, left): (Vec<_>, Vec<_>) = self.staged.iter().partition(|s| mine(s));
-        self.staged = left.into_iter().collect();
-        if marker.result == TransactionResult::Commit {
-            for staged in decided {
+        for staged in decided {
+            if let Some(at) = self.staged.iter().position(|it| it == staged) {
+                self.staged.remove(at);
+            }
+            if marker.result == TransactionResult::Commit {
                 self.committed = staged.offset;
                 self.ghost_published.push(staged.ghost);
                 self.ghost_published.sort();
             }
         }
-        if rules.ack_after_apply {
+        if ctx.rules.group.ack_after_apply {
             out.send(marker_answer(&marker, ErrorCode::None));
         }
         Step::Handled
-    }
-
-    /// Whether a later marker in the log decided the pending offset. If so, this marker is a late duplicate with
-    /// nothing to decide.
-    fn is_decided_later(&self, staged: &Staged, marker: Identity) -> bool {
-        let is_later = |other: &WriteTxnMarkers| {
-            other.identity.producer_id == marker.producer_id
-                && other.identity.producer_epoch > marker.producer_epoch
-        };
-        staged.identity.producer_epoch >= marker.producer_epoch
-            && self.unapplied.iter().any(is_later)
     }
 
     /// Marks as decided the producer's pending offsets that precede the marker in the log.

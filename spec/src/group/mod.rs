@@ -40,6 +40,23 @@ pub struct Staged {
 }
 
 impl Staged {
+    /// The null offset that deletes an expired one. No producer writes it.
+    const TOMBSTONE: Self = Self {
+        identity: Identity {
+            producer_id: ProducerId(0),
+            producer_epoch: ProducerEpoch::FIRST,
+        },
+        offset: Payload(0),
+        decided: false,
+        ghost: Ghost::NONE,
+    };
+
+    /// Whether it is the tombstone of an expired offset, which is pending only while a new leader loads the group.
+    #[doc(hidden)]
+    pub fn is_tombstone(&self) -> bool {
+        *self == Self::TOMBSTONE
+    }
+
     /// Whether a marker with this producer ID and epoch decides it.
     fn is_decided_by(&self, rules: &GroupRules, marker: Identity) -> bool {
         let not_newer = self.identity.producer_epoch <= marker.producer_epoch;

@@ -57,6 +57,10 @@ pub const SURVIVORS: &[Survivor] = &[
         why: REPAIR,
     },
     Survivor {
+        value: "client.drain_before_bump=on",
+        why: REPAIR,
+    },
+    Survivor {
         value: "add.shortcut_only_in_ongoing=off",
         why: "outside Ongoing only Prepare* has partitions, and its pending transition rejects the request first",
     },
@@ -391,7 +395,7 @@ mod tests {
 
     #[test]
     fn every_survivor_matches_a_rule_value_or_guard_swap() {
-        let right = Rules::kafka(Tv2);
+        let right = Rules::with_kip_939(Tv2);
         let others = Rules::all().flat_map(|rule| rule.others(&right));
         let others: Vec<_> = others.map(|it| it.to_string()).collect();
         let swaps = Precedence::swaps();

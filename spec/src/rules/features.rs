@@ -29,7 +29,7 @@ pub(super) const FEATURES: &[Rule] = &[
     },
     Rule {
         key: "two_phase",
-        description: "`transaction.two.phase.commit.enable`.",
+        description: "`transaction.two.phase.commit.enable`, with keepPreparedTxn. On in scenarios with a two-phase producer or an arbitrary client.",
         source: "KIP-939",
         field: |it| Box::new(&mut it.rules.two_phase),
     },

@@ -49,6 +49,8 @@ pub struct Entry {
 pub(super) enum Build {
     /// The catalogue.
     Coded(fn(RuleSet) -> Scenario),
+    /// The catalogue, without the assumption that the producer's sender thread keeps up with its application.
+    PausedSender(fn(RuleSet) -> Scenario),
     /// A scenario file or a fault combination.
     Defined(&'static Definition),
 }
@@ -65,6 +67,8 @@ pub(super) struct Definition {
     pub scenario: Scenario,
     /// Whether the rules start from `tv2-fixed` instead of Kafka's.
     pub fixed: bool,
+    /// Whether it extends a [`Build::PausedSender`] scenario.
+    pub sender_pauses: bool,
     pub settings: Vec<Setting>,
     /// The fault combination that generated it.
     pub combination: Option<FaultCombination>,
@@ -77,7 +81,7 @@ impl Entry {
             name: self.name,
             says: self.says,
             ..match self.build {
-                Build::Coded(build) => build(rules),
+                Build::Coded(build) | Build::PausedSender(build) => build(rules),
                 Build::Defined(it) => it.scenario.clone(),
             }
         };
@@ -93,15 +97,28 @@ impl Entry {
             RuleSet::Tv1 | RuleSet::Upgrade => TransactionVersion::Tv1,
             RuleSet::Tv2 => TransactionVersion::Tv2,
         };
+        let scenario = self.scenario(rules);
         let mut value = Rules {
             upgrade: rules == RuleSet::Upgrade,
-            verification: self.scenario(rules).verification,
+            verification: scenario.verification,
+            two_phase: scenario.uses_two_phase_commit(),
             ..Rules::kafka(version)
         };
+        // Under TV1, AddPartitionsToTxn precedes EndTxn in the sender's queue.
+        value.client.end_waits_for_registration = !(self.sender_pauses() && rules == RuleSet::Tv2);
         if self.is_fixed() {
             fix_rules(&mut value);
         }
         value.with(self.settings()).expect("a free key")
+    }
+
+    /// Whether the producer's sender thread may pause while the application sends and commits a whole transaction.
+    pub(super) fn sender_pauses(&self) -> bool {
+        match self.build {
+            Build::Coded(_) => false,
+            Build::PausedSender(_) => true,
+            Build::Defined(it) => it.sender_pauses,
+        }
     }
 
     /// Whether it runs under [`tv2-fixed`](Self::fixed).
@@ -121,7 +138,7 @@ impl Entry {
     /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_) => &[],
+            Build::Coded(_) | Build::PausedSender(_) => &[],
             Build::Defined(it) => &it.settings,
         }
     }
@@ -129,7 +146,7 @@ impl Entry {
     /// The fault combination that generated it, if any.
     pub fn strike(&self) -> Option<FaultCombination> {
         match self.build {
-            Build::Coded(_) => None,
+            Build::Coded(_) | Build::PausedSender(_) => None,
             Build::Defined(it) => it.combination,
         }
     }
@@ -137,14 +154,14 @@ impl Entry {
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_) => self.name,
+            Build::Coded(_) | Build::PausedSender(_) => self.name,
             Build::Defined(it) => &it.key,
         }
     }
 
     /// Whether it is an unmodified catalogue entry or fault combination.
     pub fn is_built_in(&self) -> bool {
-        matches!(self.build, Build::Coded(_)) || self.strike().is_some()
+        !matches!(self.build, Build::Defined(_)) || self.strike().is_some()
     }
 }
 

@@ -20,6 +20,10 @@ pub(super) fn fix_rules(rules: &mut Rules) {
     rules.produce.compare_guard = false;
     // A replica that has a transaction's records must also get its marker.
     rules.storage.compact_after_replicas = true;
+    // A batch whose old copy may still be written must not be resent under a new epoch and sequence.
+    rules.client.drain_before_bump = true;
+    // The sender checks for incomplete batches under the lock of the request queue.
+    rules.client.end_waits_for_registration = true;
 }
 
 /// A coordinator does not serve a sender that has seen its successor, directly or through a peer. Kafka does not guarantee

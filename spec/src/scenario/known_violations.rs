@@ -51,8 +51,12 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
         "KIP-664",
     ),
     found(
+        "idempotent",
+        "the producer resends a batch under a new epoch while its first copy can still be written",
+    ),
+    found(
         "two-phase",
-        "the marker of a taken-over transaction clears the next batch's verification guard",
+        "the marker of a taken-over transaction clears the next batch's verification guard (KIP-939, beyond Kafka 4.4.0)",
     ),
     KnownBreak {
         rules: Some(RuleSet::Tv2),
@@ -119,6 +123,10 @@ pub const KNOWN_BREAKS: &[KnownBreak] = &[
     found(
         "election-two-transactions",
         "an older instance's delayed epoch bump fences the newest",
+    ),
+    found(
+        "sender-race",
+        "the producer's EndTxn overtakes the first batch of its transaction",
     ),
     found(
         "pipeline",

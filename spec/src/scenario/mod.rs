@@ -25,7 +25,7 @@ pub use lookup::find;
 pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 
 use crate::client::Workload;
-use crate::fault::Budgets;
+use crate::fault::{Budgets, Fault};
 use crate::message::RequestKind;
 use crate::partition::Pace;
 use crate::types::*;
@@ -85,6 +85,13 @@ pub struct Scenario {
 }
 
 impl Scenario {
+    /// Whether a client may send `enable2Pc`, so that the scenario stands for a broker that implements KIP-939.
+    pub(crate) fn uses_two_phase_commit(&self) -> bool {
+        self.workloads.iter().any(|it| it.two_phase)
+            || matches!(self.seed, Seed::TakenOver { .. })
+            || self.budgets.left(Fault::Stranger) > 0
+    }
+
     /// Whether a request of this kind may be resent before any response.
     pub fn resends(&self, kind: RequestKind) -> bool {
         self.resend_only.is_none_or(|only| only == kind)

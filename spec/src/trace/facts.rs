@@ -246,7 +246,7 @@ impl FactList {
         self.add("group", "generation", g.generation.0);
         self.add("group", "member", g.member);
         self.add("group", "committed offset", g.committed.0);
-        for staged in &g.staged {
+        for staged in g.staged.iter().filter(|it| !it.is_tombstone()) {
             self.add(
                 "group",
                 if staged.decided {

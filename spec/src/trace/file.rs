@@ -93,14 +93,15 @@ impl TraceFile {
             let line = Line::read(text, *number, &built)?;
             Ok((*number, line))
         });
-        Ok(Self {
+        let trace = Self {
             lines: lines.collect::<Result<_, _>>()?,
             story: parts.get("story")?.1.to_owned(),
             scenario,
             rules,
             mutant: parts.mutant(mutants::find, MUTANTS.iter().map(|m| m.id))?,
             expect: parts.expect()?,
-        })
+        };
+        Ok(trace.with_released_rules())
     }
 
     /// The world in which it runs.

@@ -1,6 +1,7 @@
 //! Traces: runs as text, one action a line, readable without the code.
 
 mod changes;
+mod compat;
 mod facts;
 mod file;
 mod keys;

@@ -90,7 +90,7 @@ pub const VERBS: &[Verb] = &[
     verb(
         Producer,
         "give_up",
-        "expires a batch that may still be delivered",
+        "abandons a send that may still be delivered",
         AT,
     ),
     verb(Producer, "crash", "crashes", &[]),

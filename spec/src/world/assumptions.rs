@@ -1,7 +1,7 @@
 //! Assumptions about the environment: restrictions on the order of steps that no single actor can observe.
 
 use super::{Action, State, World};
-use crate::client::Phase;
+use crate::client::{Phase, Workload};
 use crate::coordinator::Role;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
@@ -85,6 +85,22 @@ impl World {
             (
                 has(Fault::FailOver) || has(Fault::Promotion),
                 "A new partition leader has every replicated record.",
+            ),
+            (
+                self.rules.transaction_version == TransactionVersion::Tv2
+                    && self.rules.client.end_waits_for_registration
+                    && scenario
+                        .workloads
+                        .iter()
+                        .any(Workload::may_race_with_sender),
+                liftable!(
+                    "EndTxn does not overtake the first batch of its transaction, as it can in kafka-clients 4.4.0",
+                    "rule: client.end_waits_for_registration=off"
+                ),
+            ),
+            (
+                self.rules.two_phase && scenario.uses_two_phase_commit(),
+                "The broker has `transaction.two.phase.commit.enable=true`, and goes beyond Kafka 4.4.0 by accepting keepPreparedTxn (KIP-939).",
             ),
             (
                 scenario.workloads.iter().any(|it| it.two_phase),

@@ -76,6 +76,15 @@ fn a_fault_excuses_only_the_errors_that_kafka_returns_after_it() {
     }
 }
 
+/// Every scenario but `sender-race` assumes that the race does not occur.
+#[test]
+fn an_end_txn_that_overtakes_its_batches_violates_only_s7() {
+    for scenario in ["retry", "zombie", "timer", "late", "rotation", "pipeline"] {
+        let text = format!("like: {scenario};rule: client.end_waits_for_registration=off");
+        assert_eq!(broken(&search(&world(&text, Tv2))), ["S7"], "{scenario}");
+    }
+}
+
 /// Mutant M45c, with the retriable errors that make the client repeat EndTxn.
 #[test]
 fn an_end_txn_that_overtakes_its_batches_is_not_renumbered_without_bound() {

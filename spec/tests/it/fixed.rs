@@ -9,7 +9,7 @@ use fencepost_spec::scenario::{CATALOGUE, named};
 use fencepost_spec::world::{Action, State};
 
 /// The line that reverts each fix, a scenario, and the violations that return there.
-const REVERTED: [(&str, &str, &[&str]); 5] = [
+const REVERTED: [(&str, &str, &[&str]); 7] = [
     (
         "rule: markers.drop_leaderless=on",
         "leaderless",
@@ -31,7 +31,12 @@ const REVERTED: [(&str, &str, &[&str]); 5] = [
         "compaction-replica",
         &["S2", "S4", "S10", "L1"],
     ),
+    ("rule: client.drain_before_bump=off", "idempotent", &["S6"]),
+    (RACE, "sender-race", &["S7"]),
 ];
+
+/// Scenarios other than `sender-race` assume this fix under every rule set.
+const RACE: &str = "rule: client.end_waits_for_registration=off";
 
 #[test]
 fn reverting_any_one_fix_brings_a_violation_back() {
@@ -50,7 +55,7 @@ fn reverting_all_fixes_gives_kafka() {
         &format!("like: stale-coordinator;rules: tv2-fixed;{reverts}"),
         Tv2,
     );
-    let kafka = world("stale-coordinator", Tv2);
+    let kafka = world(&format!("like: stale-coordinator;{RACE}"), Tv2);
     assert_eq!(Setting::between(&kafka.rules, &reverted.rules), []);
     assert_eq!(reverted.scenario, kafka.scenario);
 }

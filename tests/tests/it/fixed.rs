@@ -25,8 +25,7 @@ fn the_default_profile_violates_only_what_is_waived() {
             "fsync-never-power-cut",
             "group-deleted-topic-by-name",
             "replicas-unclean",
-            "replicas-log-unclean",
-            "consumer-two-revocations"
+            "replicas-log-unclean"
         ]
     );
 }

@@ -99,7 +99,7 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
 
 /// Kafka's rules at a version, with those that are changed.
 fn changed(version: TransactionVersion, settings: &[Setting]) -> Rules {
-    let mut rules = Rules::kafka(version);
+    let mut rules = Rules::with_kip_939(version);
     settings
         .iter()
         .for_each(|setting| setting.apply(&mut rules));
@@ -190,7 +190,7 @@ mod tests {
                 .into_iter()
                 .map(|version| OneTable {
                     rules: version.to_string(),
-                    rows: rows(request, &Rules::kafka(version)),
+                    rows: rows(request, &Rules::with_kip_939(version)),
                 })
                 .collect();
             let report = Report {

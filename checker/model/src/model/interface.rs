@@ -107,7 +107,10 @@ pub trait Model:
         )?
         .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None));
         let checkpoint = match plan.zip(Self::CODEC) {
-            Some((plan, codec)) => Checkpoint::of(plan, &target.title(), target.title(), codec)?,
+            Some((plan, codec)) => {
+                let name = target.checkpoint_name();
+                Checkpoint::of(plan, &name, name.clone(), codec)?
+            }
             None => None,
         };
         let minimised = |mut outcome: Outcome<_, _>| {

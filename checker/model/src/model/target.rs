@@ -12,6 +12,8 @@ use fencepost_spec::properties::fair::{FAIR_SCENARIOS, ON_CYCLES};
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, Granularity, RuleSet};
 
+const RELEASED_PRODUCER: &str = "client.drain_before_bump=on";
+
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
@@ -46,6 +48,9 @@ impl Target {
         let scenario = match scenario.source {
             Source::Replicas(entry) if selected == RulesArg::Tv2Fixed => {
                 Source::Replicas(entry.fixed()).into()
+            }
+            Source::ConsumerGroup(entry) if selected == RulesArg::Tv2Fixed => {
+                Source::ConsumerGroup(entry.fixed()).into()
             }
             _ => scenario,
         };
@@ -151,7 +156,20 @@ impl Target {
             .map_or(self.scenario.description, |it| it.description)
     }
 
-    /// Its name in titles, progress lines and checkpoints.
+    /// The same with the idempotent producer of earlier releases, whose checkpoints do not record that rule.
+    pub(crate) fn with_released_producer(self) -> Option<Self> {
+        let (entry, rules) = self.protocol()?;
+        let differs = !entry.rules(rules).client.drain_before_bump;
+        let setting = Setting::read(RELEASED_PRODUCER).ok().filter(|_| differs)?;
+        self.with_settings(&[setting]).ok()
+    }
+
+    /// Its name in checkpoints. Resuming verifies the states, so it need not distinguish [`Self::with_released_producer`].
+    pub(crate) fn checkpoint_name(self) -> String {
+        self.title().replace(&format!(" {RELEASED_PRODUCER}"), "")
+    }
+
+    /// Its name in titles and progress lines.
     pub fn title(self) -> String {
         let changed = self.changed_rules();
         let words = self

@@ -77,7 +77,7 @@ impl Trial {
 
 /// The values with one of these prefixes, such as `end_txn` or `end_txn.cell=tv1:empty`; all values if there are no prefixes.
 pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
-    let right = Rules::kafka(TransactionVersion::Tv2);
+    let right = Rules::with_kip_939(TransactionVersion::Tv2);
     // These rules apply to the whole run, and each scenario already runs under both versions.
     let own = ["transaction_version", "upgrade"];
     let wanted = |value: &Value| {

@@ -110,7 +110,7 @@ pub fn printed() -> Vec<Cell> {
     let versions = [TransactionVersion::Tv1, TransactionVersion::Tv2];
     let mut cells: Vec<_> = versions
         .into_iter()
-        .map(Rules::kafka)
+        .map(Rules::with_kip_939)
         .flat_map(|rules| Request::ALL.into_iter().flat_map(move |r| rows(r, &rules)))
         .map(|row| row.cell)
         .collect();
@@ -166,7 +166,7 @@ mod tests {
     fn each_request_and_state_has_exactly_one_row() {
         for version in [TransactionVersion::Tv1, TransactionVersion::Tv2] {
             for request in Request::ALL {
-                let rows = rows(request, &Rules::kafka(version));
+                let rows = rows(request, &Rules::with_kip_939(version));
                 let mut met = BTreeSet::new();
                 for row in &rows {
                     let key = (&row.request, &row.state, &row.given, row.partition);

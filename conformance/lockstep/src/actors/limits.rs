@@ -1,7 +1,6 @@
 //! Model steps that production cannot take, or takes in another form.
 
 use super::{Excluded, Frame};
-use fencepost_spec::fault::{Budgets, Fault};
 use fencepost_spec::group::GroupState;
 use fencepost_spec::message::Message;
 use fencepost_spec::rules::StorageRules;
@@ -63,8 +62,6 @@ pub(crate) fn adaptation(frame: &Frame<'_>, action: &Action) -> Option<Excluded>
         .group
         .as_ref()
         .is_some_and(|it| it.state != GroupState::Stable);
-    let expiries = |budgets: Budgets| budgets.left(Fault::OffsetExpiry);
-    let has_expired = expiries(state.budgets) < expiries(frame.scenario.budgets);
     let (what, reason) = match action {
         Action::Compact(_) => (
             "emptied batches, and markers that decide no record",
@@ -79,14 +76,6 @@ pub(crate) fn adaptation(frame: &Frame<'_>, action: &Action) -> Option<Excluded>
             (
                 "membership change while the group coordinator is down",
                 "production loads the group, makes the change and stops again",
-            )
-        }
-        Action::Recover(partition)
-            if offsets.is_some_and(|it| it.index == *partition) && has_expired =>
-        {
-            (
-                "expired offsets after the group is reloaded",
-                "the model has no tombstones and restores them, so the harness commits them again",
             )
         }
         Action::ExpireOffsets if rebalances => (

@@ -9,6 +9,7 @@ use fencepost_spec::group::Group;
 use fencepost_spec::partition::{ParkedRequest, Partition};
 use fencepost_spec::step::{Context, Out, Step};
 use fencepost_spec::types::{Ghost, PartitionSet, Sequence};
+use fencepost_spec::world::State;
 
 /// A coordinator without ghost variables, rounds, or the partitions of a decided transaction. The implementation keeps only the
 /// partitions that still await their marker, which the stage lists. The failed-fence flag is cleared after the decision,
@@ -87,10 +88,22 @@ pub fn materialised(group: &Group, ctx: &Context<'_>) -> Group {
     group
 }
 
+/// The group of a state after every marker, each of which decides the offset that precedes it in the log.
+pub(crate) fn applied_group(state: &State, ctx: &Context<'_>) -> Option<Group> {
+    let (mut group, offsets) = (
+        Group::clone(state.group.as_ref()?),
+        state.offsets_partition()?,
+    );
+    let mut out = Out::default();
+    while group.apply_marker(offsets, ctx, &mut out) == Step::Handled {}
+    Some(group)
+}
+
 /// A group with every marker applied, and without ghost variables.
 pub fn normal_group(group: &Group, ctx: &Context<'_>) -> Group {
     let mut group = materialised(group, ctx);
     group.ghost_published.clear();
+    group.staged.retain(|it| !it.is_tombstone());
     for staged in &mut group.staged {
         staged.ghost = Ghost::NONE;
     }

@@ -77,13 +77,21 @@ fn every_fault_of_a_partition_agrees_after_its_topic_is_deleted() {
     }
 }
 
-/// The model is wrong under TV1: see "Where the model is not Kafka" in docs/results/kafka-violations.md.
 #[test]
-fn a_queued_duplicate_marker_of_the_offsets_partition_diverges_only_under_tv1() {
-    let scenario = "P: commit offset, 2 transactions;faults: resent-marker 1";
-    assert!(divergence(scenario, RuleSet::Tv2).is_none());
-    let found = divergence(scenario, RuleSet::Tv1).expect("the documented difference");
-    assert!(found.to_string().contains("committed offset"), "{found}");
+fn the_offsets_partition_agrees_after_a_duplicate_marker_and_after_expiry() {
+    for faults in [
+        "resent-marker 1",
+        "offset-expiry 1, broker-restart 2",
+        "offset-expiry 1, promoted-replica 1;follower: yes",
+    ] {
+        let scenario =
+            format!("P: commit offset, 2 transactions;answers: at once;faults: {faults}");
+        for rules in [RuleSet::Tv1, RuleSet::Tv2] {
+            if let Some(divergence) = divergence(&scenario, rules) {
+                panic!("{scenario}: {divergence}");
+            }
+        }
+    }
 }
 
 #[test]

@@ -92,6 +92,11 @@ impl Validator {
             prune: false,
             ..Scenario::plain(Vec::new(), DATA_PARTITIONS)
         };
+        // A recording does not show the broker's settings, so a producer may use two-phase commit.
+        let rules = Rules {
+            two_phase: true,
+            ..rules
+        };
         Self {
             world: World::new(scenario.answering().stale_routing(), rules),
             shown: Vec::new(),

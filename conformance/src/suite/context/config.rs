@@ -42,7 +42,7 @@ impl RunConfig {
 
 /// Kafka's rules at a finalized `transaction.version`.
 pub(crate) fn rules_of(transaction_version: i16) -> Rules {
-    Rules::kafka(if transaction_version >= 2 {
+    Rules::with_kip_939(if transaction_version >= 2 {
         TransactionVersion::Tv2
     } else {
         TransactionVersion::Tv1

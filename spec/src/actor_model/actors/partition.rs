@@ -64,19 +64,25 @@ impl Behaviour for PartitionLeader {
             (Action::Evict(_, id), _) => partition.evict(id),
             (Action::Compact(_), _) => partition.compact(&rules.storage),
             (Action::FollowerFetch(_), _) => partition.follower_fetch(),
-            (Action::Promote(_), _) => partition.promote_follower(out),
+            (Action::Promote(_), group) => {
+                if let Some(group) = group {
+                    group.retain_tombstone();
+                }
+                partition.promote_follower(out)
+            }
             (Action::DeleteTopic(_), _) if !partition.deleted => {
                 partition.delete(out);
                 Step::Handled
             }
             (Action::OperatorMarker(_), _) => partition.operator_marker(&ctx),
-            (Action::Materialise, Some(group)) => group.materialise(&ctx, out),
+            (Action::Materialise, Some(group)) => group.apply_marker(partition, &ctx, out),
             (Action::PrepareRebalance, Some(group)) => group.prepare_rebalance(),
             (Action::CompleteRebalance(member), Some(group)) => group.complete_rebalance(member),
             (Action::ExpireMember, Some(group)) => group.expire_member(),
             (Action::ReplaceStaticMember(member), Some(group)) => {
                 group.replace_static_member(member)
             }
+            (Action::ExpireOffsets, _) if partition.recovering => Step::NotEnabled,
             (Action::ExpireOffsets, Some(group)) => group.expire_offsets(&rules.group),
             (
                 Action::TakeBound(consumer)

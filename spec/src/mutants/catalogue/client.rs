@@ -17,8 +17,14 @@ pub(super) const M41A: Mutant = Mutant {
     id: "M41a",
     bug: "B41",
     says: "The producer renumbers in-flight batches that may have been written.",
-    edit: |r| r.client.drain_before_bump = false,
-    plans: &[killed(Tv1, "idempotent", S6), killed(Tv2, "idempotent", S6)],
+    edit: |r| {
+        r.client.drain_before_bump = false;
+        r.client.error_latch = false;
+    },
+    plans: &[
+        killed(Tv1, "idempotent-expiry", S6),
+        killed(Tv2, "idempotent-expiry", S6),
+    ],
 };
 
 pub(super) const M41B: Mutant = Mutant {

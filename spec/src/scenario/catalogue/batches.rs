@@ -46,22 +46,24 @@ pub(super) const PIPELINE: Entry = Entry {
 
 pub(super) const IDEMPOTENT: Entry = Entry {
     name: "idempotent",
-    says: "An idempotent producer has several batches in flight to two partitions, and one expires.",
+    says: "An idempotent producer has several batches in flight to two partitions, one expires and one is retried.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[]), (Tv2, &[])],
-    build: Build::Coded(|_| {
-        Scenario::plain(
-            vec![
-                Workload::sending(&[0, 1, 0, 1, 0], 1)
-                    .in_flight(3)
-                    .idempotent(),
-            ],
-            2,
-        )
-        .fault(Fault::GiveUp, 1)
-        .fault(Fault::ResendBatch, 1)
-    }),
+    runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
+    build: Build::Coded(|_| expiring_batch().fault(Fault::ResendBatch, 1)),
 };
+
+pub(super) const IDEMPOTENT_EXPIRY: Entry = Entry {
+    name: "idempotent-expiry",
+    says: "An idempotent producer has several batches in flight to two partitions, and one expires.",
+    profile: Profile::Named,
+    runs: &[(Tv1, &[]), (Tv2, &[])],
+    build: Build::Coded(|_| expiring_batch()),
+};
+
+fn expiring_batch() -> Scenario {
+    let producer = Workload::sending(&[0, 1, 0, 1, 0], 1).in_flight(3);
+    Scenario::plain(vec![producer.idempotent()], 2).fault(Fault::GiveUp, 1)
+}
 
 pub(super) const HANGING: Entry = Entry {
     name: "hanging",

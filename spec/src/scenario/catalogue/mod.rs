@@ -88,4 +88,6 @@ pub const CATALOGUE: &[Entry] = &[
     elections::ABANDONED,
     unverified::ZOMBIE,
     unverified::TIMER,
+    batches::IDEMPOTENT_EXPIRY,
+    requests::SENDER_RACE,
 ];

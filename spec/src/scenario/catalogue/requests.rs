@@ -111,3 +111,13 @@ pub(super) const TIMER_ONCE: Entry = Entry {
         Scenario::plain(vec![Workload::sending(&[0], 1)], 1).fault(Fault::Timer, 1)
     }),
 };
+
+pub(super) const SENDER_RACE: Entry = Entry {
+    name: "sender-race",
+    says: "The producer's sender thread pauses while the application sends and commits a transaction.",
+    profile: Profile::Default,
+    runs: &[(Tv2, &[S7])],
+    build: Build::PausedSender(|_| {
+        Scenario::plain(vec![Workload::sending(&[0, 1], 2).in_flight(2)], 2)
+    }),
+};

@@ -27,6 +27,7 @@ impl Definition {
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
             fixed: entry.is_fixed(),
+            sender_pauses: entry.sender_pauses(),
             settings: entry.settings().to_vec(),
             combination: None,
             key: entry.word().to_owned(),
@@ -127,6 +128,7 @@ impl Definition {
                 runs: Vec::new(),
                 scenario: Scenario::plain(Vec::new(), 1),
                 fixed: false,
+                sender_pauses: false,
                 settings: Vec::new(),
                 combination: None,
                 key: String::new(),

@@ -43,6 +43,11 @@ impl Entry {
         if !scenario.verification && !verified {
             writeln!(text, "rule: verification=off")?;
         }
+        let race = "client.end_waits_for_registration";
+        let is_set = self.settings().iter().any(|it| it.rule.key == race);
+        if self.sender_pauses() && !self.is_fixed() && !is_set {
+            writeln!(text, "rule: {race}=off")?;
+        }
         self.settings()
             .iter()
             .try_for_each(|it| writeln!(text, "rule: {it}"))

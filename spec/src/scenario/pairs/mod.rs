@@ -38,6 +38,7 @@ impl FaultCombination {
             runs: self.rules().iter().map(run).collect(),
             scenario: self.scenario(),
             fixed: false,
+            sender_pauses: false,
             settings: Vec::new(),
             combination: Some(self),
         };

@@ -10,7 +10,11 @@ impl World {
     /// Applies the oldest unapplied marker.
     pub(super) fn materialise(&self, state: &mut State, out: &mut Out) -> Step {
         let ctx = self.context(state.version);
-        with_group(state, |group| group.materialise(&ctx, out))
+        let offsets = state.partitions.get(usize::from(self.scenario.partitions));
+        match (state.group.as_mut(), offsets) {
+            (Some(group), Some(offsets)) => group.apply_marker(offsets, &ctx, out),
+            (None, _) | (_, None) => Step::NotEnabled,
+        }
     }
 
     /// A rebalance begins.
@@ -39,8 +43,11 @@ impl World {
         })
     }
 
-    /// The group's offsets expire.
+    /// The group's offsets expire, unless its coordinator is still loading.
     pub(super) fn expire_offsets(&self, state: &mut State) -> Step {
+        if state.offsets_partition().is_some_and(|it| it.recovering) {
+            return Step::NotEnabled;
+        }
         spending(state, Fault::OffsetExpiry, |state| {
             with_group(state, |group| group.expire_offsets(&self.rules.group))
         })

@@ -60,6 +60,9 @@ impl World {
     /// A replica that was out of sync becomes the leader.
     pub(super) fn promote(&self, state: &mut State, p: PartitionIndex, out: &mut Out) -> Step {
         spending(state, Fault::Promotion, |state| {
+            if let Some(group) = state.group.as_mut().filter(|_| self.is_offsets(p)) {
+                group.retain_tombstone();
+            }
             at(state, p).promote_follower(out)
         })
     }

@@ -19,6 +19,7 @@ use crate::regression::{Comparison, baseline};
 use crate::search::search;
 use crate::{actor_model, idle, run, traces};
 use fencepost_junit as junit;
+use fencepost_search::StorageError;
 use fencepost_spec::scenario::{Profile, pairs};
 use report::{Report, RunReport};
 use std::time::Instant;
@@ -31,7 +32,10 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         selected = shard.select(selected)?;
     }
     let (selected, baselines): (Vec<_>, Vec<_>) = selected.into_iter().unzip();
-    let titles: Vec<_> = selected.iter().map(|target| target.title()).collect();
+    let titles: Vec<_> = selected
+        .iter()
+        .map(|target| target.checkpoint_name())
+        .collect();
     let plan = Plan::of(args, &titles)?;
     let allocation = ThreadAllocation::of(args, &selected);
     let with_liveness = |(it, baseline): (Target, Target)| {
@@ -45,7 +49,7 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         .flatten()
         .collect();
     let check = |at: usize| {
-        let (target, baseline) = targets[at];
+        let (mut target, baseline) = targets[at];
         if let Some(run) = target.protocol().filter(|_| {
             !target.fair && args.mode() != Mode::Simulate && args.engine == Engine::Fencepost
         }) {
@@ -58,7 +62,18 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
             progress,
         );
         let mut searched = match args.engine {
-            Engine::Fencepost => search(target, Some(&plan), &options)?,
+            Engine::Fencepost => match search(target, Some(&plan), &options) {
+                Err(
+                    failure @ Failure::Checkpoint {
+                        source: StorageError::OtherModel { .. },
+                        ..
+                    },
+                ) => {
+                    target = target.with_released_producer().ok_or(failure)?;
+                    search(target, Some(&plan), &options)?
+                }
+                result => result?,
+            },
             Engine::Stateright => {
                 let mut searched = actor_model::search(target, &options)?;
                 if !args.is_of_all() {
@@ -128,7 +143,9 @@ fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
         .into_iter()
         .filter(|it| args.engine == Engine::Fencepost || it.protocol().is_some())
         .flat_map(|it| Target::all(it, args.rules));
-    let targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
+    let mut targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
+    // Under `tv2-fixed`, a scenario and its `-fixed` successor in the catalogue are the same run.
+    targets.dedup_by_key(|(target, _)| target.title());
     if targets.is_empty() {
         return Err(Failure::Usage(
             "no scenario of this profile runs under these rules".to_owned(),

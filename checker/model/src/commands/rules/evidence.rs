@@ -92,6 +92,13 @@ mod tests {
     }
 
     #[test]
+    fn no_default_differs_from_kafka() {
+        for (setting, evidence) in entries() {
+            assert_ne!(evidence.status, Status::Differs, "{setting}");
+        }
+    }
+
+    #[test]
     fn evidence_does_not_carry_over_to_another_value() {
         assert_eq!(
             Evidence::of("produce.window", "5").status,

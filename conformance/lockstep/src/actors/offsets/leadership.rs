@@ -1,6 +1,6 @@
 //! Leader changes of the offsets partition: restart, and a lagging follower that catches up and is elected.
 
-use super::{LEADERSHIP, Offsets, key, now, serving};
+use super::{LEADERSHIP, Offsets, now, serving};
 use crate::actors::recovery::Disk;
 use crate::actors::replica::abstract_batch;
 use crate::actors::{Difference, Outbox};
@@ -52,15 +52,11 @@ impl Offsets {
         self.effects(effects, out)
     }
 
-    /// Recovers from the bytes on disk, unless the follower has already taken over. The model has no tombstones, so it then has its
-    /// expired offset again.
+    /// Recovers from the bytes on disk, unless the follower has already taken over.
     pub(in crate::actors) fn recover(&mut self) -> Result<(), Difference> {
-        if !std::mem::take(&mut self.is_promoted) {
-            self.restart()?;
-        }
-        match (self.expired.take(), self.core.offsets().committed(&key())) {
-            (Some(offset), None) => self.commit_as_leader(offset),
-            (None, _) | (_, Some(_)) => Ok(()),
+        match std::mem::take(&mut self.is_promoted) {
+            true => Ok(()),
+            false => self.restart(),
         }
     }
 

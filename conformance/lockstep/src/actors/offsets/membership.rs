@@ -10,12 +10,9 @@ use crate::actors::Difference;
 use crate::map::{GROUP, Unmapped};
 use bytes::Bytes;
 use fencepost::group::{
-    Event, Group as ImplGroup, GroupPhase, Heartbeat, JoinGroup, MemberIdentity, OffsetCommit,
-    OffsetToCommit, Output, SyncGroup,
+    Event, Group as ImplGroup, GroupPhase, Heartbeat, JoinGroup, MemberIdentity, Output, SyncGroup,
 };
-use fencepost::types::{
-    GenerationId, GroupId, GroupInstanceId, MemberId, Offset, RequestId, Timestamp,
-};
+use fencepost::types::{GenerationId, GroupId, GroupInstanceId, MemberId, RequestId, Timestamp};
 use fencepost_spec::group::{Group, GroupState, MemberSet};
 use fencepost_spec::message::GroupMember;
 use fencepost_spec::types::{Generation, ProducerIndex};
@@ -345,37 +342,6 @@ impl Offsets {
             self.member_step(sync, 0)?;
         }
         Ok(())
-    }
-
-    /// Commits an offset outside any transaction.
-    pub(super) fn commit_as_leader(&mut self, offset: Offset) -> Result<(), Difference> {
-        let member = match self.group().and_then(ImplGroup::generation) {
-            None => MemberIdentity::anonymous(),
-            generation => MemberIdentity {
-                generation,
-                member_id: MemberId::new(LEADER),
-                instance_id: None,
-            },
-        };
-        let commit = OffsetCommit {
-            request: REQUEST,
-            group: GroupId::new(GROUP),
-            member,
-            offsets: vec![OffsetToCommit {
-                partition: super::key().partition,
-                offset,
-                leader_epoch: None,
-                metadata: String::new(),
-            }],
-        };
-        let retention_ms = None;
-        self.member_step(
-            Event::OffsetCommit {
-                commit,
-                retention_ms,
-            },
-            0,
-        )
     }
 
     fn tick_after(&mut self, millis: i64) -> Result<(), Difference> {

@@ -48,8 +48,6 @@ pub struct Offsets {
     follower: Option<Box<Partition>>,
     /// Whether the follower has been elected, and the model's partition has yet to recover.
     is_promoted: bool,
-    /// The offset that expired last.
-    expired: Option<Offset>,
     /// The expected commit times, if the clock runs.
     timeline: Option<Timeline>,
 }
@@ -76,7 +74,6 @@ impl Offsets {
             stopped: None,
             follower: None,
             is_promoted: false,
-            expired: None,
             timeline: None,
         }
     }
@@ -215,8 +212,6 @@ impl Offsets {
     /// Expires the committed offsets by advancing past their retention, while the members keep their sessions. Those
     /// of a rebalancing group never expire, and are deleted instead.
     pub(super) fn expire(&mut self, out: &mut Outbox) -> Result<(), Difference> {
-        let committed = self.core.offsets().committed(&key());
-        self.expired = committed.map(|it| it.value.offset);
         if self.membership()?.state != GroupState::Stable {
             let delete = Event::DeleteOffsets {
                 request: REQUEST,
