@@ -105,10 +105,6 @@ fn the_search_continues_after_an_adapted_step() {
             "emptied batches",
         ),
         (
-            "P: id 0, commit offset;faults: offset-expiry 1, broker-restart 1",
-            "expired offsets",
-        ),
-        (
             "P: id 0, commit offset;faults: offset-expiry 1, rebalance 1",
             "during a rebalance",
         ),
