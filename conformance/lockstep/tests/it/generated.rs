@@ -10,7 +10,7 @@ use fencepost_spec::client::{ErrorClass, classify};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::RequestKind;
 use fencepost_spec::scenario::{RuleSet, named};
-use scenario_text::{for_all, nightly};
+use scenario_text::{for_all, for_all_small, nightly};
 
 fn agree(seed: u64, cases: u64) {
     const STEPS: usize = 150;
@@ -35,6 +35,39 @@ fn generated_scenarios_agree_on_random_walks() {
 fn many_generated_scenarios_agree() {
     let (seed, cases) = nightly(20_000);
     agree(seed, cases);
+}
+
+/// A few walks rarely take the one interleaving in which a fault matters, so small scenarios are searched breadth first.
+fn agree_breadth_first(seed: u64, cases: u64, max_pairs: usize) {
+    let options = Options {
+        max_pairs: Some(max_pairs),
+        ..Options::default()
+    };
+    for_all_small(seed, cases, |text| {
+        let entry = text.entry().expect("a scenario").without_settings();
+        let mut runs = entry.runs.iter().map(|(rules, _)| *rules);
+        runs.try_for_each(|rules| match run_case(entry, rules, options).divergence {
+            Some(it) => Err(format!(
+                "differs under {}: {:?}",
+                rules.name(),
+                it.differences
+            )),
+            None => Ok(()),
+        })
+    });
+}
+
+#[test]
+#[ignore = "searches 145 scenarios"]
+fn each_single_fault_agrees_on_each_kind_of_producer() {
+    agree_breadth_first(98, 0, 5_000);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn many_small_scenarios_agree() {
+    let (seed, cases) = nightly(20_000);
+    agree_breadth_first(seed, cases / 50, 5_000);
 }
 
 /// Searches every state: a short random walk rarely injects two given faults in a given order.

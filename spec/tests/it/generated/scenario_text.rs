@@ -89,6 +89,47 @@ impl ScenarioText {
         accepted.expect("the parser accepts most scenarios")
     }
 
+    /// A scenario that a search can usually finish: at most two producers, and one or two faults that occur once.
+    fn generate_small(random: &mut Random) -> Self {
+        let mut drafts = std::iter::repeat_with(|| {
+            let mut text = Self::generate(random);
+            text.0
+                .retain(|(key, _)| !matches!(*key, "R" | "S" | "like" | "faults"));
+            let faults =
+                (0..*pick(random, &[1, 1, 2])).map(|_| pick(random, Fault::ALL).name().to_owned());
+            text.0.push(("faults", faults.collect()));
+            text
+        });
+        drafts
+            .find(|it| it.entry().is_some())
+            .expect("an endless iterator")
+    }
+
+    /// Each fault alone on each kind of producer. Random scripts and faults make any one such pair too rare for a short run.
+    fn single_faults() -> impl Iterator<Item = Self> {
+        const SCRIPTS: [&str; 5] = [
+            "send p0, send p0, 2 in flight, 2 transactions",
+            "send p0, send p1, 2 in flight",
+            "no id, send p0, send p0, 2 in flight",
+            "send p0, commit offset",
+            "send p0, two-phase",
+        ];
+        let line = |key, value: &str| (key, Vec::from_iter(value.split(", ").map(str::to_owned)));
+        // An arbitrary client has too many requests for a search to get deep.
+        let faults = Fault::ALL.iter().filter(|it| **it != Fault::Stranger);
+        faults.flat_map(move |fault| {
+            SCRIPTS.map(|script| {
+                let mut lines = vec![
+                    line("P", script),
+                    line("answers", "at once"),
+                    line("faults", fault.name()),
+                ];
+                lines.extend((*fault == Fault::Promotion).then(|| line("follower", "yes")));
+                Self(lines)
+            })
+        })
+    }
+
     fn draft(random: &mut Random) -> Self {
         let producers =
             &["P", "Q", "R", "S"][..*pick(random, &[1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4])];
@@ -229,14 +270,31 @@ pub(crate) fn nightly(cases: u64) -> (u64, u64) {
 
 /// Applies `oracle` to generated scenarios, and fails with the smallest form of each that it rejects. A panic is a rejection.
 pub(crate) fn for_all(seed: u64, cases: u64, oracle: impl Fn(&ScenarioText) -> Result<(), String>) {
+    let texts = (0..cases).map(|case| ScenarioText::generate(&mut Random::new(seed, case)));
+    for_each(seed, texts, oracle);
+}
+
+/// The same for scenarios that are small enough to search: every single fault, then `cases` random ones.
+pub(crate) fn for_all_small(
+    seed: u64,
+    cases: u64,
+    oracle: impl Fn(&ScenarioText) -> Result<(), String>,
+) {
+    let random = (0..cases).map(|case| ScenarioText::generate_small(&mut Random::new(seed, case)));
+    for_each(seed, ScenarioText::single_faults().chain(random), oracle);
+}
+
+fn for_each(
+    seed: u64,
+    texts: impl Iterator<Item = ScenarioText>,
+    oracle: impl Fn(&ScenarioText) -> Result<(), String>,
+) {
     const REPORTED: usize = 12;
     let failure = |text: &ScenarioText| {
         let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| oracle(text)));
         result.unwrap_or_else(|_| Err("panics".to_owned())).err()
     };
-    let failing = (0..cases)
-        .map(|case| ScenarioText::generate(&mut Random::new(seed, case)))
-        .filter(|text| failure(text).is_some());
+    let failing = texts.filter(|text| failure(text).is_some());
     let report = |text: ScenarioText| {
         let text = text.shrunk(|it| failure(it).is_some());
         format!("'{text}' {}\n", failure(&text).unwrap_or_default())

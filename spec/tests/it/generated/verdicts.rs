@@ -1,7 +1,7 @@
 //! Verdicts on generated scenarios.
 
 use super::naive::random_path;
-use super::scenario_text::{ScenarioText, for_all, nightly};
+use super::scenario_text::{ScenarioText, for_all, for_all_small, nightly};
 use crate::liveness::fair;
 use crate::search::checks;
 use fencepost_search::{Checks, Options, Random, run_bfs, run_liveness};
@@ -98,10 +98,14 @@ fn nothing_is_violated_without_faults(effort: Effort) {
 }
 
 fn tv2_fixed_violates_only_what_is_waived(effort: Effort) {
-    for_all(effort.seed, effort.cases * 3 / 2, |text| {
+    let oracle = |text: &ScenarioText| {
         let mut worlds = worlds(text.with("rules: tv2-fixed;routing: shared"));
         worlds.try_for_each(|world| holds_unless_waived(world, effort.states))
-    });
+    };
+    for_all(effort.seed, effort.cases * 3 / 2, oracle);
+    if effort.cases > QUICK.cases {
+        for_all_small(effort.seed, effort.cases / 4, oracle);
+    }
 }
 
 /// A search that stops early must find no violation that a complete one lacks.
