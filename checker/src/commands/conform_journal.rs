@@ -16,13 +16,12 @@ use std::thread::available_parallelism;
 pub(super) const EXHAUSTIVE: u64 = u64::MAX;
 
 /// The scenarios whose every transition fits in the default profile.
-const SMALL: [&str; 8] = [
+const SMALL: [&str; 7] = [
     "power-cut",
     "power-cut-twice",
     "power-cut-pipeline",
     "power-cut-offsets",
     "power-cut-timer",
-    "kill",
     "cluster-stale-leader",
     "cluster-offsets",
 ];

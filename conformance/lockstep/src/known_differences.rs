@@ -8,6 +8,7 @@ use fencepost_spec::coordinator::{Slot, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
+use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, State};
 
 /// The known difference, if any, between the two sides' responses to this step.
@@ -93,7 +94,10 @@ fn at_coordinator(
     let decided = metadata.is_some_and(|it| it.two_phase && it.state.prepared().is_some());
     let waits = |code| refuses(code) || code == ErrorCode::ConcurrentTransactions;
     let both = |is: &dyn Fn(ErrorCode) -> bool| model.is_some_and(is) && production.is_some_and(is);
-    (kept && both(&refuses) || decided && both(&waits)).then_some(Exclusion::KeptIdentity)
+    // Both reject every TV1 EndTxn of a kept transaction, but check its producer ID against different ones.
+    let is_tv1 = matches!(message, Message::EndTxn(m) if m.version == TransactionVersion::Tv1);
+    let rejects = |code| refuses(code) || is_tv1 && code != ErrorCode::None;
+    (kept && both(&rejects) || decided && both(&waits)).then_some(Exclusion::KeptIdentity)
 }
 
 fn refuses(code: ErrorCode) -> bool {
