@@ -10,13 +10,13 @@ use fencepost::coordinator::Config;
 use fencepost::types::TransactionVersion;
 use serde::Serialize;
 
-use super::Level;
 use super::cases::fencepost_only;
 use super::error::SuiteError;
 use super::managed_broker::{Configuration, ManagedBroker};
 use super::result::{CaseResult, Report};
 use super::runner::{Options, chosen, matching, run_cases};
 use super::walk::Walks;
+use super::{Case, Level};
 use crate::suite::loopback::{Loopback, LoopbackConfig, Tamper};
 
 /// One broker configuration and its cases.
@@ -34,6 +34,22 @@ pub struct InProcessRun {
     pub ours: bool,
     /// Exchanges of random walks, which restart the broker now and then.
     pub walked: usize,
+}
+
+impl InProcessRun {
+    /// The cases that it selects.
+    #[doc(hidden)]
+    pub fn cases(&self) -> Result<Vec<Case>, SuiteError> {
+        let options = Options {
+            globs: self.globs.iter().map(|it| (*it).to_owned()).collect(),
+            level: Some(self.level),
+            ..Options::default()
+        };
+        match self.ours {
+            true => Ok(matching(fencepost_only::all(), &options.globs)),
+            false => chosen(&options),
+        }
+    }
 }
 
 /// Tombstone batch sizes that fit one of the cases' IDs, or several.
@@ -199,8 +215,6 @@ pub fn run_in_process(asked: &InProcessRun, tamper: Tamper) -> Result<Report, Su
     let loopback = loopback.map_err(|error| SuiteError::NoBroker(error.to_string()))?;
     let judge = ManagedBroker::of_our_own(asked.configuration, loopback);
     let options = Options {
-        globs: asked.globs.iter().map(|it| (*it).to_owned()).collect(),
-        level: Some(asked.level),
         judge: Some(judge.clone()),
         timeout: Duration::from_secs(5),
         walks: Walks {
@@ -211,9 +225,5 @@ pub fn run_in_process(asked: &InProcessRun, tamper: Tamper) -> Result<Report, Su
         to_the_first: true,
         ..Options::default()
     };
-    let cases = match asked.ours {
-        true => matching(fencepost_only::all(), &options.globs),
-        false => chosen(&options)?,
-    };
-    run_cases(judge.bootstrap(), cases, &options, 1, |_| {})
+    run_cases(judge.bootstrap(), asked.cases()?, &options, 1, |_| {})
 }

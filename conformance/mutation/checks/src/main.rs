@@ -1,0 +1,211 @@
+//! The default runs of `conform`, `simulate` and the wire suite, split into checks that each run in a process of their own.
+//! Unlike the commands, a check stops at its first failure and does not minimise a simulation.
+//!
+//! Without arguments, it lists the checks as `CPU_SECONDS NAME`, with a generous time limit. With those two arguments, it runs one
+//! check under that limit, and prints the failure.
+
+#[path = "../../../../checker/src/commands/simulate/validation.rs"]
+#[allow(dead_code, reason = "only `simulate` prints recordings and statistics")]
+mod validation;
+
+use std::cell::{Cell, RefCell};
+use std::fmt::Display;
+use std::process::ExitCode;
+use std::rc::Rc;
+
+use fencepost_conformance::journal_replay::{replay, replay_cluster};
+use fencepost_conformance::suite::{self, InProcessRun, loopback::Tamper};
+use fencepost_lockstep::{self as lockstep, GroupCase};
+use fencepost_simulation::{SharedObserver, cluster, single};
+use fencepost_spec::scenario;
+use rustix::process::{Resource, Rlimit, setrlimit};
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// A mutant may allocate without end.
+const MAX_DATA_BYTES: u64 = 6 << 30;
+/// The number of checks into which the sampled scenarios of `conform` are split.
+const SAMPLE_SHARDS: usize = 16;
+const CASES_PER_CHECK: usize = 6;
+/// As in `conform`.
+const REPLAYED_PATHS: u64 = 100;
+
+struct Check {
+    name: String,
+    cpu_seconds: u64,
+    /// Returns the failure.
+    run: Box<dyn Fn() -> Option<String>>,
+}
+
+fn check<F: Display>(
+    name: String,
+    cpu_seconds: u64,
+    run: impl Fn() -> Option<F> + 'static,
+) -> Check {
+    Check {
+        name,
+        cpu_seconds,
+        run: Box::new(move || run().map(|it| it.to_string())),
+    }
+}
+
+fn simulation(nodes: u8, seed: u64) -> Check {
+    let name = format!("simulate --nodes {nodes} --seed {seed}");
+    check(name, 2 * u64::from(nodes), move || {
+        let outcome = if nodes == 1 {
+            let plan = single::Plan::new(seed);
+            let model = seed.is_multiple_of(10).then(|| -> SharedObserver {
+                let model = validation::ModelValidation::new(plan.transaction_version());
+                Rc::new(RefCell::new(model))
+            });
+            single::simulate(&plan, model)
+        } else {
+            cluster::simulate(&cluster::Plan::new(seed, nodes))
+        };
+        outcome.violations.into_iter().next()
+    })
+}
+
+fn wire(name: String, run: InProcessRun) -> Check {
+    check(name, 30, move || {
+        match suite::run_in_process(&run, Tamper::NONE) {
+            Ok(report) => {
+                let failed = report.cases.iter().find(|it| it.verdict.is_bad());
+                failed.map(|it| format!("{}: {}", it.id, it.reason))
+            }
+            Err(error) => Some(error.to_string()),
+        }
+    })
+}
+
+fn wire_suite() -> Vec<Check> {
+    let mut checks = Vec::new();
+    for (index, run) in suite::MUTATION.into_iter().enumerate() {
+        let cases = run.cases().expect("the profile selects cases");
+        let ids = Vec::from_iter(cases.iter().map(|it| it.id));
+        for (part, globs) in ids.chunks(CASES_PER_CHECK).enumerate() {
+            let run = InProcessRun {
+                // Later cases rely on the first to have made the broker allocate producer IDs.
+                globs: [&ids[..1], globs].concat().leak(),
+                walked: if part == 0 { run.walked } else { 0 },
+                ..run.clone()
+            };
+            checks.push(wire(format!("suite {index} from {}", globs[0]), run));
+        }
+    }
+    checks
+}
+
+fn lockstep_walks() -> impl Iterator<Item = Check> {
+    let large = check("conform large scenarios".to_owned(), 30, || {
+        lockstep::walk_large_scenarios(2, lockstep::WALK_SEED, false)
+            .err()
+            .map(|it| it.differences.join("; "))
+    });
+    let sampled = (0..SAMPLE_SHARDS).map(|shard| {
+        check(format!("conform sample {shard}"), 60, move || {
+            let index = Cell::new(0);
+            let runs_of = |entry: &'static scenario::Entry| {
+                let is_selected = index.replace(index.get() + 1) % SAMPLE_SHARDS == shard;
+                let runs = entry.runs.iter().filter(move |_| is_selected);
+                runs.map(move |(rules, _)| (entry, *rules))
+            };
+            let divergence = lockstep::sample(runs_of, lockstep::SAMPLED_STEPS).err();
+            divergence.map(|it| it.differences.join("; "))
+        })
+    });
+    sampled.chain([large])
+}
+
+fn failure(run: &lockstep::Run) -> Option<String> {
+    (!run.is_ok()).then(|| match &run.divergence {
+        Some(divergence) => divergence.differences.join("; "),
+        None => format!("{:?} {:?}", run.hidden_reasons, run.properties),
+    })
+}
+
+fn lockstep_searches() -> impl Iterator<Item = Check> {
+    let groups = GroupCase::all().flat_map(|case| {
+        case.runs.iter().map(move |&(rules, _)| {
+            let name = format!("conform {} --rules {}", case.name, rules.name());
+            check(name, 120, move || failure(&case.run(rules)))
+        })
+    });
+    let protocol = lockstep::DEFAULT.iter().map(|case| {
+        let name = format!("conform {} --rules {}", case.scenario, case.rules.name());
+        check(name, 120, move || {
+            let entry = scenario::find(case.scenario).expect("a built-in scenario");
+            let options = lockstep::Options::default();
+            failure(&lockstep::run_case(entry, case.rules, options))
+        })
+    });
+    groups.chain(protocol)
+}
+
+fn replays() -> Vec<Check> {
+    let mut checks = Vec::new();
+    for entry in fencepost_spec::journal::catalogue::CATALOGUE {
+        for &(rules, _) in entry.runs {
+            let name = format!("conform {} --rules {}", entry.name, rules.name());
+            let run = move || replay(entry, rules, REPLAYED_PATHS).divergence;
+            checks.push(check(name, 15, run));
+        }
+    }
+    for entry in fencepost_spec::cluster::CATALOGUE {
+        for &(rules, _) in entry.runs {
+            let name = format!("conform {} --rules {}", entry.name, rules.name());
+            let run = move || replay_cluster(entry, rules, REPLAYED_PATHS).divergence;
+            checks.push(check(name, 15, run));
+        }
+    }
+    checks
+}
+
+/// Those that kill the most mutants per second come first. The seeds are those of `.ci/run`.
+fn checks(includes_suite: bool) -> Vec<Check> {
+    let seeds = |nodes, seeds: std::ops::Range<u64>| seeds.map(move |it| simulation(nodes, it));
+    seeds(1, 0..100)
+        .chain(seeds(3, 0..10))
+        // Listing the cases takes longer than most seeds do.
+        .chain(includes_suite.then(wire_suite).into_iter().flatten())
+        .chain(seeds(1, 100..1000))
+        .chain(seeds(3, 10..100))
+        .chain(seeds(5, 0..20))
+        .chain(lockstep_walks())
+        .chain(replays())
+        .chain(lockstep_searches())
+        .collect()
+}
+
+fn limit(resource: Resource, value: u64) {
+    let value = Some(value);
+    let limit = Rlimit {
+        current: value,
+        maximum: value,
+    };
+    setrlimit(resource, limit).expect("a process may lower its limits");
+}
+
+fn main() -> ExitCode {
+    let arguments = Vec::from_iter(std::env::args().skip(1));
+    let [seconds, name] = arguments.as_slice() else {
+        for check in checks(true) {
+            println!("{} {}", check.cpu_seconds, check.name);
+        }
+        return ExitCode::SUCCESS;
+    };
+    limit(Resource::Cpu, seconds.parse().expect("a number of seconds"));
+    limit(Resource::Data, MAX_DATA_BYTES);
+    limit(Resource::Core, 0);
+    let check = checks(name.starts_with("suite"))
+        .into_iter()
+        .find(|it| it.name == *name);
+    match (check.expect("a listed check").run)() {
+        Some(failure) => {
+            println!("{failure}");
+            ExitCode::FAILURE
+        }
+        None => ExitCode::SUCCESS,
+    }
+}
