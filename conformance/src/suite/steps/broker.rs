@@ -76,6 +76,11 @@ pub(crate) fn advance_ms(s: &mut TestContext, millis: u64) -> Outcome {
     s.faults.apply(Order::Pass(Duration::from_millis(millis)))
 }
 
+/// Advances the clock by `transaction.abort.timed.out.transaction.cleanup.interval.ms`.
+pub(crate) fn advance_to_next_timeout_check(s: &mut TestContext) -> Outcome {
+    advance_ms(s, 10_000)
+}
+
 /// Advances our broker's clock, or sleeps for any other broker.
 pub(crate) fn advance_or_sleep_ms(s: &mut TestContext, millis: u64) -> Outcome {
     match advance_ms(s, millis) {

@@ -165,6 +165,7 @@ pub(super) const CASES: &[Case] = &[
                 s.faults
                     .apply(Order::FailLog(0, ErrorCode::NotEnoughReplicas))?;
                 broker::advance_ms(s, 60_001)?;
+                broker::advance_to_next_timeout_check(s)?;
                 setup::await_time_out(s)?;
                 compare::all(s)?;
                 s.topics.select(0);

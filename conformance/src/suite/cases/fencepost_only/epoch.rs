@@ -135,6 +135,7 @@ pub(super) const CASES: &[Case] = &[
             setup::begin(s)?;
             // The first timeout check after a restart may have no producer ID block.
             broker::advance_ms(s, 60_001)?;
+            broker::advance_to_next_timeout_check(s)?;
             setup::await_time_out(s)?;
             coordinator::init(s)?;
             compare::all(s)?;
