@@ -119,31 +119,37 @@ fn run(arguments: &Arguments) -> Result<bool> {
 
     let runner = |check: &_, mutants: &_| program.run(check, mutants);
     let mut search = Search::new(&runner, &viable, arguments.group_size.get());
+    let path = arguments.report.clone();
+    let path = path.unwrap_or_else(|| directory.join("report.tsv"));
+    let report_of = |search: &Search<'_>| {
+        let outcome = |number| match unviable.contains(&number) {
+            true => Outcome::Unviable,
+            false => Outcome::of(number, search),
+        };
+        Report(
+            selected
+                .iter()
+                .map(|it| (&sample[*it], outcome(*it)))
+                .collect(),
+        )
+    };
     for (done, check) in (1..).zip(&checks) {
         let before = search.kills.len();
         search.apply(check)?;
-        for (number, kill) in search.kills.iter().filter(|_| search.kills.len() > before) {
-            if kill.check == check.name {
-                let (mutant, total) = (&sample[*number], checks.len());
-                let (file, line) = (&mutant.file, mutant.site.lines.start);
-                eprintln!("[{done}/{total}] {} kills {file}:{line}", check.name);
-            }
+        // An interrupted run leaves its results so far.
+        let table = report_of(&search).table();
+        fs::write(&path, table).map_err(|error| format!("{}: {error}", path.display()))?;
+        let kills = search.kills.len();
+        if kills > before || done % 100 == 0 {
+            eprintln!(
+                "[{done}/{}] {kills} killed after {}",
+                checks.len(),
+                check.name
+            );
         }
     }
 
-    let outcome = |number| match unviable.contains(&number) {
-        true => Outcome::Unviable,
-        false => Outcome::of(number, &search),
-    };
-    let report = Report(
-        selected
-            .iter()
-            .map(|it| (&sample[*it], outcome(*it)))
-            .collect(),
-    );
-    let path = arguments.report.clone();
-    let path = path.unwrap_or_else(|| directory.join("report.tsv"));
-    fs::write(&path, report.table()).map_err(|error| format!("{}: {error}", path.display()))?;
+    let report = report_of(&search);
     println!("{}report: {}", report.summary(), path.display());
     for it in &search.invalid_checks {
         println!("fails without a mutant: {}: {}", it.check, it.failure);

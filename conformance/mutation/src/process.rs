@@ -62,8 +62,8 @@ impl Program {
             .stdout(log.try_clone()?)
             .stderr(log)
             .spawn()?;
-        // The CPU limit does not end a deadlock. This one is long enough for a busy machine.
-        let deadline = Duration::from_secs(30 + 4 * check.cpu_seconds);
+        // The CPU limit does not end a process that waits.
+        let deadline = Duration::from_secs(2 + 2 * check.cpu_seconds);
         let status = loop {
             match child.try_wait()? {
                 Some(status) => break status,

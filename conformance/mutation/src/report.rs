@@ -11,9 +11,9 @@ const HEADER: &str = "id\toutcome\tarea\tlocation\tfunction\toperator\tsource\tc
 /// The longest source text or failure in a row.
 const MAX_CHARS: usize = 110;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome<'a> {
-    Killed(&'a Kill),
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Killed(Kill),
     /// It computed a different result, which no check noticed.
     Undetected,
     /// Its site was reached, but never with values on which it differs.
@@ -23,17 +23,17 @@ pub(crate) enum Outcome<'a> {
     Unviable,
 }
 
-impl<'a> Outcome<'a> {
-    pub(crate) fn of(number: usize, search: &'a Search<'_>) -> Self {
+impl Outcome {
+    pub(crate) fn of(number: usize, search: &Search<'_>) -> Self {
         match search.kills.get(&number) {
-            Some(kill) => Self::Killed(kill),
+            Some(kill) => Self::Killed(kill.clone()),
             None if search.differed.contains(&number) => Self::Undetected,
             None if search.reached.contains(&number) => Self::NeverDiffered,
             None => Self::Unreached,
         }
     }
 
-    fn name(self) -> &'static str {
+    fn name(&self) -> &'static str {
         match self {
             Self::Killed(_) => "killed",
             Self::Undetected => "undetected",
@@ -44,7 +44,7 @@ impl<'a> Outcome<'a> {
     }
 }
 
-pub(crate) struct Report<'a>(pub Vec<(&'a Mutant, Outcome<'a>)>);
+pub(crate) struct Report<'a>(pub Vec<(&'a Mutant, Outcome)>);
 
 impl Report<'_> {
     pub(crate) fn table(&self) -> String {

@@ -68,7 +68,7 @@ fn simulation(nodes: u8, seed: u64) -> Check {
 }
 
 fn wire(name: String, run: InProcessRun) -> Check {
-    check(name, 30, move || {
+    check(name, 5, move || {
         match suite::run_in_process(&run, Tamper::NONE) {
             Ok(report) => {
                 let failed = report.cases.iter().find(|it| it.verdict.is_bad());
