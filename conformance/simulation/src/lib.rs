@@ -15,6 +15,8 @@ mod client;
 pub mod cluster;
 mod corruption;
 mod coverage;
+mod data_directory;
+mod epilogue;
 mod event_queue;
 pub mod history;
 mod leaders;

@@ -17,6 +17,7 @@ use std::time::Duration;
 use fencepost::types::TransactionVersion;
 
 use crate::cluster::{Outcome, Violation};
+use crate::epilogue::Epilogue;
 use crate::history::Property;
 use crate::observer::{NoObserver, SharedObserver};
 use crate::shrink::{self, describe, minimise};
@@ -37,6 +38,7 @@ pub struct Plan {
     freezes: Vec<(Duration, Duration)>,
     /// Whether the final audit reads what a restart has recovered.
     restarts: bool,
+    epilogue: Epilogue,
     /// Whether the run ends with a corrupt file.
     corrupts: bool,
 }
@@ -56,6 +58,7 @@ impl Plan {
         let at = Duration::from_millis(random.below(workload.time.as_millis() as u64));
         let freeze = (at, Duration::from_millis(pick(random, &[500, 3000])));
         Self {
+            epilogue: Epilogue::new(&mut workload.random(9)),
             workload,
             swarm,
             freezes: is_frozen.then_some(freeze).into_iter().collect(),
@@ -132,7 +135,7 @@ pub fn simulate(plan: &Plan, observer: Option<SharedObserver>) -> Outcome {
     outcome
 }
 
-/// Audits the scratch topics, and then what the broker serves from a corrupt file. Returns whether the first audit finished.
+/// Audits the scratch topics, runs the epilogue, and then audits what the broker serves from a corrupt file. Returns whether the first audit finished.
 fn conclude(plan: &Plan, workload: &mut Workload, world: &mut World) -> bool {
     if plan.restarts {
         world.restart();
@@ -140,6 +143,7 @@ fn conclude(plan: &Plan, workload: &mut Workload, world: &mut World) -> bool {
     if !workload.run_client(world, client::scratch::audit, 310) {
         return false;
     }
+    plan.epilogue.run(workload, world);
     if plan.corrupts {
         let writers = [
             Role::Writer(Guarantee::Transactional),

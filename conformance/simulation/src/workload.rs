@@ -205,7 +205,7 @@ impl Workload {
         !brokers.has_failed()
     }
 
-    fn spawn<F>(&mut self, client: impl FnOnce(Context) -> F, number: u64) -> TaskId
+    pub(crate) fn spawn<F>(&mut self, client: impl FnOnce(Context) -> F, number: u64) -> TaskId
     where
         F: Future<Output = ()> + 'static,
     {

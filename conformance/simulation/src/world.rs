@@ -11,6 +11,7 @@ use crate::broker::{Ending, Machine, NotStarted, Settings, Step};
 use crate::client::{self, Shared};
 use crate::corruption::{CORRUPTIONS, corrupt};
 use crate::coverage::Category;
+use crate::data_directory;
 use crate::event_queue::{ScheduledEvent, Turn};
 use crate::history::{self, Kind, Property, Violation, What};
 use crate::observer;
@@ -113,6 +114,29 @@ impl World {
 
     pub(crate) fn restart(&mut self) {
         self.end(Ending::Killed);
+    }
+
+    pub(crate) fn has_disk_fault(&self) -> bool {
+        self.machine.has_disk_fault()
+    }
+
+    /// Checks the data directory, which must be idle.
+    pub(crate) fn check_files(&self) {
+        let shared = &mut *self.shared.borrow_mut();
+        let limits = data_directory::Limits {
+            segment_bytes: self.machine.settings().storage.segment_bytes as i64,
+            compacts_at_once: shared
+                .swarm
+                .sizes
+                .is_none_or(|it| it.dedupe_buffer_bytes >= 1 << 20),
+        };
+        let monitor = &mut shared.monitor;
+        monitor.reach(Category::Behaviour, "files checked");
+        if let Err((property, evidence)) =
+            data_directory::check(&self.machine.disk, &monitor.reference, limits)
+        {
+            monitor.violate(property, evidence);
+        }
     }
 
     /// Shuts the broker down cleanly, corrupts a file and schedules a start. After a crash, corruption of the last append would
@@ -331,6 +355,13 @@ impl World {
         }
         if let Some(proposal) = step.proposed {
             shared.monitor.proposed(self.term, proposal, now);
+        }
+        if !self.machine.has_disk_fault() && !shared.monitor.conditions.is_corrupt {
+            // Back-pressure needs no fault.
+            let problems = step.problems.into_iter();
+            for problem in problems.filter(|it| !it.starts_with("segment writes ")) {
+                shared.monitor.violate("false-alarm", problem);
+            }
         }
         for (connection, reply) in step.replies {
             shared.reply(connection, reply);

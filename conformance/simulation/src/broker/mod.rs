@@ -42,6 +42,7 @@ pub(crate) struct Machine {
     flush: Duration,
     observer: SharedObserver,
     is_full: bool,
+    has_io_fault: bool,
     pub(crate) counts: Counts,
 }
 
@@ -84,6 +85,7 @@ impl Machine {
             flush: plan.flush,
             observer,
             is_full: false,
+            has_io_fault: false,
             counts: Counts::default(),
         }
     }
@@ -144,6 +146,15 @@ impl Machine {
         has || self.is_full
     }
 
+    /// Whether the disk has failed or been full, or is about to fail.
+    pub(crate) fn has_disk_fault(&self) -> bool {
+        self.has_io_fault || self.counts.full_disks > 0
+    }
+
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
     /// How the process crashed during a disk operation, if it did.
     pub(crate) fn is_interrupted(&self) -> Option<Ending> {
         let armed = self.armed.filter(|_| self.disk.is_off());
@@ -183,7 +194,7 @@ impl Machine {
     /// Injects one I/O error after `operations` more disk operations.
     pub(crate) fn fail(&mut self, operations: u64) {
         let at = self.disk.operations() + 1 + operations;
-        self.fails_at = Some(at);
+        (self.fails_at, self.has_io_fault) = (Some(at), true);
         self.disk.fail_at(at);
     }
 

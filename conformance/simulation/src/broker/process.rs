@@ -47,6 +47,8 @@ pub(crate) struct Step {
     pub(crate) turns: Vec<(Duration, Turn)>,
     pub(crate) committed: Option<Position>,
     pub(crate) proposed: Option<Proposal>,
+    /// The node's warnings for the operator.
+    pub(crate) problems: Vec<String>,
 }
 
 impl Process {
@@ -94,6 +96,7 @@ impl Process {
             replies: replies
                 .filter_map(|it| self.gate.submit(it.connection, it.after, it.reply))
                 .collect(),
+            problems: self.node.take_problems(),
             ..Step::default()
         };
         if !self.gate.is_in_flight() {
@@ -184,7 +187,6 @@ impl Process {
                     clock,
                 };
                 self.scheduler.tick(&mut self.background, &mut host)?;
-                self.node.take_problems();
                 let mut step = self.after(Vec::new(), clock, random);
                 step.turns.push((soon(random, 700_000), Turn::Keep));
                 return Ok(step);

@@ -63,7 +63,7 @@ fn assignment(partitions: Vec<i32>) -> Bytes {
     versioned(&ConsumerProtocolAssignment::default().with_assigned_partitions(vec![of_topic]))
 }
 
-fn versioned(message: &impl Encodable) -> Bytes {
+pub(super) fn versioned(message: &impl Encodable) -> Bytes {
     let mut bytes = BytesMut::new();
     bytes.put_i16(0);
     message

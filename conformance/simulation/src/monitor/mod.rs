@@ -36,10 +36,11 @@ use crate::swarm::{Role, Swarm};
 use fetch::FetchSession;
 use journal::{JOURNAL_ENTRIES, Journal, Proposed, entry_type};
 pub(crate) use journal::{Proposal, proposal};
+pub(crate) use request::INVALID_CLIENT;
 use request::{Body, Request};
 use transactions::Transactions;
-pub(crate) use view::{Conditions, EARLY, Failure, LATE, SLACK, WRONG_RESPONSE};
-use view::{UNREQUESTED, Verdict, View, ensure};
+pub(crate) use view::{Conditions, EARLY, Failure, LATE, SLACK, WRONG_RESPONSE, ensure};
+use view::{UNREQUESTED, Verdict, View};
 
 const BEHAVIOURS: [&str; 16] = [
     "ACL deleted",

@@ -11,6 +11,9 @@ use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use crate::reference::{Batch, Committed, OffsetKey, Producer, TopicRef};
 
+/// The client ID of requests that must have no effect. Their sender checks the responses.
+pub(crate) const INVALID_CLIENT: &str = "invalid";
+
 #[derive(Debug)]
 pub(super) struct Request {
     pub key: ApiKey,
@@ -69,6 +72,8 @@ pub(super) enum Body {
     DescribeAcls(DescribeAclsRequest),
     AlterCredentials(AlterUserScramCredentialsRequest),
     DescribeCredentials(DescribeUserScramCredentialsRequest),
+    /// A request of [`INVALID_CLIENT`].
+    Invalid,
     Other,
 }
 
@@ -81,7 +86,10 @@ impl Request {
         Self {
             key,
             version: head.version,
-            body: Body::decode(key, head.version, body).unwrap_or(Body::Other),
+            body: match head.client_id.as_str() {
+                INVALID_CLIENT => Body::Invalid,
+                _ => Body::decode(key, head.version, body).unwrap_or(Body::Other),
+            },
             arrived,
             since,
             transaction: None,

@@ -155,6 +155,7 @@ pub(super) fn check(
             it,
             &response!(DescribeUserScramCredentialsResponse),
         ),
+        Body::Invalid => Ok(()),
         Body::Add(..) | Body::Join(_) | Body::Other => match request.key {
             ApiKey::Metadata => topics::listed(view, request, &response!(MetadataResponse)),
             ApiKey::DescribeConfigs => {

@@ -37,7 +37,7 @@ macro_rules! ensure {
         }
     };
 }
-pub(super) use ensure;
+pub(crate) use ensure;
 
 /// The settings and faults that decide which bounds apply.
 #[derive(Clone, Debug)]
