@@ -101,6 +101,13 @@ impl Background {
             self.saved = None;
         }
         files.check(log.stored(), below)?;
+        // A crash may have interrupted or undone their removal, and an idle log would keep them forever.
+        if LogFiles::unreferenced(log.stored(), &names)
+            .next()
+            .is_some()
+        {
+            self.leftovers.logs.insert(at);
+        }
         let limits = self.defaults.of(&self.metadata, at).segments();
         files.mend(log.stored(), below, &names, limits.index_interval)?;
         if let Some(repaired) = files.repair_txn_indexes(log.stored(), below)? {

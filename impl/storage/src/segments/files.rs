@@ -95,12 +95,22 @@ impl<'a> LogFiles<'a> {
         self.disk.rename(&self.path(from), &self.path(to))
     }
 
-    /// Removes the broker's own files that the log does not reference, except those to `keep`.
+    /// The broker's own files among `names` that the log does not reference.
+    pub(crate) fn unreferenced<'n>(
+        log: &StoredLog,
+        names: &'n BTreeSet<String>,
+    ) -> impl Iterator<Item = &'n String> + use<'n> {
+        let referenced: HashSet<String> = log.names().into_iter().collect();
+        names
+            .iter()
+            .filter(move |it| is_ours(it) && !referenced.contains(*it))
+    }
+
+    /// Removes the unreferenced files, except those to `keep`.
     pub(crate) fn tidy(&self, log: &StoredLog, keep: &[String]) -> io::Result<()> {
-        let names: HashSet<String> = log.names().into_iter().collect();
-        for name in self.names()? {
-            if is_ours(&name) && !names.contains(&name) && !keep.contains(&name) {
-                self.disk.remove(&self.path(&name))?;
+        for name in Self::unreferenced(log, &self.names()?) {
+            if !keep.contains(name) {
+                self.disk.remove(&self.path(name))?;
             }
         }
         Ok(())

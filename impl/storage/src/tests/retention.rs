@@ -178,3 +178,26 @@ fn timestamp_lookup_finds_the_first_matching_batch() {
     assert_eq!(find(-5).unwrap().base_offset().get(), 0);
     assert_eq!(find(11), None);
 }
+
+#[test]
+fn segments_whose_removal_a_crash_prevented_are_removed_without_another_write() {
+    let (disk, now) = (SimDisk::new(1), Timestamp::from_millis(0));
+    let mut storage = stored(&disk, &[]);
+    let before = disk.files();
+    let (at, offset) = (at(0), Offset::new(4));
+    let deletion = Entry::Metadata(Metadata::LogStart { at, offset });
+    storage.journal.append(deletion);
+    write(&mut storage).unwrap();
+    storage.background.checkpoint(now).unwrap();
+    drop(storage);
+    let exists = |path: &String| disk.files().iter().any(|it| it.0 == *path);
+    let segments = before.into_iter().map(|it| it.0);
+    let removed = Vec::from_iter(segments.filter(|it| it.starts_with("topics/") && !exists(it)));
+    assert!(removed.iter().any(|it| it.ends_with(".log")));
+    for path in &removed {
+        crate::Disk::create(&disk, path).unwrap();
+    }
+    let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
+    storage.background.checkpoint(now).unwrap();
+    assert_eq!(removed.iter().find(|it| exists(it)), None);
+}
