@@ -1,5 +1,5 @@
-//! Runs `conform --profile mutation` up to the first divergence, for each mutant of the state machines (docs/results/mutation-testing.md). The
-//! random walks come first, because they kill most mutants within a second.
+//! Runs `conform --profile mutation` up to the first divergence. The random walks come first, because they find most
+//! defects within a second.
 
 use fencepost_conformance::suite::{self, run_all_in_process};
 use fencepost_lockstep::{MUTATION, Options, run_case, walk_large_scenarios};

@@ -17,7 +17,7 @@ use fencepost_conformance::journal_replay::{replay, replay_cluster};
 use fencepost_conformance::suite::{self, InProcessRun, loopback::Tamper};
 use fencepost_lockstep::{self as lockstep, GroupCase};
 use fencepost_simulation::{SharedObserver, cluster, single};
-use fencepost_spec::scenario;
+use fencepost_spec::scenario::{self, Profile};
 use rustix::process::{Resource, Rlimit, setrlimit};
 
 #[global_allocator]
@@ -28,8 +28,10 @@ const MAX_DATA_BYTES: u64 = 6 << 30;
 /// The number of checks into which the sampled scenarios of `conform` are split.
 const SAMPLE_SHARDS: usize = 16;
 const CASES_PER_CHECK: usize = 6;
-/// As in `conform`.
+/// `conform` replays at least this many paths of each scenario.
 const REPLAYED_PATHS: u64 = 100;
+/// Default `conform` leaves these out.
+const NIGHTLY_REPLICAS: [&str; 2] = ["replicas-log", "replicas-tombstone"];
 
 struct Check {
     name: String,
@@ -140,19 +142,37 @@ fn lockstep_searches() -> impl Iterator<Item = Check> {
             failure(&lockstep::run_case(entry, case.rules, options))
         })
     });
-    groups.chain(protocol)
+    let replicas = fencepost_spec::replicas::CATALOGUE
+        .iter()
+        .filter(|it| it.profile == Profile::Default && !NIGHTLY_REPLICAS.contains(&it.name));
+    let replicas = replicas.flat_map(|entry| {
+        entry.runs.iter().map(move |&(rules, _)| {
+            let name = format!("conform {} --rules {}", entry.name, rules.name());
+            let options = lockstep::Options::default();
+            check(name, 120, move || {
+                failure(&lockstep::run_replicas_case(entry, rules, options))
+            })
+        })
+    });
+    groups.chain(protocol).chain(replicas)
 }
 
 fn replays() -> Vec<Check> {
     let mut checks = Vec::new();
-    for entry in fencepost_spec::journal::catalogue::CATALOGUE {
+    for entry in fencepost_spec::journal::catalogue::CATALOGUE
+        .iter()
+        .filter(|it| it.profile == Profile::Default)
+    {
         for &(rules, _) in entry.runs {
             let name = format!("conform {} --rules {}", entry.name, rules.name());
             let run = move || replay(entry, rules, REPLAYED_PATHS).divergence;
             checks.push(check(name, 15, run));
         }
     }
-    for entry in fencepost_spec::cluster::CATALOGUE {
+    for entry in fencepost_spec::cluster::CATALOGUE
+        .iter()
+        .filter(|it| it.profile == Profile::Default)
+    {
         for &(rules, _) in entry.runs {
             let name = format!("conform {} --rules {}", entry.name, rules.name());
             let run = move || replay_cluster(entry, rules, REPLAYED_PATHS).divergence;
@@ -169,10 +189,10 @@ fn checks(includes_suite: bool) -> Vec<Check> {
         .chain(seeds(3, 0..10))
         // Listing the cases takes longer than most seeds do.
         .chain(includes_suite.then(wire_suite).into_iter().flatten())
+        .chain(lockstep_walks())
         .chain(seeds(1, 100..1000))
         .chain(seeds(3, 10..100))
         .chain(seeds(5, 0..20))
-        .chain(lockstep_walks())
         .chain(replays())
         .chain(lockstep_searches())
         .collect()
