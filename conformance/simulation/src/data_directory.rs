@@ -86,7 +86,9 @@ pub(crate) fn check(disk: &SimDisk, reference: &Reference, limits: Limits) -> Ve
     for topic in reference.live() {
         for (partition, log) in topic.logs.iter().enumerate() {
             let directory = format!("topics/{}-{partition}", topic.id);
-            let names = directories.remove(directory.as_str()).unwrap_or_default();
+            let mut names = directories.remove(directory.as_str()).unwrap_or_default();
+            // The cleaner may still be replacing segments.
+            names.retain(|it| limits.compacts_at_once || !it.ends_with(".log.deleted"));
             let stored = StoredLog {
                 topic,
                 log,
