@@ -33,7 +33,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Like [`Self::may_commit`], but a member behind the assignment epoch must also hold the partitions.
+    /// Like [`Self::may_commit`], but a member behind the group epoch must also hold the partitions.
     ///
     /// A member that releases one partition and must then revoke another keeps its epoch, while the first partition moves on.
     /// Kafka accepts its offset, and so commits a record's output twice. One heartbeat later Kafka rejects the same request, so
@@ -46,7 +46,7 @@ impl ConsumerGroup {
     ) -> Result<(), ErrorCode> {
         self.may_commit(member, offsets, topics)?;
         let known = self.members.get(&member.member_id);
-        match known.filter(|it| it.current.epoch < self.assignment.epoch) {
+        match known.filter(|it| it.current.epoch < self.epoch()) {
             Some(lagging) if !has_held(lagging, lagging.current.epoch, offsets, topics) => {
                 Err(ErrorCode::IllegalGeneration)
             }
