@@ -35,7 +35,7 @@ enum Relation {
 }
 
 /// The indexes of the `count` most important steps, in order. Within a relation, steps nearer to the result or an origin come first.
-/// Origins may double the count, and the [evidence](super::evidence) is added to it.
+/// Origins may double the count, and the steps of `evidence` are added to it.
 pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usize> {
     let steps = 0..run.steps.len();
     let graph = CausalGraph::of(run);
