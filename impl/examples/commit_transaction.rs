@@ -9,9 +9,9 @@
 use std::collections::VecDeque;
 
 use fencepost::coordinator::{
-    AddPartitionsToTxn, AddPartitionsToTxnForm, Answer, AppendOutcome, Authorization, Claim,
-    Config, Coordinator, Correlation, Effect, EndTxn, InitProducerId, Input, Leadership,
-    MarkerOutcome, PartitionAccess, ProducerIdBlock, Request,
+    AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, Authorization, Claim, Config,
+    Coordinator, Correlation, Effect, EndTxn, InitProducerId, Input, Leadership, MarkerOutcome,
+    PartitionAccess, ProducerIdBlock, Request, Response,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::{
@@ -38,7 +38,7 @@ fn main() {
         authorization: Authorization::Allowed,
         two_phase_commit_authorization: Authorization::Allowed,
     });
-    let Some(Answer::InitProducerId(Ok(initialized))) = call("InitProducerId", init) else {
+    let Some(Response::InitProducerId(Ok(initialized))) = call("InitProducerId", init) else {
         panic!("InitProducerId was rejected");
     };
     let claim = Claim {
@@ -63,7 +63,7 @@ fn main() {
         result: TransactionResult::Commit,
         authorization: Authorization::Allowed,
     });
-    let Some(Answer::EndTxn(Ok(Some(next)))) = call("EndTxn", commit) else {
+    let Some(Response::EndTxn(Ok(Some(next)))) = call("EndTxn", commit) else {
         panic!("EndTxn was rejected");
     };
     // KIP-890: the next transaction has a new epoch, which fences late requests of this one.
@@ -99,7 +99,7 @@ fn elected_coordinator() -> Coordinator {
 }
 
 /// A host in which every write succeeds at once. Returns the response to the client, if there is one.
-fn run(coordinator: &mut Coordinator, input: Input) -> Option<Answer> {
+fn run(coordinator: &mut Coordinator, input: Input) -> Option<Response> {
     let mut inputs = VecDeque::from([input]);
     let mut response = None;
     while let Some(input) = inputs.pop_front() {

@@ -4,9 +4,9 @@
 use super::rows::{Row, print};
 use crate::args::Bench;
 use fencepost::coordinator::{
-    AddPartitionsToTxn, AddPartitionsToTxnForm, Answer, AppendOutcome, Authorization, Claim,
-    Config, Coordinator, Correlation, Effect, Effects, EndTxn, InitProducerId, Input, Leadership,
-    MarkerOutcome, PartitionAccess, ProducerIdBlock, Request,
+    AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, Authorization, Claim, Config,
+    Coordinator, Correlation, Effect, Effects, EndTxn, InitProducerId, Input, Leadership,
+    MarkerOutcome, PartitionAccess, ProducerIdBlock, Request, Response,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::*;
@@ -257,18 +257,18 @@ impl Fixture {
     }
 
     /// Records the producer ID and epoch from a response.
-    fn on_response(&mut self, id: usize, answer: &Answer) -> Result<(), Failure> {
+    fn on_response(&mut self, id: usize, answer: &Response) -> Result<(), Failure> {
         let producer = match answer {
-            Answer::InitProducerId(Ok(initialised)) => initialised.producer,
-            Answer::EndTxn(Ok(Some(producer))) => *producer,
-            Answer::AddPartitionsToTxn(Ok(_))
-            | Answer::InitProducerId(Err(ErrorCode::CoordinatorLoadInProgress)) => return Ok(()),
-            Answer::InitProducerId(Err(_))
-            | Answer::EndTxn(_)
-            | Answer::AddPartitionsToTxn(Err(_))
-            | Answer::AddOffsetsToTxn(_)
-            | Answer::DescribeTransactions(_)
-            | Answer::ListTransactions(_) => {
+            Response::InitProducerId(Ok(initialised)) => initialised.producer,
+            Response::EndTxn(Ok(Some(producer))) => *producer,
+            Response::AddPartitionsToTxn(Ok(_))
+            | Response::InitProducerId(Err(ErrorCode::CoordinatorLoadInProgress)) => return Ok(()),
+            Response::InitProducerId(Err(_))
+            | Response::EndTxn(_)
+            | Response::AddPartitionsToTxn(Err(_))
+            | Response::AddOffsetsToTxn(_)
+            | Response::DescribeTransactions(_)
+            | Response::ListTransactions(_) => {
                 return Err(unexpected("the coordinator rejected a request"));
             }
         };

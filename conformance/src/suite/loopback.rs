@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use fencepost::coordinator::Config;
 use fencepost::types::TransactionVersion;
-pub use fencepost_broker::node::{Blocks, Order, Rights, Tamper};
+pub use fencepost_broker::node::{Blocks, FaultCommand, Order, Rights, Tamper};
 use fencepost_broker::node::{Node, NodeConfig, Unwatched, Watch};
 use fencepost_broker::server::{Server, ServerConfig};
 
@@ -113,11 +113,11 @@ impl Loopback {
         self.server.coordinator()(does)
     }
 
-    /// Applies an order and waits for it to complete.
+    /// Applies a command and waits for it to complete.
     ///
     /// # Errors
     /// If the broker's thread has ended.
-    pub fn operate(&self, order: Order) -> io::Result<()> {
-        self.server.operate(order)
+    pub fn operate(&self, command: FaultCommand) -> io::Result<()> {
+        self.server.operate(command)
     }
 }

@@ -12,7 +12,7 @@ use fencepost_harness::Serve;
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
 use fencepost_wire::{Connection, ErrorCode, TopicSpec, WireError};
 
-use crate::suite::loopback::{Loopback, LoopbackConfig, Order};
+use crate::suite::loopback::{FaultCommand, Loopback, LoopbackConfig};
 
 /// The cluster's topology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -185,7 +185,7 @@ impl ManagedBroker {
         self.configuration
     }
 
-    /// Whether it is the in-process broker, which accepts every [`Order`].
+    /// Whether it is the in-process broker, which accepts every [`FaultCommand`].
     #[must_use]
     pub const fn takes_orders(&self) -> bool {
         matches!(self.server, Server::Loopback(_))
@@ -224,10 +224,10 @@ impl ManagedBroker {
                 Ok(())
             }
             (Server::Loopback(loopback), Configuration::ReplicatedLog) => {
-                loopback.operate(Order::HoldLog)
+                loopback.operate(FaultCommand::HoldLog)
             }
             (Server::Loopback(loopback), Configuration::TwoBrokers) => {
-                loopback.operate(Order::HoldMarkers)
+                loopback.operate(FaultCommand::HoldMarkers)
             }
             (Server::Loopback(_), Configuration::OneNode) | (Server::Serve(_), _) => Ok(()),
         }
@@ -240,7 +240,7 @@ impl ManagedBroker {
     pub fn let_go(&self) -> io::Result<()> {
         match &self.server {
             Server::Kafka(server) => locked(server).resume(HALTED),
-            Server::Loopback(loopback) => loopback.operate(Order::LetGo),
+            Server::Loopback(loopback) => loopback.operate(FaultCommand::LetGo),
             Server::Serve(_) => Ok(()),
         }
     }
@@ -261,7 +261,7 @@ impl ManagedBroker {
                 server.restart(1)
             }
             Server::Loopback(loopback) => loopback
-                .operate(Order::Restart { gently })
+                .operate(FaultCommand::Restart { gently })
                 .map_err(|error| StartError::Failed(error.to_string())),
             Server::Serve(serve) => {
                 let mut serve = locked(serve);
@@ -282,7 +282,7 @@ impl ManagedBroker {
         match &self.server {
             Server::Kafka(_) => return Ok(false),
             Server::Loopback(loopback) => loopback.coordinate(does)?,
-            Server::Serve(serve) => locked(serve).order(match does {
+            Server::Serve(serve) => locked(serve).command(match does {
                 true => "coordinator back",
                 false => "coordinator away",
             })?,
@@ -301,14 +301,14 @@ impl ManagedBroker {
         }
     }
 
-    /// Applies an order to the in-process broker. Returns false for another process.
+    /// Applies a command to the in-process broker. Returns false for another process.
     ///
     /// # Errors
     /// If its thread has ended.
-    pub fn operate(&self, order: Order) -> io::Result<bool> {
+    pub fn operate(&self, command: FaultCommand) -> io::Result<bool> {
         match &self.server {
             Server::Kafka(_) | Server::Serve(_) => Ok(false),
-            Server::Loopback(loopback) => loopback.operate(order).map(|()| true),
+            Server::Loopback(loopback) => loopback.operate(command).map(|()| true),
         }
     }
 }

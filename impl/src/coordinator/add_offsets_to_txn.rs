@@ -6,7 +6,7 @@
 use super::add_partitions_to_txn::Addition;
 use super::effect::{Effect, Effects, ErrorForm, Then};
 use super::requests::{AddOffsetsToTxn, Authorization, Correlation};
-use super::responses::Answer;
+use super::responses::Response;
 use super::{Coordinator, partition_for};
 use crate::error_code::ErrorCode;
 use crate::types::{Timestamp, TopicPartition, TransactionVersion};
@@ -27,9 +27,9 @@ impl Coordinator {
         let answer = match self.add_offsets(to, request, form, now, effects) {
             Ok(None) => return,
             Ok(Some(())) => Ok(()),
-            Err(error) => Err(form.tell(error)),
+            Err(error) => Err(form.for_client(error)),
         };
-        effects.push(Effect::Reply(to, Answer::AddOffsetsToTxn(answer)));
+        effects.push(Effect::Reply(to, Response::AddOffsetsToTxn(answer)));
     }
 
     fn add_offsets(

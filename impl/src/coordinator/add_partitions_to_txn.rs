@@ -6,7 +6,7 @@
 
 use super::Coordinator;
 use super::decision::{
-    Asked, Guard, current_epoch, known, no_pending_transition, require, same_producer_id,
+    Guard, GuardInput, current_epoch, known, no_pending_transition, require, same_producer_id,
     valid_transactional_id,
 };
 use super::effect::{Effect, Effects, ErrorForm, Then};
@@ -14,7 +14,7 @@ use super::led_partition::Write;
 use super::requests::{
     AddPartitionsToTxn, AddPartitionsToTxnForm, Authorization, Claim, Correlation, PartitionAccess,
 };
-use super::responses::Answer;
+use super::responses::Response;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::TransactionMetadata;
 use crate::error_code::ErrorCode;
@@ -32,7 +32,7 @@ pub(super) const ADD_GUARDS: [Guard; 4] = [
 pub(super) const VERIFY_GUARDS: [Guard; 2] = [same_producer_id, current_epoch];
 
 /// KIP-939: the epoch issued to end a prepared transaction cannot write to it.
-fn not_taken_over(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+fn not_taken_over(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     let stored = asked.slot.current();
     let promised = stored.is_kept()
         && asked.claim.producer_id == Some(stored.client_producer_id())
@@ -138,7 +138,7 @@ impl AddPartitionsToTxnForm {
     }
 
     /// Whether the error is top-level rather than per partition.
-    fn is_told_as_a_whole(self, error: ErrorCode) -> bool {
+    fn is_top_level(self, error: ErrorCode) -> bool {
         let not_judged =
             error == ErrorCode::UnsupportedVersion || error == ErrorCode::UnknownServerError;
         match self {
@@ -165,7 +165,7 @@ impl Coordinator {
         effects: &mut Effects,
     ) {
         if let Some(answer) = refused_outside(&request) {
-            return effects.push(Effect::Reply(to, Answer::AddPartitionsToTxn(answer)));
+            return effects.push(Effect::Reply(to, Response::AddPartitionsToTxn(answer)));
         }
         let form = request.form.error_form();
         let partitions: Vec<TopicPartition> = request
@@ -194,10 +194,10 @@ impl Coordinator {
         let answer = match answer {
             Ok(None) => return,
             Ok(Some(outcomes)) => Ok(outcomes),
-            Err(error) if request.form.is_told_as_a_whole(error) => Err(error),
-            Err(error) => Ok(all(&partitions, form.tell(error))),
+            Err(error) if request.form.is_top_level(error) => Err(error),
+            Err(error) => Ok(all(&partitions, form.for_client(error))),
         };
-        effects.push(Effect::Reply(to, Answer::AddPartitionsToTxn(answer)));
+        effects.push(Effect::Reply(to, Response::AddPartitionsToTxn(answer)));
     }
 
     /// Adds partitions. Returns `Some` if they are already in the transaction, or `None` if `then` follows an append.
@@ -218,7 +218,7 @@ impl Coordinator {
         let level = self.transaction_version;
         let led = self.owner_mut(id)?;
         let slot = known(led.get(id))?;
-        let asked = Asked { slot, claim };
+        let asked = GuardInput { slot, claim };
         ADD_GUARDS.iter().try_for_each(|guard| guard(&asked))?;
         let stored = slot.current().clone();
         let all_in = partitions
@@ -243,7 +243,7 @@ impl Coordinator {
     ) -> Result<Vec<(TopicPartition, ErrorCode)>, ErrorCode> {
         valid_transactional_id(id)?;
         let slot = known(self.owner(id)?.get(id))?;
-        let asked = Asked { slot, claim };
+        let asked = GuardInput { slot, claim };
         VERIFY_GUARDS.iter().try_for_each(|guard| guard(&asked))?;
         let stored = slot.current();
         let row = |partition: &TopicPartition| {

@@ -3,7 +3,7 @@
 use super::effect::{AppendTicket, Effect, Effects, Then};
 use super::input::AppendOutcome;
 use super::led_partition::LedPartition;
-use super::responses::Answer;
+use super::responses::Response;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Slot, Stage, TransactionMetadata};
 use super::{Coordinator, markers};
@@ -143,28 +143,34 @@ fn answer(then: &Then, done: Result<(), ErrorCode>, effects: &mut Effects) {
     let (to, answer) = match then {
         Then::AnswerInitProducerId(to, form, producer) => (
             to,
-            Answer::InitProducerId(done.map(|()| *producer).map_err(|error| form.tell(error))),
+            Response::InitProducerId(
+                done.map(|()| *producer)
+                    .map_err(|error| form.for_client(error)),
+            ),
         ),
         // KIP-98: the client retries, and then gets its own epoch.
         Then::AnswerFencedInitProducerId(to, form) => {
             let error = done.err().unwrap_or(ErrorCode::ConcurrentTransactions);
-            (to, Answer::InitProducerId(Err(form.tell(error))))
+            (to, Response::InitProducerId(Err(form.for_client(error))))
         }
         Then::AnswerAddPartitionsToTxn(to, form, partitions) => {
-            let error = done.map_or_else(|error| form.tell(error), |()| ErrorCode::None);
+            let error = done.map_or_else(|error| form.for_client(error), |()| ErrorCode::None);
             let outcomes = partitions
                 .iter()
                 .map(|partition| (partition.clone(), error))
                 .collect();
-            (to, Answer::AddPartitionsToTxn(Ok(outcomes)))
+            (to, Response::AddPartitionsToTxn(Ok(outcomes)))
         }
         Then::AnswerAddOffsetsToTxn(to, form) => (
             to,
-            Answer::AddOffsetsToTxn(done.map_err(|error| form.tell(error))),
+            Response::AddOffsetsToTxn(done.map_err(|error| form.for_client(error))),
         ),
         Then::AnswerEndTxn(to, form, producer) => (
             to,
-            Answer::EndTxn(done.map(|()| *producer).map_err(|error| form.tell(error))),
+            Response::EndTxn(
+                done.map(|()| *producer)
+                    .map_err(|error| form.for_client(error)),
+            ),
         ),
         Then::AbortTimedOut | Then::Complete => return,
     };

@@ -12,13 +12,13 @@ pub(super) fn require(holds: bool, error: ErrorCode) -> Result<(), ErrorCode> {
 
 /// A request's producer ID and epoch, with the stored metadata.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Asked<'a> {
+pub(super) struct GuardInput<'a> {
     pub(super) slot: &'a Slot,
     pub(super) claim: Claim,
 }
 
 /// One precondition. In a list of guards, the first that fails determines the error.
-pub(super) type Guard = fn(&Asked<'_>) -> Result<(), ErrorCode>;
+pub(super) type Guard = fn(&GuardInput<'_>) -> Result<(), ErrorCode>;
 
 /// The ID is non-empty and fits in a record key.
 pub(super) fn valid_transactional_id(id: &TransactionalId) -> Result<(), ErrorCode> {
@@ -35,7 +35,7 @@ pub(super) fn known(slot: Option<&Slot>) -> Result<&Slot, ErrorCode> {
 }
 
 /// No transition is pending.
-pub(super) fn no_pending_transition(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+pub(super) fn no_pending_transition(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     require(
         asked.slot.pending().is_none(),
         ErrorCode::ConcurrentTransactions,
@@ -43,7 +43,7 @@ pub(super) fn no_pending_transition(asked: &Asked<'_>) -> Result<(), ErrorCode> 
 }
 
 /// The producer ID is the one in use.
-pub(super) fn same_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+pub(super) fn same_producer_id(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     let stored = asked.slot.current().producer_id;
     require(
         asked.claim.producer_id == Some(stored),
@@ -52,7 +52,7 @@ pub(super) fn same_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
 }
 
 /// The epoch is the one in use: neither older nor newer.
-pub(super) fn current_epoch(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+pub(super) fn current_epoch(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     let stored = asked.slot.current().producer_epoch;
     require(
         asked.claim.producer_epoch == stored,

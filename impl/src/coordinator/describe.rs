@@ -7,7 +7,7 @@ use super::decision::valid_transactional_id;
 use super::effect::{Effect, Effects};
 use super::ownership::Ownership;
 use super::requests::{Authorization, Correlation, DescribeTransactions, ListTransactions};
-use super::responses::{Answer, TransactionDescription, TransactionListing};
+use super::responses::{Response, TransactionDescription, TransactionListing};
 use super::transaction_metadata::TransactionMetadata;
 use crate::error_code::ErrorCode;
 use crate::types::Timestamp;
@@ -40,7 +40,7 @@ impl Coordinator {
     ) {
         effects.push(Effect::Reply(
             to,
-            Answer::DescribeTransactions(self.describe(request)),
+            Response::DescribeTransactions(self.describe(request)),
         ));
     }
 
@@ -78,7 +78,7 @@ impl Coordinator {
     ) {
         effects.push(Effect::Reply(
             to,
-            Answer::ListTransactions(self.list(request, now)),
+            Response::ListTransactions(self.list(request, now)),
         ));
     }
 

@@ -1,7 +1,7 @@
 //! The coordinator's effects, which the caller starts in order.
 
 use super::requests::Correlation;
-use super::responses::{Answer, InitializedProducer};
+use super::responses::{InitializedProducer, Response};
 use super::txn_log::LogRecord;
 use crate::error_code::ErrorCode;
 use crate::records::RecordError;
@@ -35,7 +35,7 @@ pub enum Effect {
         partitions: Vec<TopicPartition>,
     },
     /// Send a response.
-    Reply(Correlation, Answer),
+    Reply(Correlation, Response),
     /// Request a block of producer IDs from the controller.
     AllocateProducerIds,
     /// A partition of the log was loaded and is served from now on.
@@ -143,7 +143,7 @@ impl ErrorForm {
     }
 
     /// Maps an error to one that the client supports.
-    pub(super) fn tell(self, error: ErrorCode) -> ErrorCode {
+    pub(super) fn for_client(self, error: ErrorCode) -> ErrorCode {
         match self {
             Self::InvalidProducerEpoch if error == ErrorCode::ProducerFenced => {
                 ErrorCode::InvalidProducerEpoch

@@ -8,7 +8,7 @@ use super::effect::{Effect, Effects, ErrorForm, Then};
 use super::kept_transaction::identity_after_clients;
 use super::led_partition::Write;
 use super::requests::{Authorization, Correlation, EndTxn};
-use super::responses::Answer;
+use super::responses::Response;
 use super::state_transitions::TransactionState;
 use super::{Coordinator, end_txn_tv1, end_txn_tv2, led_mut, markers};
 use crate::error_code::ErrorCode;
@@ -27,17 +27,17 @@ impl Coordinator {
         effects: &mut Effects,
     ) {
         let form = ErrorForm::since(2, request.version);
-        let judged = if request.version >= FIRST_TV2_VERSION {
+        let decided = if request.version >= FIRST_TV2_VERSION {
             self.end_txn_tv2(to, request, now, effects)
         } else {
             self.end_txn_tv1(to, request, now, effects)
         };
-        let answer = match judged {
+        let response = match decided {
             Ok(Ended::Appending) => return,
-            Ok(Ended::Before(producer)) => Ok(producer),
-            Err(error) => Err(form.tell(error)),
+            Ok(Ended::Retry(producer)) => Ok(producer),
+            Err(error) => Err(form.for_client(error)),
         };
-        effects.push(Effect::Reply(to, Answer::EndTxn(answer)));
+        effects.push(Effect::Reply(to, Response::EndTxn(response)));
     }
 
     fn end_txn_tv1(
@@ -48,14 +48,14 @@ impl Coordinator {
         effects: &mut Effects,
     ) -> Result<Ended, ErrorCode> {
         let id = &request.transactional_id;
-        received(request)?;
+        validate(request)?;
         let level = self.transaction_version;
         let led = self.owner_mut(id)?;
         let slot = known(led.get(id))?;
         let stored = slot.current().clone();
-        let next = match end_txn_tv1::judge(slot, request.claim, request.result)? {
+        let next = match end_txn_tv1::decide(slot, request.claim, request.result)? {
             end_txn_tv1::Row::Begin(state) => end_txn_tv1::prepared(&stored, state, now),
-            end_txn_tv1::Row::AlreadyDone => return Ok(Ended::Before(None)),
+            end_txn_tv1::Row::AlreadyDone => return Ok(Ended::Retry(None)),
             end_txn_tv1::Row::Refuse(error) => return Err(error),
         };
         let then = Then::AnswerEndTxn(to, ErrorForm::since(2, request.version), None);
@@ -71,13 +71,13 @@ impl Coordinator {
         effects: &mut Effects,
     ) -> Result<Ended, ErrorCode> {
         let id = &request.transactional_id;
-        received(request)?;
+        validate(request)?;
         let slot = known(self.owner(id)?.get(id))?;
         let stored = slot.current().clone();
-        let (state, start) = match end_txn_tv2::judge(slot, request.claim, request.result)? {
+        let (state, start) = match end_txn_tv2::decide(slot, request.claim, request.result)? {
             end_txn_tv2::Row::Begin(state) => (state, stored.start_timestamp),
             end_txn_tv2::Row::EmptyAbort => (TransactionState::PrepareAbort, Some(now)),
-            end_txn_tv2::Row::AlreadyDone => return Ok(Ended::Before(stored.producer())),
+            end_txn_tv2::Row::AlreadyDone => return Ok(Ended::Retry(stored.producer())),
             end_txn_tv2::Row::Refuse(error) => return Err(error),
         };
         let next_identity = identity_after_clients(&stored, &mut self.producer_ids, now, effects)?;
@@ -118,8 +118,8 @@ impl Coordinator {
             ErrorCode::InvalidTxnState,
         )?;
         // A resumed prepared transaction (KIP-939) has issued an epoch that only TV2 can continue from.
-        let raises = self.transaction_version.supports_epoch_bump() || stored.is_kept();
-        let (from, next) = if raises {
+        let bumps_epoch = self.transaction_version.supports_epoch_bump() || stored.is_kept();
+        let (from, next) = if bumps_epoch {
             // The abort's own bump fences the producer (KAFKA-19367). At the last epoch it needs a new producer ID (KAFKA-20090).
             let next_identity =
                 identity_after_clients(&stored, &mut self.producer_ids, now, effects)?;
@@ -156,10 +156,10 @@ enum Ended {
     /// Its response waits for an append.
     Appending,
     /// A retry, with the producer ID and epoch if its version returns them.
-    Before(Option<ProducerIdAndEpoch>),
+    Retry(Option<ProducerIdAndEpoch>),
 }
 
-fn received(request: &EndTxn) -> Result<(), ErrorCode> {
+fn validate(request: &EndTxn) -> Result<(), ErrorCode> {
     require(
         request.authorization == Authorization::Allowed,
         ErrorCode::TransactionalIdAuthorizationFailed,

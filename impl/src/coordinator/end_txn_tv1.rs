@@ -3,7 +3,7 @@
 //! Source: KIP-98.
 
 use super::decision::{
-    Asked, Guard, current_epoch, no_pending_transition, require, same_producer_id,
+    Guard, GuardInput, current_epoch, no_pending_transition, require, same_producer_id,
 };
 use super::requests::Claim;
 use super::state_transitions::TransactionState;
@@ -20,7 +20,7 @@ pub(super) const GUARDS: [Guard; 4] = [
 ];
 
 /// KIP-939: a resumed prepared transaction ends with its newly issued epoch, which needs version 5.
-fn not_kept(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+fn not_kept(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     require(!asked.slot.current().is_kept(), ErrorCode::InvalidTxnState)
 }
 
@@ -58,12 +58,12 @@ pub(super) fn row(state: TransactionState, result: TransactionResult) -> Row {
 }
 
 /// Guards, then the table.
-pub(super) fn judge(
+pub(super) fn decide(
     slot: &Slot,
     claim: Claim,
     result: TransactionResult,
 ) -> Result<Row, ErrorCode> {
-    let asked = Asked { slot, claim };
+    let asked = GuardInput { slot, claim };
     GUARDS.iter().try_for_each(|guard| guard(&asked))?;
     Ok(row(slot.current().state, result))
 }

@@ -3,7 +3,7 @@
 //! Source: KIP-890; KAFKA-18464 and KAFKA-18660 (a pending transition is checked first), KIP-939 (requests are checked
 //! against the last epoch issued to a client).
 
-use super::decision::{Asked, Guard, is_next_epoch, no_pending_transition, raised, require};
+use super::decision::{Guard, GuardInput, is_next_epoch, no_pending_transition, raised, require};
 use super::requests::Claim;
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Slot, TransactionMetadata};
@@ -22,7 +22,7 @@ pub(super) enum Attempt {
 /// In order of precedence.
 pub(super) const GUARDS: [Guard; 3] = [no_pending_transition, same_producer_id, valid_epoch];
 
-fn same_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+fn same_producer_id(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     let same = asked.claim.producer_id == Some(asked.slot.current().client_producer_id());
     require(
         same || asked.retry_after_overflow(),
@@ -30,7 +30,7 @@ fn same_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     )
 }
 
-fn valid_epoch(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+fn valid_epoch(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     let (asked_for, stored) = (
         asked.claim.producer_epoch,
         asked.slot.current().client_producer_epoch(),
@@ -51,7 +51,7 @@ fn valid_epoch(asked: &Asked<'_>) -> Result<(), ErrorCode> {
     require(valid, ErrorCode::ProducerFenced)
 }
 
-impl Asked<'_> {
+impl GuardInput<'_> {
     /// The producer ID has rotated, and the request has the last epoch of the previous one.
     fn retry_after_overflow(&self) -> bool {
         let stored = self.slot.current();
@@ -140,12 +140,12 @@ pub(super) fn row(state: TransactionState, result: TransactionResult, attempt: A
 }
 
 /// Guards, then the table.
-pub(super) fn judge(
+pub(super) fn decide(
     slot: &Slot,
     claim: Claim,
     result: TransactionResult,
 ) -> Result<Row, ErrorCode> {
-    let asked = Asked { slot, claim };
+    let asked = GuardInput { slot, claim };
     GUARDS.iter().try_for_each(|guard| guard(&asked))?;
     Ok(row(slot.current().state, result, asked.attempt()))
 }

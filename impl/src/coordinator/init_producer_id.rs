@@ -6,13 +6,13 @@
 use std::sync::Arc;
 
 use super::decision::{
-    Asked, Guard, no_pending_transition, raised, require, valid_transactional_id,
+    Guard, GuardInput, no_pending_transition, raised, require, valid_transactional_id,
 };
 use super::effect::{Effect, Effects, ErrorForm, Then};
 use super::led_partition::Write;
 use super::partition_set::PartitionSet;
 use super::requests::{Authorization, Claim, Correlation, InitProducerId};
-use super::responses::{Answer, InitializedProducer};
+use super::responses::{InitializedProducer, Response};
 use super::state_transitions::TransactionState;
 use super::transaction_metadata::{TransactionMetadata, TransactionTimeout};
 use super::{Config, Coordinator};
@@ -130,7 +130,7 @@ pub(super) const GUARDS: [Guard; 2] = [no_pending_transition, expected_producer_
 
 /// Unless the transactional ID is new, the expected producer ID must be the current one, or the previous one at its last
 /// epoch, because the producer may have missed the rotation.
-fn expected_producer_id(asked: &Asked<'_>) -> Result<(), ErrorCode> {
+fn expected_producer_id(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
     let stored = asked.slot.current();
     let Some(expected) = asked.claim.producer_id else {
         return Ok(());
@@ -247,7 +247,7 @@ impl Coordinator {
         if let Err(error) = refused {
             effects.push(Effect::Reply(
                 to,
-                Answer::InitProducerId(Err(form.tell(error))),
+                Response::InitProducerId(Err(form.for_client(error))),
             ));
         }
     }
@@ -277,7 +277,7 @@ impl Coordinator {
             producer,
             ongoing: None,
         };
-        effects.push(Effect::Reply(to, Answer::InitProducerId(Ok(answer))));
+        effects.push(Effect::Reply(to, Response::InitProducerId(Ok(answer))));
         Ok(())
     }
 
@@ -309,7 +309,7 @@ impl Coordinator {
             producer_id: request.expected_producer_id,
             producer_epoch: request.expected_producer_epoch,
         };
-        let asked = Asked { slot, claim };
+        let asked = GuardInput { slot, claim };
         GUARDS.iter().try_for_each(|guard| guard(&asked))?;
         let stored = slot.current().clone();
         match init_row(stored.state, request.keep_prepared_txn) {

@@ -51,7 +51,9 @@ pub use requests::{
     AddOffsetsToTxn, AddPartitionsToTxn, AddPartitionsToTxnForm, Authorization, Claim, Correlation,
     DescribeTransactions, EndTxn, InitProducerId, ListTransactions, PartitionAccess, Request,
 };
-pub use responses::{Answer, InitializedProducer, TransactionDescription, TransactionListing};
+/// The released name of [`Response`].
+pub use responses::Response as Answer;
+pub use responses::{InitializedProducer, Response, TransactionDescription, TransactionListing};
 pub use state_transitions::TransactionState;
 pub use transaction_metadata::{Pending, Slot, Stage, TransactionMetadata, TransactionTimeout};
 pub use txn_log::LogRecord;

@@ -10,7 +10,7 @@ use crate::types::{
 
 /// The response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Answer {
+pub enum Response {
     /// To InitProducerId.
     InitProducerId(Result<InitializedProducer, ErrorCode>),
     /// To AddPartitionsToTxn: an outcome for each requested partition, in that order ([`ErrorCode::None`] for success), or

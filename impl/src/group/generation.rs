@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::gathering::Gathering;
+use super::initial_delay::InitialDelay;
 use crate::error_code::ErrorCode;
 use crate::types::{GenerationId, GroupInstanceId, MemberId, Offset, RequestId, Timestamp};
 
@@ -107,7 +107,7 @@ pub struct Group {
     /// Pending members, which have an ID but have not joined with it, and their deadlines.
     pub(super) pending: BTreeMap<MemberId, Timestamp>,
     /// The initial rebalance delay, while it runs.
-    pub(super) gathering: Option<Gathering>,
+    pub(super) initial_delay: Option<InitialDelay>,
     /// Members of this generation that have not sent SyncGroup yet.
     pub(super) unsynced: BTreeSet<MemberId>,
     /// The deadline for outstanding JoinGroup or SyncGroup requests.
@@ -221,10 +221,10 @@ impl Group {
     /// Shifts all deadlines.
     pub(super) fn put_off(&mut self, by_ms: i64) {
         let sessions = self.members.values_mut().map(|it| &mut it.session_deadline);
-        let gathering = self.gathering.as_mut().map(Gathering::until_mut);
+        let initial_delay = self.initial_delay.as_mut().map(InitialDelay::until_mut);
         for deadline in sessions
             .chain(self.pending.values_mut())
-            .chain(gathering)
+            .chain(initial_delay)
             .chain(&mut self.rebalance_deadline)
         {
             *deadline = deadline.plus_millis(by_ms);

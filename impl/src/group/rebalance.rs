@@ -1,7 +1,7 @@
 //! The join phase of a rebalance, and protocol selection.
 
-use super::gathering::Gathering;
 use super::generation::{Group, GroupPhase, Member};
+use super::initial_delay::InitialDelay;
 use super::turn::Turn;
 use super::{Answer, GroupConfig};
 use crate::error_code::ErrorCode;
@@ -27,11 +27,11 @@ impl Group {
             GroupPhase::PreparingRebalance => false,
             GroupPhase::Empty => {
                 let longest = self.longest_rebalance_ms();
-                self.gathering = Some(Gathering::begin(delay_ms, longest, now));
+                self.initial_delay = Some(InitialDelay::begin(delay_ms, longest, now));
                 true
             }
             GroupPhase::CompletingRebalance | GroupPhase::Stable => {
-                self.gathering = None;
+                self.initial_delay = None;
                 true
             }
         };
@@ -53,12 +53,12 @@ impl Group {
             .is_some_and(|deadline| now >= deadline);
         let all_here =
             self.pending.is_empty() && self.members.values().all(|member| member.joining.is_some());
-        let ends = match &mut self.gathering {
-            Some(gathering) => {
+        let ends = match &mut self.initial_delay {
+            Some(initial_delay) => {
                 if cause == Cause::MemberAdded && !begins {
-                    gathering.add_member();
+                    initial_delay.add_member();
                 }
-                gathering.is_over(delay_ms, now) || (cause == Cause::MemberLeft && all_here)
+                initial_delay.is_over(delay_ms, now) || (cause == Cause::MemberLeft && all_here)
             }
             None => is_late || all_here,
         };
@@ -86,7 +86,7 @@ impl Group {
             self.rebalance_deadline = Some(now.plus_millis(self.longest_rebalance_ms()));
             return Turn::default();
         }
-        self.gathering = None;
+        self.initial_delay = None;
         let next = self
             .generation
             .map_or(1, |it| it.get().wrapping_add(1).max(1));

@@ -195,7 +195,7 @@ impl Background {
     /// so all later checkpoints fail and the process must restart.
     #[must_use]
     pub fn is_in_doubt(&self) -> bool {
-        self.logs.doubt.is_there()
+        self.logs.sync_failure.has_occurred()
     }
 
     pub(crate) fn store_or_make_room(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
@@ -377,7 +377,7 @@ impl Background {
             }
         }
         if let Some(bulk) = bulk {
-            self.logs.doubt.unless_done(bulk.sync())?;
+            self.logs.sync_failure.record(bulk.sync())?;
         }
         Ok((changed, lagging))
     }
@@ -428,7 +428,9 @@ impl Background {
     pub(crate) fn save(&mut self, changed: &Changed) -> io::Result<()> {
         let disk = self.logs.disk.as_ref();
         if !changed.is_empty() {
-            self.logs.doubt.unless_done(disk.sync_dir(segments::DIR))?;
+            self.logs
+                .sync_failure
+                .record(disk.sync_dir(segments::DIR))?;
         }
         let log = |(at, log): (PartitionId, SharedLog)| {
             let new = changed.get(&at).cloned();
@@ -440,7 +442,7 @@ impl Background {
             partitions: self.logs.all().into_iter().map(log).collect(),
         };
         checkpoint.write(disk)?;
-        self.logs.doubt.unless_done(Checkpoint::take_name(disk))?;
+        self.logs.sync_failure.record(Checkpoint::take_name(disk))?;
         *write(&self.logs.checkpointed) = checkpoint.journal.applied;
         self.saved = Some(self.journal);
         Ok(())

@@ -288,7 +288,7 @@ impl Background {
                     .delay_files(self.logs.files(it.at).mark_deleted(&it.new), due);
             }
             let swapped = self.logs.files(it.at).swap(&it.new);
-            log.install_compacted(self.logs.doubt.unless_done(swapped)?);
+            log.install_compacted(self.logs.sync_failure.record(swapped)?);
             // Published before any reader sees the new files.
             self.logs
                 .emptied

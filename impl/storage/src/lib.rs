@@ -78,7 +78,6 @@ mod codec;
 pub mod compression;
 mod directory;
 mod disk;
-mod doubt;
 mod emptied;
 mod error;
 mod failure;
@@ -97,6 +96,7 @@ mod partition_log;
 mod random;
 mod reader;
 mod recovery;
+mod sync_failure;
 // Public for `fencepost-cluster` only, and not covered by the compatibility promise.
 #[doc(hidden)]
 pub mod replica;

@@ -8,7 +8,6 @@ use fencepost::types::Offset;
 use uuid::Uuid;
 
 use crate::disk::{Disk, Lock};
-use crate::doubt::Doubt;
 use crate::emptied::Emptied;
 use crate::findings::Findings;
 use crate::journal::{Backlog, Entry, Position};
@@ -16,6 +15,7 @@ use crate::metadata::{Metadata, PartitionId};
 use crate::options::Options;
 use crate::partition_log::PartitionLog;
 use crate::segments::{LogFiles, StoredLog};
+use crate::sync_failure::SyncFailure;
 
 pub(crate) type SharedLog = Arc<RwLock<PartitionLog>>;
 
@@ -23,7 +23,7 @@ pub(crate) type SharedLog = Arc<RwLock<PartitionLog>>;
 pub(crate) struct Logs {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) backlog: Arc<Backlog>,
-    pub(crate) doubt: Doubt,
+    pub(crate) sync_failure: SyncFailure,
     pub(crate) findings: Findings,
     /// The first corruption that made a read fail.
     pub(crate) corruption: OnceLock<String>,
@@ -65,7 +65,7 @@ impl Logs {
         Self {
             disk,
             backlog: Arc::new(Backlog::new(options.journal_file_bytes)),
-            doubt: Doubt::default(),
+            sync_failure: SyncFailure::default(),
             findings: Findings::default(),
             corruption: OnceLock::new(),
             emptied: Emptied::default(),
@@ -80,7 +80,7 @@ impl Logs {
     pub(crate) fn files(&self, at: PartitionId) -> LogFiles<'_> {
         LogFiles::new(
             self.disk.as_ref(),
-            &self.doubt,
+            &self.sync_failure,
             &self.findings,
             at,
             self.producer_expiration_ms,

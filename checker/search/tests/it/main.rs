@@ -5,6 +5,6 @@ mod graph;
 mod known_answers;
 mod liveness;
 mod modes;
+mod reachability;
 mod storage;
 mod traps;
-mod ways;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use fencepost::client::Api;
 use fencepost::error_code::ErrorCode;
-use fencepost_broker::testing::Refusal;
+use fencepost_broker::testing::InjectedError;
 use fencepost_conformance::recording::Sent;
 
 use crate::context::Context;
@@ -293,12 +293,12 @@ fn reject(
 ) -> Result<Fired> {
     let (api, code) = error.expect("the plan has only steps with such an error");
     let instance = request.instance;
-    let mut refusal = Refusal::next(api, code);
+    let mut injected = InjectedError::next(api, code);
     // Our own writes to the input topic must not use it up.
     if let Some(batch) = batch(&request, fault) {
-        refusal = refusal.at(&batch.at.0, batch.at.1);
+        injected = injected.at(&batch.at.0, batch.at.1);
     }
-    session.cluster.control.refuse(refusal)?;
+    session.cluster.control.refuse(injected)?;
     if let Some(response) = exchange(session, request)? {
         response.forward();
     }

@@ -7,8 +7,8 @@ use crate::map::{
     coordinator_response, marker_outcome, read_log_record, spec_transactional_id, spec_version,
 };
 use fencepost::coordinator::{
-    Answer, AppendOutcome, AppendTicket, Config, Coordinator, Effect, Effects, Input, LogRecord,
-    MarkerOutcome, MarkerTicket, Ownership, ProducerIdBlock, Request, Slot, Stage, Then,
+    AppendOutcome, AppendTicket, Config, Coordinator, Effect, Effects, Input, LogRecord,
+    MarkerOutcome, MarkerTicket, Ownership, ProducerIdBlock, Request, Response, Slot, Stage, Then,
 };
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::types::Timestamp;
@@ -113,7 +113,7 @@ impl Broker {
         let mut effects = self.core.step(Input::Request(token.pack()?, request), now);
         // The model rejects keepPreparedTxn under TV1 with INVALID_REQUEST.
         if matches!(message, Message::InitProducerId(it) if it.keep_prepared_txn)
-            && let [Effect::Reply(_, Answer::InitProducerId(Err(error)))] = &mut effects[..]
+            && let [Effect::Reply(_, Response::InitProducerId(Err(error)))] = &mut effects[..]
             && *error == ImplError::UnsupportedVersion
         {
             *error = ImplError::InvalidRequest;
@@ -388,7 +388,7 @@ impl Broker {
         let input = Input::Request(token.pack()?, request);
         let effects = self.core.clone().step(input, self.now());
         match effects.as_slice() {
-            [Effect::Reply(_, Answer::InitProducerId(Ok(answer)))] => {
+            [Effect::Reply(_, Response::InitProducerId(Ok(answer)))] => {
                 Ok(map::spec_producer_id(answer.producer.producer_id)?)
             }
             _ => Err(Difference::effect("coordinator", effects)),
@@ -450,7 +450,7 @@ fn is_fence(ticket: &AppendTicket) -> bool {
 
 fn is_retriable_answer(effect: &Effect) -> bool {
     match effect {
-        Effect::Reply(_, Answer::InitProducerId(Err(error))) => {
+        Effect::Reply(_, Response::InitProducerId(Err(error))) => {
             map::spec_error(*error).is_ok_and(ErrorCode::is_retriable)
         }
         Effect::Reply(..)

@@ -5,7 +5,8 @@ use super::request_shapes::Shapes;
 use super::{Broker, Difference, expect_ignored};
 use crate::map::{self, Clock};
 use fencepost::coordinator::{
-    Answer, AppendOutcome, AppendTicket, Effect, Input, MarkerOutcome, MarkerTicket, Request, Stage,
+    AppendOutcome, AppendTicket, Effect, Input, MarkerOutcome, MarkerTicket, Request, Response,
+    Stage,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::{
@@ -244,14 +245,14 @@ fn earlier_append(ticket: &AppendTicket) -> Option<AppendTicket> {
 
 fn is_error_response(effect: &Effect) -> bool {
     match effect {
-        Effect::Reply(_, Answer::AddPartitionsToTxn(Ok(results))) => {
+        Effect::Reply(_, Response::AddPartitionsToTxn(Ok(results))) => {
             results.iter().all(|(_, error)| *error != ErrorCode::None)
         }
         Effect::Reply(
             _,
-            Answer::InitProducerId(Err(_))
-            | Answer::AddOffsetsToTxn(Err(_))
-            | Answer::EndTxn(Err(_)),
+            Response::InitProducerId(Err(_))
+            | Response::AddOffsetsToTxn(Err(_))
+            | Response::EndTxn(Err(_)),
         ) => true,
         _ => false,
     }

@@ -4,8 +4,8 @@
 
 use super::Difference;
 use fencepost::coordinator::{
-    AddPartitionsToTxn, AddPartitionsToTxnForm, Answer, AppendOutcome, Coordinator, Correlation,
-    Effect, Input, MarkerOutcome, MarkerTicket, PartitionAccess, Request,
+    AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, Coordinator, Correlation, Effect,
+    Input, MarkerOutcome, MarkerTicket, PartitionAccess, Request, Response,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::{Timestamp, TopicPartition};
@@ -49,9 +49,9 @@ impl Shapes<'_> {
                 ..request.clone()
             }))
         };
-        let by_partition = |(core, responses): (_, Vec<Answer>)| {
+        let by_partition = |(core, responses): (_, Vec<Response>)| {
             let results = responses.into_iter().flat_map(|response| match response {
-                Answer::AddPartitionsToTxn(Ok(results)) => {
+                Response::AddPartitionsToTxn(Ok(results)) => {
                     Vec::from_iter(results.into_iter().map(|it| format!("{it:?}")))
                 }
                 other => vec![format!("{other:?}")],
@@ -89,7 +89,7 @@ impl Shapes<'_> {
     }
 
     /// The coordinator and its responses after these inputs. Every append succeeds before the next input.
-    fn run(self, inputs: impl IntoIterator<Item = Input>) -> (Coordinator, Vec<Answer>) {
+    fn run(self, inputs: impl IntoIterator<Item = Input>) -> (Coordinator, Vec<Response>) {
         let (mut core, mut responses) = (self.core.clone(), Vec::new());
         let mut inputs = VecDeque::from_iter(inputs);
         while let Some(input) = inputs.pop_front() {
@@ -138,12 +138,14 @@ fn other_versions(request: &Request) -> Vec<(Request, bool)> {
     (0..=6).filter_map(at).collect()
 }
 
-fn before_producer_fenced(response: &mut Answer) {
+fn before_producer_fenced(response: &mut Response) {
     let errors = match response {
-        Answer::InitProducerId(Err(error))
-        | Answer::AddOffsetsToTxn(Err(error))
-        | Answer::EndTxn(Err(error)) => vec![error],
-        Answer::AddPartitionsToTxn(Ok(results)) => results.iter_mut().map(|it| &mut it.1).collect(),
+        Response::InitProducerId(Err(error))
+        | Response::AddOffsetsToTxn(Err(error))
+        | Response::EndTxn(Err(error)) => vec![error],
+        Response::AddPartitionsToTxn(Ok(results)) => {
+            results.iter_mut().map(|it| &mut it.1).collect()
+        }
         _ => Vec::new(),
     };
     for error in errors {

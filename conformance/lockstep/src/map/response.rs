@@ -15,7 +15,7 @@ use fencepost_spec::types::{CoordinatorEpoch, Generation, Identity, PartitionInd
 pub fn coordinator_response(
     topics: Topics,
     token: CoordinatorToken,
-    answer: &c::Answer,
+    answer: &c::Response,
     epoch: CoordinatorEpoch,
 ) -> Result<Message, Unmapped> {
     let verdict = verdict(topics, token, answer)?;
@@ -63,20 +63,20 @@ impl Verdict {
 fn verdict(
     topics: Topics,
     token: CoordinatorToken,
-    answer: &c::Answer,
+    answer: &c::Response,
 ) -> Result<Verdict, Unmapped> {
     match answer {
-        c::Answer::InitProducerId(Ok(producer)) => Ok(Verdict {
+        c::Response::InitProducerId(Ok(producer)) => Ok(Verdict {
             error: ErrorCode::None,
             identity: Some(spec_identity(producer.producer)?),
             ongoing: producer.ongoing.map(spec_identity).transpose()?,
         }),
-        c::Answer::EndTxn(Ok(producer)) => Ok(Verdict {
+        c::Response::EndTxn(Ok(producer)) => Ok(Verdict {
             error: ErrorCode::None,
             identity: producer.map(spec_identity).transpose()?,
             ongoing: None,
         }),
-        c::Answer::AddPartitionsToTxn(Ok(outcomes)) => match outcomes.as_slice() {
+        c::Response::AddPartitionsToTxn(Ok(outcomes)) => match outcomes.as_slice() {
             [(partition, error)] => {
                 if let CoordinatorToken::Leader {
                     partition: asked, ..
@@ -89,12 +89,12 @@ fn verdict(
             }
             _ => Err(Unmapped::new("outcomes", outcomes)),
         },
-        c::Answer::AddOffsetsToTxn(Ok(())) => Verdict::of(ImplError::None),
-        c::Answer::InitProducerId(Err(error))
-        | c::Answer::EndTxn(Err(error))
-        | c::Answer::AddPartitionsToTxn(Err(error))
-        | c::Answer::AddOffsetsToTxn(Err(error)) => Verdict::of(*error),
-        c::Answer::DescribeTransactions(_) | c::Answer::ListTransactions(_) => {
+        c::Response::AddOffsetsToTxn(Ok(())) => Verdict::of(ImplError::None),
+        c::Response::InitProducerId(Err(error))
+        | c::Response::EndTxn(Err(error))
+        | c::Response::AddPartitionsToTxn(Err(error))
+        | c::Response::AddOffsetsToTxn(Err(error)) => Verdict::of(*error),
+        c::Response::DescribeTransactions(_) | c::Response::ListTransactions(_) => {
             Err(Unmapped::new("answer", answer))
         }
     }

@@ -4,7 +4,7 @@ use fencepost_wire::Router;
 
 use super::outcome::{Outcome, Stop};
 use crate::oracle::{Held, Oracle};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::managed_broker::{Configuration, ManagedBroker};
 
 /// Controls a broker that the suite started, and remembers what [`Self::heal`] must undo.
@@ -56,7 +56,7 @@ impl Faults {
     }
 
     /// Applies a command to the in-process broker. On any other broker the case is skipped.
-    pub(crate) fn apply(&self, command: Order) -> Outcome {
+    pub(crate) fn apply(&self, command: FaultCommand) -> Outcome {
         let done = self.broker.as_ref().map(|broker| broker.operate(command));
         match done.transpose().map_err(Stop::broker_control)? {
             Some(true) => Ok(()),

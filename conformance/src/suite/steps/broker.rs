@@ -7,7 +7,7 @@ use fencepost_wire::{CoordinatorKey, timed_out};
 use super::setup;
 use crate::oracle::{Elapsed, Held};
 use crate::suite::context::{Outcome, Stop, TRANSIENT, TestContext};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::managed_broker::Configuration;
 
 /// Why the broker reloaded its state.
@@ -65,15 +65,17 @@ pub(crate) fn advance(s: &mut TestContext, elapsed: Elapsed) -> Outcome {
         Elapsed::Week => 7 * 24 * 3600 * SECOND,
     };
     setup::settle(s)?;
-    s.faults
-        .apply(Order::Pass(Duration::from_millis(limit + 10 * SECOND)))?;
+    s.faults.apply(FaultCommand::Pass(Duration::from_millis(
+        limit + 10 * SECOND,
+    )))?;
     s.oracle.pass(elapsed);
     setup::settle(s)
 }
 
 /// The same in milliseconds, leaving the expected effects to the case.
 pub(crate) fn advance_ms(s: &mut TestContext, millis: u64) -> Outcome {
-    s.faults.apply(Order::Pass(Duration::from_millis(millis)))
+    s.faults
+        .apply(FaultCommand::Pass(Duration::from_millis(millis)))
 }
 
 /// Advances the clock by `transaction.abort.timed.out.transaction.cleanup.interval.ms`.
@@ -94,13 +96,13 @@ pub(crate) fn advance_or_sleep_ms(s: &mut TestContext, millis: u64) -> Outcome {
 
 /// Advances the clock by less than any timeout.
 pub(crate) fn advance_half_a_minute(s: &mut TestContext) -> Outcome {
-    s.faults.apply(Order::Pass(Duration::from_secs(30)))
+    s.faults.apply(FaultCommand::Pass(Duration::from_secs(30)))
 }
 
 /// Fails over every partition to a follower.
 pub(crate) fn fail_over(s: &mut TestContext) -> Outcome {
     setup::settle(s)?;
-    s.faults.apply(Order::FailOver)?;
+    s.faults.apply(FaultCommand::FailOver)?;
     s.router.reset();
     s.oracle.restart();
     await_coordinator(s)
@@ -109,7 +111,7 @@ pub(crate) fn fail_over(s: &mut TestContext) -> Outcome {
 /// The broker restarts on a transaction log to which a later version has written.
 pub(crate) fn restart_beside_foreign_records(s: &mut TestContext) -> Outcome {
     setup::settle(s)?;
-    s.faults.apply(Order::ForeignRecords)?;
+    s.faults.apply(FaultCommand::ForeignRecords)?;
     s.router.reset();
     s.oracle.restart();
     await_coordinator(s)
@@ -118,7 +120,7 @@ pub(crate) fn restart_beside_foreign_records(s: &mut TestContext) -> Outcome {
 /// Restarts the coordinator with all IDs and clients at this epoch.
 pub(crate) fn raise_epochs(s: &mut TestContext, epoch: i16) -> Outcome {
     setup::settle(s)?;
-    s.faults.apply(Order::RaiseEpochs(epoch))?;
+    s.faults.apply(FaultCommand::RaiseEpochs(epoch))?;
     s.router.reset();
     s.oracle.raise_epochs(epoch);
     s.producers.set_epochs(epoch);
@@ -133,9 +135,9 @@ pub(crate) fn restarts_at_once(s: &TestContext) -> bool {
 /// Restarts without changing the model's group, for cases without transactions.
 pub(crate) fn restart_for_members(s: &mut TestContext, how: RestartKind) -> Outcome {
     s.faults.apply(match how {
-        RestartKind::Killed => Order::Restart { gently: false },
-        RestartKind::Stopped => Order::Restart { gently: true },
-        RestartKind::FailedOver => Order::FailOver,
+        RestartKind::Killed => FaultCommand::Restart { gently: false },
+        RestartKind::Stopped => FaultCommand::Restart { gently: true },
+        RestartKind::FailedOver => FaultCommand::FailOver,
     })
 }
 

@@ -7,14 +7,14 @@ use fencepost_wire::CoordinatorKey;
 use super::{broker, setup};
 use crate::oracle::Held;
 use crate::suite::context::{Outcome, TestContext};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 
 /// The timeout for completion. The broker retries every 100 ms.
 const COMPLETE_WITHIN: Duration = Duration::from_secs(2);
 
 /// Blocks our broker's markers.
 pub(crate) fn block(s: &mut TestContext) -> Outcome {
-    s.faults.apply(Order::HoldMarkers)?;
+    s.faults.apply(FaultCommand::HoldMarkers)?;
     s.oracle.hold(Held::Markers);
     s.faults.set_markers_blocked(true);
     Ok(())
@@ -22,7 +22,7 @@ pub(crate) fn block(s: &mut TestContext) -> Outcome {
 
 /// Releases them.
 pub(crate) fn release(s: &mut TestContext) -> Outcome {
-    s.faults.apply(Order::LetGo)?;
+    s.faults.apply(FaultCommand::LetGo)?;
     markers_resumed(s);
     Ok(())
 }

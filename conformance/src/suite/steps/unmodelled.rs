@@ -8,7 +8,7 @@ use fencepost_wire::{
 
 use crate::suite::context::format::pair;
 use crate::suite::context::{Outcome, Stop, TestContext};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 
 /// The positions of the batch fields that are corrupted here.
 const ATTRIBUTES: usize = 21;
@@ -105,7 +105,7 @@ pub(crate) fn produce_corrupt(s: &mut TestContext, damage: Corruption, allowed: 
 
 /// Fails the next batch's append, which must be rejected without effect.
 pub(crate) fn produce_to_a_failing_disk(s: &mut TestContext, sequence: i32) -> Outcome {
-    s.faults.apply(Order::FailWrite)?;
+    s.faults.apply(FaultCommand::FailWrite)?;
     let (id, partition) = (s.producers.id(), s.topics.partition());
     let batch = Batch::transactional(s.wire(s.me()), sequence, "lost");
     let leader = s.router.leader(&partition)?;
@@ -129,7 +129,7 @@ pub(crate) fn txn_offset_commit_to_a_failing_disk(
     version: i16,
     allowed: &str,
 ) -> Outcome {
-    s.faults.apply(Order::FailWrite)?;
+    s.faults.apply(FaultCommand::FailWrite)?;
     let (id, group, producer) = (s.producers.id(), s.group.id(), s.wire(s.me()));
     let commit = TxnOffsetCommit {
         transactional_id: &id,

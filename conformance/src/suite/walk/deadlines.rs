@@ -9,7 +9,7 @@ use fencepost_wire::CoordinatorKey;
 
 use super::pick;
 use crate::suite::context::{Outcome, Stop, TestContext};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{broker, compare, setup};
 
 /// In milliseconds. None elapses within a case's time limit, or exceeds a broker's default maximum.
@@ -37,7 +37,7 @@ pub(super) struct Deadlines {
 impl Deadlines {
     pub(super) fn new(s: &TestContext, controls_clock: bool) -> Result<Self, Stop> {
         if controls_clock {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
         }
         Ok(Self {
             controls_clock,

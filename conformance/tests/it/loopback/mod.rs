@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use crate::neighbour::Neighbour;
 use crate::report::settled;
 use fencepost::types::TransactionVersion;
-use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Order, Tamper};
+use fencepost_conformance::suite::loopback::{FaultCommand, Loopback, LoopbackConfig, Tamper};
 use fencepost_conformance::suite::{
     InProcessRun, Level, MUTATION, Options, Report, Verdict, probed, run, run_in_process,
 };
@@ -71,8 +71,8 @@ fn the_probe_predicts_how_many_cases_run() {
     let every = &[Level::Full, Level::Admin, Level::TwoPhase][..];
     for (two_phase, levels) in [(true, every), (false, &[Level::TwoPhase])] {
         if !two_phase {
-            let order = Order::TwoPhase(false);
-            broker.operate(order).expect("the broker is running");
+            let command = FaultCommand::TwoPhase(false);
+            broker.operate(command).expect("the broker is running");
         }
         let timeout = Options::default().timeout;
         let probed = probed(broker.address(), timeout).expect("a broker");

@@ -19,7 +19,7 @@ use crate::protocol::limits::MAX_RESPONSE_BYTES;
 use crate::protocol::rejection::RequestError;
 use crate::security::authorization::access::{Access, Verdict};
 use crate::security::session::{Endpoint, Session};
-use crate::state::checks::Writes;
+use crate::state::checks::ValidatedProduce;
 use crate::state::config::NodeConfig;
 use crate::state::fetches::Fetch;
 use crate::state::hooks::{Hooks, Rights};
@@ -49,7 +49,7 @@ pub(super) struct RequestContext<'a> {
     /// Already checked against the schema and the size limits.
     pub(super) body: Bytes,
     /// The decoded and validated form of a Produce request.
-    pub(super) writes: Option<Writes>,
+    pub(super) writes: Option<ValidatedProduce>,
     pub(super) now: Timestamp,
     pub(super) hooks: &'a mut dyn Hooks,
     pub(super) operations: Operations<'a>,

@@ -1,6 +1,6 @@
 //! DescribeTransactions (KIP-664).
 
-use fencepost::coordinator::{Answer, DescribeTransactions, Request, TransactionDescription};
+use fencepost::coordinator::{DescribeTransactions, Request, Response, TransactionDescription};
 use fencepost::types::{ProducerEpoch, TransactionalId};
 use kafka_protocol::messages::describe_transactions_response::{TopicData, TransactionState};
 use kafka_protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
@@ -28,7 +28,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
             .zip(outcomes)
             .map(|(id, outcome)| {
                 let state = match outcome {
-                    Outcome::Coordinator(Answer::DescribeTransactions(Ok(found))) => {
+                    Outcome::Coordinator(Response::DescribeTransactions(Ok(found))) => {
                         describe(&access, &found)
                     }
                     rejected => TransactionState::default().with_error_code(rejected.code()),

@@ -1,6 +1,6 @@
 //! EndTxn (KIP-98, KIP-890). The rules are in the coordinator's `end_txn.rs`.
 
-use fencepost::coordinator::{Answer, EndTxn, Request};
+use fencepost::coordinator::{EndTxn, Request, Response};
 use fencepost::types::TransactionalId;
 use kafka_protocol::messages::{EndTxnRequest, EndTxnResponse};
 
@@ -25,7 +25,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     cx.respond_to_one(move |outcome| {
         let mut response = EndTxnResponse::default().with_error_code(outcome.code());
         if version >= 5
-            && let Outcome::Coordinator(Answer::EndTxn(Ok(next))) = outcome
+            && let Outcome::Coordinator(Response::EndTxn(Ok(next))) = outcome
         {
             (response.producer_id, response.producer_epoch) = on_wire(next);
         }

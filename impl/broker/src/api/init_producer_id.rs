@@ -1,7 +1,7 @@
 //! InitProducerId (KIP-98, KIP-360, KIP-939).
 
 use bytes::{BufMut, Bytes, BytesMut};
-use fencepost::coordinator::{Answer, InitProducerId, InitializedProducer, Request};
+use fencepost::coordinator::{InitProducerId, InitializedProducer, Request, Response};
 use fencepost::types::{ProducerEpoch, ProducerId, TransactionalId};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
@@ -44,7 +44,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
     cx.respond_encoded(move |outcomes| {
         let code = outcomes[0].code();
         let initialized = match outcomes[0] {
-            Outcome::Coordinator(Answer::InitProducerId(result)) => result.ok(),
+            Outcome::Coordinator(Response::InitProducerId(result)) => result.ok(),
             _ => None,
         };
         if version == TWO_PHASE_VERSION {

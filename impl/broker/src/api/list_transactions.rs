@@ -1,6 +1,6 @@
 //! ListTransactions (KIP-664, KIP-994, KIP-1152).
 
-use fencepost::coordinator::{Answer, ListTransactions, Request, TransactionState as State};
+use fencepost::coordinator::{ListTransactions, Request, Response, TransactionState as State};
 use fencepost::types::ProducerId;
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
@@ -54,7 +54,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
         let response = ListTransactionsResponse::default()
             .with_error_code(outcome.code())
             .with_unknown_state_filters(unknown);
-        let Outcome::Coordinator(Answer::ListTransactions(Ok(listed))) = outcome else {
+        let Outcome::Coordinator(Response::ListTransactions(Ok(listed))) = outcome else {
             return response;
         };
         let visible = listed

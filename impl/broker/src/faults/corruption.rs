@@ -1,4 +1,4 @@
-//! `Order::ReadDamaged`: corrupt producer snapshots and transaction indexes must be rejected.
+//! `FaultCommand::ReadDamaged`: corrupt producer snapshots and transaction indexes must be rejected.
 
 use bytes::{Bytes, BytesMut};
 use fencepost::partition::{AbortedIndex, ENTRY_LEN, Partition, Snapshot};

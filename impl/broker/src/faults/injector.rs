@@ -7,15 +7,15 @@ use fencepost::partition::{self, Fetched};
 use fencepost::types::{ProducerId, TopicPartition};
 use kafka_protocol::ResponseError;
 
-use super::order::Blocks;
-use super::refusals::Refusals;
+use super::command::Blocks;
+use super::injected_errors::InjectedErrors;
 use crate::compat::Tamper;
 use crate::protocol::rejection::response_error;
 use crate::state::controller::Controller;
 use crate::state::hooks::{Hooks, Rights};
 use crate::state::queue::{Queue, Work};
 
-/// Faults that end with `Order::LetGo` or a restart, and what they have withheld.
+/// Faults that end with `FaultCommand::LetGo` or a restart, and what they have withheld.
 #[derive(Debug, Default)]
 pub(super) struct Held {
     pub(super) log: bool,
@@ -33,7 +33,7 @@ pub(super) struct Held {
 pub(crate) struct Injector {
     tamper: Tamper,
     pub(super) held: Held,
-    pub(super) refusals: Refusals,
+    pub(super) injected_errors: InjectedErrors,
     pub(super) rights: Rights,
     pub(super) is_away: bool,
     /// Appends until one fails, and its error.
@@ -49,7 +49,7 @@ impl Injector {
         Self {
             tamper,
             held: Held::default(),
-            refusals: Refusals::default(),
+            injected_errors: InjectedErrors::default(),
             rights: Rights::ALL,
             is_away: false,
             txn_log_failure: None,
@@ -91,11 +91,11 @@ impl Hooks for Injector {
     }
 
     fn reject(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<ResponseError> {
-        self.refusals.take(api_key, at).map(response_error)
+        self.injected_errors.take(api_key, at).map(response_error)
     }
 
     fn drops_response(&mut self, api_key: i16) -> bool {
-        self.refusals.loses(api_key)
+        self.injected_errors.loses(api_key)
     }
 
     fn fails_append(&mut self) -> bool {

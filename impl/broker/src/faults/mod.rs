@@ -3,11 +3,11 @@
 //! A [`Fault`] either changes the node's state at once or arms the [`Injector`], which the node consults through `state::hooks`.
 
 mod aborted_index;
+pub(crate) mod command;
 mod corruption;
 mod elections;
+pub(crate) mod injected_errors;
 pub(crate) mod injector;
-pub(crate) mod order;
-pub(crate) mod refusals;
 mod restart;
 
 use std::io;
@@ -22,15 +22,15 @@ use crate::state::State;
 use crate::state::leadership::lead_transactions;
 use crate::state::router::Router;
 use crate::state::store::LogChange;
+use command::FaultCommand;
+use injected_errors::InjectedError;
 use injector::Injector;
-use order::Order;
-use refusals::Refusal;
 
 /// Anything that a test can do to a node.
 #[derive(Debug)]
 pub(crate) enum Fault {
-    Order(Order),
-    Refusal(Refusal),
+    Command(FaultCommand),
+    Error(InjectedError),
     /// Whether this broker is the transaction coordinator. While it is not, no broker is.
     Coordinates(bool),
     /// Every open transaction times out. Group members are not affected.
@@ -55,13 +55,13 @@ pub(crate) type Inject = Box<dyn Fn(Fault) -> io::Result<()> + Send + Sync>;
 
 pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
     match fault {
-        Fault::Order(order) => {
+        Fault::Command(command) => {
             elections::check_no_guard_leaks(state);
-            apply(order, state, injector);
+            apply(command, state, injector);
             state.store.notify(LogChange::All);
             state.replicas.topics.checks.set_shift(state.timers.shift);
         }
-        Fault::Refusal(refusal) => injector.refusals.add(refusal),
+        Fault::Error(injected) => injector.injected_errors.add(injected),
         Fault::Coordinates(coordinates) => match (
             std::mem::replace(&mut injector.is_away, !coordinates),
             coordinates,
@@ -78,7 +78,7 @@ pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
             // A caller that has gone away needs no result.
             let _ = result.send(Status {
                 has_data_directory: state.store.reader().is_some(),
-                pending_refusals: injector.refusals.len(),
+                pending_refusals: injector.injected_errors.len(),
                 transaction_version: state.config.transaction_version,
             });
         }
@@ -108,57 +108,57 @@ fn expire_sessions(router: &mut Router<'_>) {
     }
 }
 
-fn apply(order: Order, state: &mut State, injector: &mut Injector) {
-    match order {
-        Order::HoldLog => injector.held.log = true,
-        Order::HoldMarkers => injector.held.markers = true,
-        Order::LetGo => release(state, injector),
-        Order::FailWrite => injector.held.fails_append = true,
-        Order::Grant(rights) => injector.rights = rights,
-        Order::FailLog(after, error) => injector.txn_log_failure = Some((after, error)),
-        Order::FillLog(appends) => injector.txn_log_capacity = Some(appends),
-        Order::ProducerIds(blocks) => injector.held.blocks = blocks,
-        Order::ForeignRecords => {
+fn apply(command: FaultCommand, state: &mut State, injector: &mut Injector) {
+    match command {
+        FaultCommand::HoldLog => injector.held.log = true,
+        FaultCommand::HoldMarkers => injector.held.markers = true,
+        FaultCommand::LetGo => release(state, injector),
+        FaultCommand::FailWrite => injector.held.fails_append = true,
+        FaultCommand::Grant(rights) => injector.rights = rights,
+        FaultCommand::FailLog(after, error) => injector.txn_log_failure = Some((after, error)),
+        FaultCommand::FillLog(appends) => injector.txn_log_capacity = Some(appends),
+        FaultCommand::ProducerIds(blocks) => injector.held.blocks = blocks,
+        FaultCommand::ForeignRecords => {
             restart::write_foreign_records(state);
             injector.foreign_records += 1;
             restart::restart(state, injector, false);
         }
-        Order::RaiseEpochs(epoch) => {
+        FaultCommand::RaiseEpochs(epoch) => {
             restart::raise_epochs(state, epoch);
             restart::restart(state, injector, false);
         }
-        Order::TwoPhase(enabled) => {
+        FaultCommand::TwoPhase(enabled) => {
             state.config.coordinator.two_phase_commit_enable = enabled;
             restart::restart(state, injector, true);
         }
-        Order::Restart { gently } => restart::restart(state, injector, gently),
-        Order::FailOver => {
+        FaultCommand::Restart { gently } => restart::restart(state, injector, gently),
+        FaultCommand::FailOver => {
             restart::replace_coordinator(state, injector);
             lead_transactions(&mut Router::new(state, injector));
             elections::fail_over(state);
         }
-        Order::ReadDamaged => state
+        FaultCommand::ReadDamaged => state
             .replicas
             .topics
             .partitions_mut()
             .for_each(|it| corruption::assert_detected(it)),
-        Order::Lose(batches) => elections::elect_unclean(state, batches),
-        Order::ElectAgain => {
+        FaultCommand::Lose(batches) => elections::elect_unclean(state, batches),
+        FaultCommand::ElectAgain => {
             announce(state, 0, elected);
             elections::repeat_stale_messages(state);
         }
-        Order::ResignLate => announce(state, -1, resigned),
-        Order::Resign => announce(state, 0, resigned),
-        Order::ResignOne(partition) => {
+        FaultCommand::ResignLate => announce(state, -1, resigned),
+        FaultCommand::Resign => announce(state, 0, resigned),
+        FaultCommand::ResignOne(partition) => {
             let epoch = CoordinatorEpoch::new(state.replicas.txn_log.coordinator_epoch);
             state.queue.push(resigned(partition, epoch));
         }
-        Order::Unload => {
+        FaultCommand::Unload => {
             state.replicas.txn_log.coordinator_epoch += 1;
             injector.held.load = true;
             announce(state, 0, elected);
         }
-        Order::LoadLate => {
+        FaultCommand::LoadLate => {
             announce(state, -1, |partition, coordinator_epoch| {
                 Leadership::Replayed {
                     partition,
@@ -173,12 +173,12 @@ fn apply(order: Order, state: &mut State, injector: &mut Injector) {
                 }
             });
         }
-        Order::StopClock => state.timers.shift.stopped = Some(state.timers.clock().now),
-        Order::Pass(time) => {
+        FaultCommand::StopClock => state.timers.shift.stopped = Some(state.timers.clock().now),
+        FaultCommand::Pass(time) => {
             let due = state.timers.skip(time);
             Router::new(state, injector).tick(due);
         }
-        Order::SetBack(time) => {
+        FaultCommand::SetBack(time) => {
             state.timers.shift.passed = state.timers.shift.passed.saturating_sub(time)
         }
     }

@@ -36,10 +36,12 @@ use crate::state::topic_admin::TopicAdmin;
 use crate::state::topology::Brokers;
 use crate::state::{State, data_loss, following, recovery};
 
+/// The released names.
+pub use self::{FaultCommand as Order, InjectedError as Refusal};
 pub use crate::clock::{Clock, timestamp};
 pub use crate::compat::Tamper;
-pub use crate::faults::order::{Blocks, Order};
-pub use crate::faults::refusals::Refusal;
+pub use crate::faults::command::{Blocks, FaultCommand};
+pub use crate::faults::injected_errors::InjectedError;
 pub use crate::state::checks::{Checks, Request, Unchecked};
 pub use crate::state::config::NodeConfig;
 pub use crate::state::connections::{ConnectionId, Outgoing, Reply};
@@ -302,8 +304,8 @@ impl Node {
     }
 
     /// Injects a fault.
-    pub fn operate(&mut self, order: Order, clock: Clock) -> Vec<Outgoing> {
-        contiguous(self.inject(Fault::Order(order), clock))
+    pub fn operate(&mut self, command: FaultCommand, clock: Clock) -> Vec<Outgoing> {
+        contiguous(self.inject(Fault::Command(command), clock))
     }
 
     /// Moves the transaction coordinator away from this broker, or back.
@@ -312,8 +314,8 @@ impl Node {
     }
 
     /// Rejects future requests, or drops their responses.
-    pub fn refuse(&mut self, refusal: Refusal) {
-        faults::inject(Fault::Refusal(refusal), &mut self.state, &mut self.injector);
+    pub fn refuse(&mut self, injected: InjectedError) {
+        faults::inject(Fault::Error(injected), &mut self.state, &mut self.injector);
     }
 
     pub(crate) fn inject(&mut self, fault: Fault, clock: Clock) -> Vec<Output> {

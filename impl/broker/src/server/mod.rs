@@ -42,7 +42,7 @@ use tracing::info;
 use crate::faults::Fault;
 use crate::maintenance::Schedule;
 use crate::metrics::{self, Metrics, Page};
-use crate::node::{Clock, Node, Order, Refusal};
+use crate::node::{Clock, FaultCommand, InjectedError, Node};
 pub(crate) use accept::Listeners;
 use checking::Checking;
 use connection::Limits;
@@ -295,16 +295,16 @@ impl Server {
     ///
     /// # Errors
     /// The node has stopped.
-    pub fn operate(&self, order: Order) -> io::Result<()> {
-        self.call(|done| Message::Inject(Fault::Order(order), done))
+    pub fn operate(&self, command: FaultCommand) -> io::Result<()> {
+        self.call(|done| Message::Inject(Fault::Command(command), done))
     }
 
     /// Rejects future requests, or drops their responses.
     ///
     /// # Errors
     /// The node has stopped.
-    pub fn refuse(&self, refusal: Refusal) -> io::Result<()> {
-        self.call(|done| Message::Inject(Fault::Refusal(refusal), done))
+    pub fn refuse(&self, injected: InjectedError) -> io::Result<()> {
+        self.call(|done| Message::Inject(Fault::Error(injected), done))
     }
 
     /// A function that moves the transaction coordinator away (`false`) or back. It fails if the node has stopped.

@@ -40,7 +40,7 @@ const MAX_RECORD_ERRORS: usize = 10_000;
 pub struct Request {
     pub(crate) frame: Bytes,
     /// Present for a Produce request whose records have been validated.
-    pub(crate) writes: Option<Writes>,
+    pub(crate) writes: Option<ValidatedProduce>,
     pub(crate) session: Arc<Session>,
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn transaction_of(request: &ProduceRequest) -> Option<Resource<'_>> {
 
 /// A Produce request and the result of its validation.
 #[derive(Debug)]
-pub(crate) struct Writes {
+pub(crate) struct ValidatedProduce {
     pub(crate) request: ProduceRequest,
     /// For each topic, the ID whose rules were applied. `None` for an unknown topic.
     pub(crate) topics: Vec<Option<Uuid>>,
@@ -203,7 +203,12 @@ impl Checks {
         rules.any(|(.., (_, compression))| compression.rules.codec.is_some())
     }
 
-    fn writes(&self, request: ProduceRequest, access: &Access, mut validator: Validator) -> Writes {
+    fn writes(
+        &self,
+        request: ProduceRequest,
+        access: &Access,
+        mut validator: Validator,
+    ) -> ValidatedProduce {
         let (version, mut denied_at) = (access.authorizer().version(), None);
         let may_transact = transaction_of(&request).is_none_or(|it| access.allows(it));
         let (mut topics, mut records) = (Vec::new(), Vec::new());
@@ -224,7 +229,7 @@ impl Checks {
                 records.push(rules.map(|rules| validator.validate(given, &rules)));
             }
         }
-        Writes {
+        ValidatedProduce {
             request,
             topics,
             records,
@@ -233,7 +238,7 @@ impl Checks {
     }
 
     /// Whether a batch that was not validated may have become authorized since.
-    pub(crate) fn has_stale_denial(&self, writes: &Writes) -> bool {
+    pub(crate) fn has_stale_denial(&self, writes: &ValidatedProduce) -> bool {
         writes
             .denied_at
             .is_some_and(|it| it != self.read().authorizer.version())

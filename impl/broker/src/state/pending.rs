@@ -18,7 +18,7 @@ use crate::protocol::rejection::{ApiError, RequestError};
 /// The result of one operation.
 #[derive(Debug)]
 pub(crate) enum Outcome {
-    Coordinator(coordinator::Answer),
+    Coordinator(coordinator::Response),
     Group(group::Response),
     Produced(Produced),
     Offset(FoundOffset),
@@ -59,7 +59,7 @@ impl Outcome {
     pub(crate) fn partition_codes(&self, count: usize) -> Vec<i16> {
         use group::Answer::{OffsetCommit, TxnOffsetCommit};
         match self {
-            Self::Coordinator(coordinator::Answer::AddPartitionsToTxn(Ok(results))) => {
+            Self::Coordinator(coordinator::Response::AddPartitionsToTxn(Ok(results))) => {
                 results.iter().map(|(_, error)| error.code()).collect()
             }
             Self::Group(group::Response::Classic(
@@ -91,15 +91,15 @@ impl From<Result<(), CommandError>> for Outcome {
     }
 }
 
-fn coordinator_error(answer: &coordinator::Answer) -> Option<ErrorCode> {
-    use coordinator::Answer;
-    match answer {
-        Answer::InitProducerId(result) => result.err(),
-        Answer::AddPartitionsToTxn(result) => result.as_ref().err().copied(),
-        Answer::AddOffsetsToTxn(result) => result.err(),
-        Answer::EndTxn(result) => result.err(),
-        Answer::DescribeTransactions(result) => result.as_ref().err().copied(),
-        Answer::ListTransactions(result) => result.as_ref().err().copied(),
+fn coordinator_error(response: &coordinator::Response) -> Option<ErrorCode> {
+    use coordinator::Response;
+    match response {
+        Response::InitProducerId(result) => result.err(),
+        Response::AddPartitionsToTxn(result) => result.as_ref().err().copied(),
+        Response::AddOffsetsToTxn(result) => result.err(),
+        Response::EndTxn(result) => result.err(),
+        Response::DescribeTransactions(result) => result.as_ref().err().copied(),
+        Response::ListTransactions(result) => result.as_ref().err().copied(),
     }
 }
 

@@ -9,7 +9,7 @@ use fencepost_storage::{Config, PartitionId};
 use kafka_protocol::ResponseError;
 use uuid::Uuid;
 
-use super::checks::{Checks, Writes};
+use super::checks::{Checks, ValidatedProduce};
 use crate::protocol::compression::CompressionConfig;
 use crate::protocol::limits::config_bytes;
 use crate::settings::topic::record_rules;
@@ -337,7 +337,7 @@ impl Topics {
     }
 
     /// Whether each topic of a Produce request is still the one whose rules validated its records, and its denials still apply.
-    pub(crate) fn are_as_checked(&self, writes: &Writes) -> bool {
+    pub(crate) fn are_as_checked(&self, writes: &ValidatedProduce) -> bool {
         !self.checks.has_stale_denial(writes)
             && writes
                 .request

@@ -13,7 +13,7 @@ use super::producer::Producer;
 use super::reader::{self, Record};
 use crate::broker::Broker;
 use crate::faults::{Fault, Inject, Status};
-use crate::node::{Order, Refusal};
+use crate::node::{FaultCommand, InjectedError};
 use crate::protocol::producer::topic_name;
 
 /// Injects faults into a broker, and reads and writes its topics over a plaintext connection.
@@ -75,8 +75,8 @@ impl Control {
     }
 
     /// Rejects future requests, or drops their responses.
-    pub fn refuse(&self, refusal: Refusal) -> Result<(), Error> {
-        self.inject(Fault::Refusal(refusal))
+    pub fn refuse(&self, injected: InjectedError) -> Result<(), Error> {
+        self.inject(Fault::Error(injected))
     }
 
     /// The number of injected rejections that remain. A test checks for 0 to know that its faults have fired.
@@ -92,7 +92,7 @@ impl Control {
     /// The transaction coordinator resigns and reloads its log. Without a data directory, every partition fails over too.
     pub fn move_coordinator(&self) -> Result<(), Error> {
         if !self.status()?.has_data_directory {
-            return self.operate(Order::FailOver);
+            return self.operate(FaultCommand::FailOver);
         }
         self.set_coordinator_available(false)?;
         self.set_coordinator_available(true)
@@ -114,12 +114,12 @@ impl Control {
     }
 
     /// Injects any other fault. Simulated restarts and elections fail on a broker with a data directory.
-    pub fn operate(&self, order: Order) -> Result<(), Error> {
-        if order.bypasses_journal() && self.status()?.has_data_directory {
+    pub fn operate(&self, command: FaultCommand) -> Result<(), Error> {
+        if command.bypasses_journal() && self.status()?.has_data_directory {
             let message = "this order needs a broker without a data directory (--in-memory)";
             return Err(io::Error::new(io::ErrorKind::Unsupported, message).into());
         }
-        self.inject(Fault::Order(order))
+        self.inject(Fault::Command(command))
     }
 
     fn status(&self) -> Result<Status, Error> {

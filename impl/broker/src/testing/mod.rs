@@ -55,8 +55,8 @@ use std::time::Duration;
 
 use fencepost::types::IsolationLevel;
 
+pub use crate::node::{FaultCommand, InjectedError, Order, Refusal};
 use crate::node::{Node, NodeConfig, Unwatched};
-pub use crate::node::{Order, Refusal};
 use crate::server::{Server, ServerConfig};
 pub use connection::Error;
 pub use control::Control;
@@ -161,15 +161,15 @@ impl TestBroker {
     /// # Errors
     /// If the broker has stopped.
     pub fn refuse_next(&self, api: Api, code: ErrorCode) -> Result<(), Error> {
-        self.refuse(Refusal::next(api, code))
+        self.refuse(InjectedError::next(api, code))
     }
 
     /// Rejects requests as specified.
     ///
     /// # Errors
     /// If the broker has stopped.
-    pub fn refuse(&self, refusal: Refusal) -> Result<(), Error> {
-        Ok(self.server.refuse(refusal)?)
+    pub fn refuse(&self, injected: InjectedError) -> Result<(), Error> {
+        Ok(self.server.refuse(injected)?)
     }
 
     /// Applies the next request of this API, then closes the connection without a response.
@@ -177,7 +177,7 @@ impl TestBroker {
     /// # Errors
     /// If the broker has stopped.
     pub fn lose_next_answer(&self, api: Api) -> Result<(), Error> {
-        self.refuse(Refusal::lost_answer(api))
+        self.refuse(InjectedError::lost_answer(api))
     }
 
     /// Makes the transaction coordinator unavailable until [`Self::coordinator_back`].
@@ -201,7 +201,7 @@ impl TestBroker {
     /// # Errors
     /// If the broker has stopped.
     pub fn pass(&self, time: Duration) -> Result<(), Error> {
-        self.operate(Order::Pass(time))
+        self.operate(FaultCommand::Pass(time))
     }
 
     /// Fails over the coordinator, which reloads its log. Connections with pending requests are closed.
@@ -209,15 +209,15 @@ impl TestBroker {
     /// # Errors
     /// If the broker has stopped.
     pub fn move_coordinator(&self) -> Result<(), Error> {
-        self.operate(Order::FailOver)
+        self.operate(FaultCommand::FailOver)
     }
 
     /// Injects any other fault.
     ///
     /// # Errors
     /// If the broker has stopped.
-    pub fn operate(&self, order: Order) -> Result<(), Error> {
-        Ok(self.server.operate(order)?)
+    pub fn operate(&self, command: FaultCommand) -> Result<(), Error> {
+        Ok(self.server.operate(command)?)
     }
 }
 
@@ -320,7 +320,7 @@ mod tests {
         broker.create_topic("t", 2)?;
         let mut producer = broker.producer("id")?;
         producer.begin()?;
-        let away = Refusal::next(Api::Produce, ErrorCode::NotLeaderOrFollower);
+        let away = InjectedError::next(Api::Produce, ErrorCode::NotLeaderOrFollower);
         broker.refuse(away.at("t", 1).times(3))?;
         producer.send("t", 0, "here")?;
         producer.send("t", 1, "there")?;

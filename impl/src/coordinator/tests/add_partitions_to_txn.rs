@@ -232,7 +232,7 @@ fn verification_is_per_partition_writes_nothing_and_ignores_pending_transitions(
         (p0(), ErrorCode::None),
         (p1(), ErrorCode::TransactionAbortable),
     ];
-    assert_eq!(answer, Answer::AddPartitionsToTxn(Ok(outcomes)));
+    assert_eq!(answer, Response::AddPartitionsToTxn(Ok(outcomes)));
     assert_eq!(fixture.appends.len(), 1);
 }
 
@@ -261,7 +261,7 @@ fn one_failed_partition_gives_the_others_operation_not_attempted() {
     ];
     assert_eq!(
         fixture.answer(Request::AddPartitionsToTxn(request)),
-        Answer::AddPartitionsToTxn(Ok(outcomes))
+        Response::AddPartitionsToTxn(Ok(outcomes))
     );
     assert_eq!(fixture.brief(), (Empty, 7, 1));
 }
@@ -281,7 +281,7 @@ fn authorization_is_checked_first() {
         let answer = fixture.answer(Request::AddPartitionsToTxn(denied(form)));
         assert_eq!(
             answer,
-            Answer::AddPartitionsToTxn(Err(ErrorCode::ClusterAuthorizationFailed))
+            Response::AddPartitionsToTxn(Err(ErrorCode::ClusterAuthorizationFailed))
         );
     }
     let rows = [
@@ -322,7 +322,7 @@ fn an_empty_transactional_id_returns_invalid_request() {
 fn an_empty_partition_list_still_opens_a_transaction() {
     let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
     let answer = fixture.answer(Request::AddPartitionsToTxn(add(CLIENT, claim(7, 1), &[])));
-    assert_eq!(answer, Answer::AddPartitionsToTxn(Ok(Vec::new())));
+    assert_eq!(answer, Response::AddPartitionsToTxn(Ok(Vec::new())));
     assert_eq!(fixture.brief(), (Ongoing, 7, 1));
 }
 
@@ -389,7 +389,7 @@ fn transaction_version_0_returns_unsupported_version_for_tv2_requests() {
     // Kafka 4.4 returns the same but leaves a transition pending; here none has started.
     let mut fixture = Fixture::new(TransactionVersion::V0);
     assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
-    let whole = Answer::AddPartitionsToTxn(Err(ErrorCode::UnsupportedVersion));
+    let whole = Response::AddPartitionsToTxn(Err(ErrorCode::UnsupportedVersion));
     for _ in 0..2 {
         let asked = add(Broker, claim(P, 0), &[p0()]);
         assert_eq!(fixture.answer(Request::AddPartitionsToTxn(asked)), whole);

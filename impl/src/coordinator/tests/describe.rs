@@ -10,7 +10,7 @@ fn describe(fixture: &mut Fixture, id: &str) -> Result<TransactionDescription, E
         authorization: Authorization::Allowed,
     };
     match fixture.answer(Request::DescribeTransactions(request)) {
-        Answer::DescribeTransactions(answer) => answer,
+        Response::DescribeTransactions(answer) => answer,
         other => panic!("{other:?}"),
     }
 }
@@ -23,7 +23,7 @@ const ALL: ListTransactions = ListTransactions {
 
 fn list(fixture: &mut Fixture, request: ListTransactions) -> Result<Vec<String>, ErrorCode> {
     match fixture.answer(Request::ListTransactions(request)) {
-        Answer::ListTransactions(answer) => answer.map(|listed| {
+        Response::ListTransactions(answer) => answer.map(|listed| {
             listed
                 .iter()
                 .map(|listing| listing.transactional_id.to_string())
@@ -77,7 +77,8 @@ fn describe_transactions_errors() {
         transactional_id: id(),
         authorization: Authorization::Denied,
     };
-    let refused = Answer::DescribeTransactions(Err(ErrorCode::TransactionalIdAuthorizationFailed));
+    let refused =
+        Response::DescribeTransactions(Err(ErrorCode::TransactionalIdAuthorizationFailed));
     assert_eq!(
         fixture.answer(Request::DescribeTransactions(denied)),
         refused
@@ -181,6 +182,6 @@ fn list_transactions_filters_by_state_producer_id_and_duration() {
     };
     assert_eq!(
         fixture.answer(Request::ListTransactions(request)),
-        Answer::ListTransactions(Ok(vec![listing]))
+        Response::ListTransactions(Ok(vec![listing]))
     );
 }

@@ -224,7 +224,7 @@ fn two_phase_commit_must_be_enabled_and_has_no_timeout() {
         Input::Request(Correlation(1), Request::InitProducerId(request)),
         fixture.now,
     );
-    let refused = Answer::InitProducerId(Err(ErrorCode::TransactionalIdAuthorizationFailed));
+    let refused = Response::InitProducerId(Err(ErrorCode::TransactionalIdAuthorizationFailed));
     assert_eq!(effects, [Effect::Reply(Correlation(1), refused)]);
 }
 

@@ -11,7 +11,7 @@ fn record(metadata: &TransactionMetadata) -> LogRecord {
     crate::coordinator::txn_log::record(&id(), metadata, TV2)
 }
 
-fn ask_all(fixture: &mut Fixture) -> [Answer; 5] {
+fn ask_all(fixture: &mut Fixture) -> [Response; 5] {
     [
         fixture.answer(Request::InitProducerId(init(None))),
         fixture.answer(Request::AddPartitionsToTxn(add(
@@ -29,14 +29,14 @@ fn ask_all(fixture: &mut Fixture) -> [Answer; 5] {
     ]
 }
 
-fn refused(error: ErrorCode) -> [Answer; 5] {
-    let partitions = || Answer::AddPartitionsToTxn(Ok(vec![(p0(), error)]));
+fn refused(error: ErrorCode) -> [Response; 5] {
+    let partitions = || Response::AddPartitionsToTxn(Ok(vec![(p0(), error)]));
     [
-        Answer::InitProducerId(Err(error)),
+        Response::InitProducerId(Err(error)),
         partitions(),
         partitions(),
-        Answer::AddOffsetsToTxn(Err(error)),
-        Answer::EndTxn(Err(error)),
+        Response::AddOffsetsToTxn(Err(error)),
+        Response::EndTxn(Err(error)),
     ]
 }
 
@@ -277,7 +277,7 @@ fn a_zombie_coordinator_completes_no_transaction() {
     old.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
     assert_eq!(
         old.answers,
-        [Answer::InitProducerId(Err(ErrorCode::NotCoordinator))]
+        [Response::InitProducerId(Err(ErrorCode::NotCoordinator))]
     );
 }
 

@@ -16,10 +16,10 @@ mod tables;
 mod txn_log;
 
 use super::{
-    AddOffsetsToTxn, AddPartitionsToTxn, AddPartitionsToTxnForm, Answer, AppendOutcome,
-    AppendTicket, Authorization, Claim, Config, Coordinator, Correlation, Effect, Effects, EndTxn,
+    AddOffsetsToTxn, AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, AppendTicket,
+    Authorization, Claim, Config, Coordinator, Correlation, Effect, Effects, EndTxn,
     InitProducerId, InitializedProducer, Input, Leadership, LogRecord, MarkerOutcome, MarkerTicket,
-    PartitionAccess, PartitionSet, ProducerIdBlock, Request, Slot, TransactionMetadata,
+    PartitionAccess, PartitionSet, ProducerIdBlock, Request, Response, Slot, TransactionMetadata,
     TransactionState,
 };
 use crate::error_code::ErrorCode;
@@ -142,7 +142,7 @@ struct Fixture {
     log: Vec<LogRecord>,
     unwritten: Vec<Vec<LogRecord>>,
     /// Responses in the order of arrival.
-    answers: Vec<Answer>,
+    answers: Vec<Response>,
     /// Everything else.
     others: Vec<Effect>,
 }
@@ -268,7 +268,7 @@ impl Fixture {
     }
 
     /// Sends a request, and lets appends succeed until it has a response. Markers stay in flight.
-    fn answer(&mut self, request: Request) -> Answer {
+    fn answer(&mut self, request: Request) -> Response {
         self.answers.clear();
         self.ask(request);
         while self.answers.is_empty() {
@@ -286,7 +286,7 @@ impl Fixture {
 
     fn init_kept(&mut self, request: InitProducerId) -> Result<InitializedProducer, ErrorCode> {
         match self.answer(Request::InitProducerId(request)) {
-            Answer::InitProducerId(answer) => answer,
+            Response::InitProducerId(answer) => answer,
             other => panic!("{other:?}"),
         }
     }
@@ -294,7 +294,7 @@ impl Fixture {
     /// The results of the requested partitions, which must all be equal.
     fn add(&mut self, request: AddPartitionsToTxn) -> ErrorCode {
         match self.answer(Request::AddPartitionsToTxn(request)) {
-            Answer::AddPartitionsToTxn(Ok(outcomes)) => {
+            Response::AddPartitionsToTxn(Ok(outcomes)) => {
                 let first = outcomes[0].1;
                 assert!(
                     outcomes.iter().all(|(_, outcome)| *outcome == first),
@@ -308,14 +308,14 @@ impl Fixture {
 
     fn add_offsets(&mut self, request: AddOffsetsToTxn) -> Result<(), ErrorCode> {
         match self.answer(Request::AddOffsetsToTxn(request)) {
-            Answer::AddOffsetsToTxn(answer) => answer,
+            Response::AddOffsetsToTxn(answer) => answer,
             other => panic!("{other:?}"),
         }
     }
 
     fn end(&mut self, request: EndTxn) -> Result<Option<ProducerIdAndEpoch>, ErrorCode> {
         match self.answer(Request::EndTxn(request)) {
-            Answer::EndTxn(answer) => answer,
+            Response::EndTxn(answer) => answer,
             other => panic!("{other:?}"),
         }
     }

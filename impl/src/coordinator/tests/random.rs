@@ -237,14 +237,14 @@ proptest! {
         for step in steps {
             run.make(step);
             let answered = run.fixture.answers.iter().all(|answer| match answer {
-                Answer::InitProducerId(Ok(answer)) => answer.producer.producer_epoch < ProducerEpoch::MAX,
-                Answer::EndTxn(Ok(Some(producer))) => producer.producer_epoch < ProducerEpoch::MAX,
-                Answer::InitProducerId(Err(_))
-                | Answer::EndTxn(_)
-                | Answer::AddPartitionsToTxn(_)
-                | Answer::AddOffsetsToTxn(_)
-                | Answer::DescribeTransactions(_)
-                | Answer::ListTransactions(_) => true,
+                Response::InitProducerId(Ok(answer)) => answer.producer.producer_epoch < ProducerEpoch::MAX,
+                Response::EndTxn(Ok(Some(producer))) => producer.producer_epoch < ProducerEpoch::MAX,
+                Response::InitProducerId(Err(_))
+                | Response::EndTxn(_)
+                | Response::AddPartitionsToTxn(_)
+                | Response::AddOffsetsToTxn(_)
+                | Response::DescribeTransactions(_)
+                | Response::ListTransactions(_) => true,
             });
             prop_assert!(answered, "no client is handed epoch 32767");
             if let Ok(led) = run.fixture.coordinator.owner(&id()) {

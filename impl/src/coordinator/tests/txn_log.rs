@@ -104,7 +104,7 @@ fn a_failed_tv1_fence_append_keeps_its_epoch_and_does_not_bump_again() {
         fixture.append(TIMED_OUT);
         assert_eq!(
             fixture.answers,
-            [Answer::InitProducerId(Err(
+            [Response::InitProducerId(Err(
                 ErrorCode::CoordinatorNotAvailable
             ))]
         );
@@ -149,7 +149,7 @@ fn a_failed_fence_append_returns_the_append_error() {
     fixture.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
     assert_eq!(
         fixture.answers,
-        [Answer::InitProducerId(Err(ErrorCode::NotCoordinator))]
+        [Response::InitProducerId(Err(ErrorCode::NotCoordinator))]
     );
 }
 
@@ -172,7 +172,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     away.append(AppendOutcome::Written);
     assert_eq!(
         away.answers,
-        [Answer::EndTxn(Err(ErrorCode::NotCoordinator))]
+        [Response::EndTxn(Err(ErrorCode::NotCoordinator))]
     );
 
     let mut loading = ended.clone();
@@ -180,7 +180,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     loading.append(AppendOutcome::Written);
     assert_eq!(
         loading.answers,
-        [Answer::EndTxn(Err(ErrorCode::CoordinatorLoadInProgress))]
+        [Response::EndTxn(Err(ErrorCode::CoordinatorLoadInProgress))]
     );
 
     let mut again = ended.clone();
@@ -191,7 +191,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     again.append(AppendOutcome::Written);
     assert_eq!(
         again.answers,
-        [Answer::EndTxn(Err(ErrorCode::NotCoordinator))]
+        [Response::EndTxn(Err(ErrorCode::NotCoordinator))]
     );
     assert_eq!((again.coordinator, again.markers.len()), (before, 0));
 
@@ -203,7 +203,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     failed.append(TIMED_OUT);
     assert_eq!(
         failed.answers,
-        [Answer::EndTxn(Err(ErrorCode::CoordinatorNotAvailable))]
+        [Response::EndTxn(Err(ErrorCode::CoordinatorNotAvailable))]
     );
 }
 

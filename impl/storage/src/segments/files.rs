@@ -8,15 +8,15 @@ use super::layout::{DELETED, Kind, dir, is_ours};
 use super::stored_log::StoredLog;
 use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile};
-use crate::doubt::Doubt;
 use crate::findings::{Finding, Findings};
 use crate::metadata::PartitionId;
+use crate::sync_failure::SyncFailure;
 
 /// The directory of one partition.
 #[derive(Clone, Debug)]
 pub(crate) struct LogFiles<'a> {
     pub(super) disk: &'a dyn Disk,
-    doubt: &'a Doubt,
+    sync_failure: &'a SyncFailure,
     findings: &'a Findings,
     pub(super) at: PartitionId,
     dir: String,
@@ -46,14 +46,14 @@ pub(super) fn unless_full(written: io::Result<()>) -> io::Result<()> {
 impl<'a> LogFiles<'a> {
     pub(crate) fn new(
         disk: &'a dyn Disk,
-        doubt: &'a Doubt,
+        sync_failure: &'a SyncFailure,
         findings: &'a Findings,
         at: PartitionId,
         producer_expiration_ms: i64,
     ) -> Self {
         Self {
             disk,
-            doubt,
+            sync_failure,
             findings,
             at,
             dir: dir(at),
@@ -244,6 +244,6 @@ impl<'a> LogFiles<'a> {
         if self.defers_sync {
             return Ok(());
         }
-        self.doubt.unless_done(self.disk.sync_dir(&self.dir))
+        self.sync_failure.record(self.disk.sync_dir(&self.dir))
     }
 }

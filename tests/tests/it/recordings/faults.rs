@@ -7,7 +7,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use fencepost::coordinator::{Authorization, partition_for};
-use fencepost_broker::testing::{Api, ErrorCode, Order, Refusal, TestBroker, TransactionVersion};
+use fencepost_broker::testing::{
+    Api, ErrorCode, FaultCommand, InjectedError, TestBroker, TransactionVersion,
+};
 use fencepost_conformance::recording::Proxy;
 use fencepost_conformance::suite::loopback::{Blocks, Rights};
 use fencepost_conformance::suite::wire::{
@@ -54,8 +56,8 @@ enum Fault {
     CoordinatorAway,
     ExpireTransactions,
     ExpireSessions,
-    Order(Order),
-    Refusal(Refusal),
+    Command(FaultCommand),
+    Error(InjectedError),
 }
 
 impl Fault {
@@ -63,7 +65,7 @@ impl Fault {
     fn withholds_responses(&self) -> bool {
         matches!(
             self,
-            Self::Order(Order::HoldLog | Order::ProducerIds(Blocks::Late))
+            Self::FaultCommand(FaultCommand::HoldLog | FaultCommand::ProducerIds(Blocks::Late))
         )
     }
 }
@@ -74,23 +76,23 @@ fn faults() -> Vec<Fault> {
         ..Rights::ALL
     };
     let mut orders = vec![
-        Order::HoldLog,
-        Order::HoldMarkers,
-        Order::FailWrite,
-        Order::Grant(denied),
-        Order::ForeignRecords,
-        Order::FailOver,
-        Order::ElectAgain,
-        Order::ResignLate,
-        Order::Resign,
-        Order::Unload,
-        Order::ReadDamaged,
-        Order::StopClock,
-        Order::SetBack(DAY),
-        Order::TwoPhase(true),
-        Order::LoadLate,
-        Order::Restart { gently: true },
-        Order::Restart { gently: false },
+        FaultCommand::HoldLog,
+        FaultCommand::HoldMarkers,
+        FaultCommand::FailWrite,
+        FaultCommand::Grant(denied),
+        FaultCommand::ForeignRecords,
+        FaultCommand::FailOver,
+        FaultCommand::ElectAgain,
+        FaultCommand::ResignLate,
+        FaultCommand::Resign,
+        FaultCommand::Unload,
+        FaultCommand::ReadDamaged,
+        FaultCommand::StopClock,
+        FaultCommand::SetBack(DAY),
+        FaultCommand::TwoPhase(true),
+        FaultCommand::LoadLate,
+        FaultCommand::Restart { gently: true },
+        FaultCommand::Restart { gently: false },
     ];
     let blocks = [
         Blocks::Refused,
@@ -99,25 +101,25 @@ fn faults() -> Vec<Fault> {
         Blocks::Empty,
         Blocks::PastTheEnd,
     ];
-    orders.extend(blocks.map(Order::ProducerIds));
+    orders.extend(blocks.map(FaultCommand::ProducerIds));
     let log_partitions = fencepost::coordinator::Config::default().transaction_log_partitions;
-    orders.extend(IDS.map(|id| Order::ResignOne(partition_for(id, log_partitions))));
-    orders.extend([Duration::from_secs(3600), 2 * DAY, 8 * DAY].map(Order::Pass));
+    orders.extend(IDS.map(|id| FaultCommand::ResignOne(partition_for(id, log_partitions))));
+    orders.extend([Duration::from_secs(3600), 2 * DAY, 8 * DAY].map(FaultCommand::Pass));
     for after in 0..2 {
         let errors = [
             ErrorCode::NotEnoughReplicas,
             ErrorCode::KafkaStorageError,
             ErrorCode::MessageTooLarge,
         ];
-        orders.extend(errors.map(|error| Order::FailLog(after, error)));
-        orders.push(Order::FillLog(after));
+        orders.extend(errors.map(|error| FaultCommand::FailLog(after, error)));
+        orders.push(FaultCommand::FillLog(after));
     }
     let mut faults = vec![
         Fault::CoordinatorAway,
         Fault::ExpireTransactions,
         Fault::ExpireSessions,
     ];
-    faults.extend(orders.into_iter().map(Fault::Order));
+    faults.extend(orders.into_iter().map(Fault::Command));
     for (api, moved) in [
         (Api::InitProducerId, ErrorCode::NotCoordinator),
         (Api::AddPartitionsToTxn, ErrorCode::CoordinatorNotAvailable),
@@ -127,11 +129,11 @@ fn faults() -> Vec<Fault> {
         (Api::EndTxn, ErrorCode::CoordinatorNotAvailable),
     ] {
         let refusals = [
-            Refusal::lost_answer(api),
-            Refusal::next(api, moved),
-            Refusal::next(api, ErrorCode::ConcurrentTransactions),
+            InjectedError::lost_answer(api),
+            InjectedError::next(api, moved),
+            InjectedError::next(api, ErrorCode::ConcurrentTransactions),
         ];
-        faults.extend(refusals.map(Fault::Refusal));
+        faults.extend(refusals.map(Fault::Error));
     }
     faults
 }
@@ -245,8 +247,8 @@ impl Session {
             Fault::CoordinatorAway => self.broker.coordinator_away(),
             Fault::ExpireTransactions => self.broker.control().expire_transactions(),
             Fault::ExpireSessions => self.broker.control().expire_sessions(),
-            Fault::Order(order) => self.broker.operate(*order),
-            Fault::Refusal(refusal) => self.broker.refuse(refusal.clone()),
+            Fault::Command(command) => self.broker.operate(*command),
+            Fault::Error(injected) => self.broker.refuse(injected.clone()),
         };
         injected.expect("the broker runs");
     }
@@ -255,14 +257,16 @@ impl Session {
         (self.connection, self.timeout) = (None, Duration::from_secs(60));
         let healed = match fault {
             Fault::CoordinatorAway => self.broker.coordinator_back(),
-            Fault::Order(Order::Grant(_)) => self.broker.operate(Order::Grant(Rights::ALL)),
-            Fault::Order(Order::Resign | Order::ResignOne(_) | Order::FailLog(..)) => {
-                self.broker.move_coordinator()
+            Fault::Command(FaultCommand::Grant(_)) => {
+                self.broker.operate(FaultCommand::Grant(Rights::ALL))
             }
+            Fault::Command(
+                FaultCommand::Resign | FaultCommand::ResignOne(_) | FaultCommand::FailLog(..),
+            ) => self.broker.move_coordinator(),
             Fault::ExpireTransactions
             | Fault::ExpireSessions
-            | Fault::Order(_)
-            | Fault::Refusal(_) => self.broker.operate(Order::LetGo),
+            | Fault::Command(_)
+            | Fault::Error(_) => self.broker.operate(FaultCommand::LetGo),
         };
         healed.expect("the broker runs");
     }
@@ -316,7 +320,9 @@ fn sweep(faults: &[Fault], stride: usize) {
                     .iter()
                     .for_each(|step| session.run(*step));
                 let flags: &[&str] = match fault {
-                    Fault::Order(Order::Pass(time)) if *time > 7 * DAY => &["--allow-expiry"],
+                    Fault::Command(FaultCommand::Pass(time)) if *time > 7 * DAY => {
+                        &["--allow-expiry"]
+                    }
                     _ => &[],
                 };
                 if let Err(output) = session.validate(flags) {
@@ -362,7 +368,7 @@ fn many_retries_while_the_coordinator_is_away_stay_conclusive() {
 fn a_long_recording_is_checked_to_its_end() {
     for version in VERSIONS {
         let mut session = Session::start(version);
-        session.inject(&Fault::Refusal(Refusal::lost_answer(Api::EndTxn)));
+        session.inject(&Fault::Error(InjectedError::lost_answer(Api::EndTxn)));
         let short = [AddPartition, Produce, Commit].repeat(150);
         let steps = [
             &[Init][..],

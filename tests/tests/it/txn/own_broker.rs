@@ -3,7 +3,7 @@
 use fencepost::coordinator::partition_for;
 use fencepost::types::TransactionVersion;
 use fencepost_broker::testing::{Api, ErrorCode, TestBroker};
-use fencepost_conformance::suite::loopback::{Loopback, LoopbackConfig, Order};
+use fencepost_conformance::suite::loopback::{FaultCommand, Loopback, LoopbackConfig};
 use fencepost_conformance::suite::wire::Producer;
 use fencepost_tests::serve::restartable;
 
@@ -27,7 +27,11 @@ fn start() -> (Loopback, Fixture) {
 #[test]
 fn a_commit_survives_hanging_abort_while_its_coordinator_is_unavailable() {
     let own = partition_for("shop", config().coordinator.transaction_log_partitions);
-    for outage in [None, Some(Order::ResignOne(own)), Some(Order::Unload)] {
+    for outage in [
+        None,
+        Some(FaultCommand::ResignOne(own)),
+        Some(FaultCommand::Unload),
+    ] {
         let (broker, cluster) = start();
         let orders = cluster.topic("orders", 1);
         let producer = cluster.begin("shop", &orders);
@@ -39,7 +43,9 @@ fn a_commit_survives_hanging_abort_while_its_coordinator_is_unavailable() {
         assert!(cluster.expect(2, "list --timeout 0")["incomplete"].is_string());
 
         broker.coordinate(true).expect("the broker runs");
-        broker.operate(Order::FailOver).expect("the broker runs");
+        broker
+            .operate(FaultCommand::FailOver)
+            .expect("the broker runs");
         cluster.expect(0, ABORT_NOW);
         cluster.commit("shop", producer);
         assert_eq!(cluster.markers(&orders), [true], "{outage:?}");
@@ -138,11 +144,15 @@ fn abort_retries_and_reports_the_coordinators_decision() {
     );
 
     let producer = cluster.begin("shop", &orders);
-    broker.operate(Order::HoldMarkers).expect("the broker runs");
+    broker
+        .operate(FaultCommand::HoldMarkers)
+        .expect("the broker runs");
     cluster.commit("shop", producer);
     let error = cluster.expect(2, "abort shop --timeout 0").to_string();
     assert!(error.contains("is committing"), "{error}");
-    broker.operate(Order::LetGo).expect("the broker runs");
+    broker
+        .operate(FaultCommand::LetGo)
+        .expect("the broker runs");
     assert_eq!(cluster.markers(&orders), [false, true]);
 }
 

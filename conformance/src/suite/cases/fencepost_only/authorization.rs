@@ -2,7 +2,7 @@
 
 use super::{Case, fencepost_case};
 use crate::suite::context::Commit;
-use crate::suite::loopback::{Order, Rights};
+use crate::suite::loopback::{FaultCommand, Rights};
 use crate::suite::steps::{
     compare, coordinator, setup,
     unmodelled::{self, Api},
@@ -26,7 +26,7 @@ pub(super) const CASES: &[Case] = &[
         "Unauthorized requests are rejected; two-phase commit needs its own permission and setting.",
         |s| {
             setup::empty(s, 1)?;
-            s.faults.apply(Order::Grant(NOTHING))?;
+            s.faults.apply(FaultCommand::Grant(NOTHING))?;
             for api in [
                 Api::Init,
                 Api::Add,
@@ -36,13 +36,13 @@ pub(super) const CASES: &[Case] = &[
             ] {
                 unmodelled::expect_error(s, api, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
             }
-            s.faults.apply(Order::Grant(NO_TWO_PHASE))?;
+            s.faults.apply(FaultCommand::Grant(NO_TWO_PHASE))?;
             unmodelled::init_two_phase_rejected(s, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
             coordinator::init(s)?;
-            s.faults.apply(Order::Grant(Rights::ALL))?;
-            s.faults.apply(Order::TwoPhase(false))?;
+            s.faults.apply(FaultCommand::Grant(Rights::ALL))?;
+            s.faults.apply(FaultCommand::TwoPhase(false))?;
             unmodelled::init_two_phase_rejected(s, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")?;
-            s.faults.apply(Order::TwoPhase(true))?;
+            s.faults.apply(FaultCommand::TwoPhase(true))?;
             coordinator::init_two_phase(s, false)?;
             compare::transaction(s)
         },

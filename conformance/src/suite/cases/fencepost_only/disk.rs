@@ -5,7 +5,7 @@ use fencepost::error_code::ErrorCode;
 use super::{Case, fencepost_case};
 use crate::oracle::Elapsed;
 use crate::suite::context::{Abort, Commit};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{
     broker, compare, coordinator, group, partition, setup,
     unmodelled::{self, Api},
@@ -115,14 +115,14 @@ pub(super) const CASES: &[Case] = &[
             setup::empty(s, 1)?;
             for (error, allowed) in REFUSALS {
                 for api in [Api::Init, Api::Add, Api::AddOffsets] {
-                    s.faults.apply(Order::FailLog(0, error))?;
+                    s.faults.apply(FaultCommand::FailLog(0, error))?;
                     unmodelled::expect_error(s, api, allowed)?;
                     compare::transaction(s)?;
                 }
             }
             setup::begin(s)?;
             for (error, allowed) in REFUSALS {
-                s.faults.apply(Order::FailLog(0, error))?;
+                s.faults.apply(FaultCommand::FailLog(0, error))?;
                 unmodelled::expect_error(s, Api::End, allowed)?;
                 compare::transaction(s)?;
             }
@@ -140,7 +140,7 @@ pub(super) const CASES: &[Case] = &[
             setup::ongoing(s, 1)?;
             for _ in 0..2 {
                 for (error, allowed) in REFUSALS {
-                    s.faults.apply(Order::FailLog(0, error))?;
+                    s.faults.apply(FaultCommand::FailLog(0, error))?;
                     unmodelled::expect_error(s, Api::Init, allowed)?;
                 }
                 coordinator::init(s)?;
@@ -163,7 +163,7 @@ pub(super) const CASES: &[Case] = &[
             setup::ongoing(s, 1)?;
             for _ in 0..2 {
                 s.faults
-                    .apply(Order::FailLog(0, ErrorCode::NotEnoughReplicas))?;
+                    .apply(FaultCommand::FailLog(0, ErrorCode::NotEnoughReplicas))?;
                 broker::advance_ms(s, 60_001)?;
                 broker::advance_to_next_timeout_check(s)?;
                 setup::await_time_out(s)?;
@@ -188,7 +188,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             setup::ongoing(s, 1)?;
             s.faults
-                .apply(Order::FailLog(1, ErrorCode::RequestTimedOut))?;
+                .apply(FaultCommand::FailLog(1, ErrorCode::RequestTimedOut))?;
             coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
             setup::settle(s)?;
             compare::all(s)?;
@@ -196,9 +196,9 @@ pub(super) const CASES: &[Case] = &[
             coordinator::init(s)?;
             setup::begin(s)?;
             s.faults
-                .apply(Order::FailLog(1, ErrorCode::NotLeaderOrFollower))?;
+                .apply(FaultCommand::FailLog(1, ErrorCode::NotLeaderOrFollower))?;
             coordinator::end(s, s.features.end_version(), s.me(), Abort)?;
-            s.faults.apply(Order::Restart { gently: false })?;
+            s.faults.apply(FaultCommand::Restart { gently: false })?;
             setup::settle(s)?;
             // Its markers were sent again, which the model's are not.
             compare::transaction(s)?;

@@ -4,7 +4,7 @@ use fencepost_wire::GroupMember;
 
 use super::{Case, fencepost_case, of_generation};
 use crate::suite::context::Commit;
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{broker, classic, coordinator, group, setup};
 
 pub(super) const CASES: &[Case] = &[
@@ -56,7 +56,7 @@ pub(super) const CASES: &[Case] = &[
         "the classic group protocol",
         "A rebalance waits for existing members, and removes unresponsive ones after the timeout.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let member = classic::join_as(s, None)?;
             group::begin_rebalance(s)?;
             classic::heartbeat(s, &member, "REBALANCE_IN_PROGRESS")?;

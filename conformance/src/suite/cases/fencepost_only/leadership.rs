@@ -4,7 +4,7 @@ use fencepost_wire::InitProducerId;
 
 use super::{Case, fencepost_case};
 use crate::suite::context::{Abort, Commit};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{
     broker, compare, coordinator, group, partition, setup, unclean_election,
     unmodelled::{self, Api},
@@ -19,13 +19,13 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             group::offset_commit(s, 3)?;
             setup::ongoing(s, 1)?;
-            s.faults.apply(Order::ElectAgain)?;
+            s.faults.apply(FaultCommand::ElectAgain)?;
             compare::transaction(s)?;
             partition::produce(s, 11, s.me(), 1)?;
             group::fetch_offset(s, true)?;
-            s.faults.apply(Order::ResignLate)?;
+            s.faults.apply(FaultCommand::ResignLate)?;
             compare::transaction(s)?;
-            s.faults.apply(Order::Resign)?;
+            s.faults.apply(FaultCommand::Resign)?;
             for api in [
                 Api::Init,
                 Api::Add,
@@ -49,9 +49,9 @@ pub(super) const CASES: &[Case] = &[
         "A loading coordinator rejects all requests, and partition leaders map that to an error that clients handle.",
         |s| {
             setup::empty(s, 1)?;
-            s.faults.apply(Order::Unload)?;
+            s.faults.apply(FaultCommand::Unload)?;
             // A load for the previous epoch is ignored.
-            s.faults.apply(Order::LoadLate)?;
+            s.faults.apply(FaultCommand::LoadLate)?;
             for api in [
                 Api::Init,
                 Api::Add,
@@ -65,7 +65,7 @@ pub(super) const CASES: &[Case] = &[
             unmodelled::expect_error(s, Api::Stage(2), "COORDINATOR_LOAD_IN_PROGRESS")?;
             unmodelled::expect_error(s, Api::Stage(4), "COORDINATOR_LOAD_IN_PROGRESS")?;
             unmodelled::expect_error(s, Api::Produce, "NOT_ENOUGH_REPLICAS")?;
-            s.faults.apply(Order::LetGo)?;
+            s.faults.apply(FaultCommand::LetGo)?;
             compare::transaction(s)?;
             compare::all(s)
         },
@@ -76,7 +76,7 @@ pub(super) const CASES: &[Case] = &[
         "KIP-98: a transactional ID's hash selects its log partition",
         "A broker coordinates only the transactional IDs of the log partitions that it leads.",
         |s| {
-            s.faults.apply(Order::ResignOne(0))?;
+            s.faults.apply(FaultCommand::ResignOne(0))?;
             // The hash of the first is -2147483648, whose absolute value counts as 0; that of the second is 97.
             for (id, allowed) in [("polygenelubricants", "NOT_COORDINATOR"), ("a", "NONE")] {
                 coordinator::init_rejected(
@@ -130,7 +130,7 @@ pub(super) const CASES: &[Case] = &[
             setup::ongoing(s, 1)?;
             partition::produce(s, 11, s.me(), 1)?;
             partition::produce(s, 11, s.me(), 2)?;
-            s.faults.apply(Order::Lose(2))?;
+            s.faults.apply(FaultCommand::Lose(2))?;
             unclean_election::expect_state(
                 s,
                 "[epoch 1 sequence 0 open 0] end 1 stable 0 aborted 0",
@@ -147,12 +147,12 @@ pub(super) const CASES: &[Case] = &[
                 s,
                 "[epoch 1 sequence 1 open -1] end 3 stable 3 aborted 1",
             )?;
-            s.faults.apply(Order::Lose(1))?;
+            s.faults.apply(FaultCommand::Lose(1))?;
             unclean_election::expect_state(
                 s,
                 "[epoch 1 sequence 1 open 0] end 2 stable 0 aborted 0",
             )?;
-            s.faults.apply(Order::Lose(1))?;
+            s.faults.apply(FaultCommand::Lose(1))?;
             unclean_election::expect_state(
                 s,
                 "[epoch 1 sequence 0 open 0] end 1 stable 0 aborted 0",

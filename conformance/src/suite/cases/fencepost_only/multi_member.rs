@@ -4,7 +4,7 @@ use fencepost_wire::JoinParameters;
 
 use super::{Case, fencepost_case};
 use crate::suite::context::{Outcome, TestContext};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{
     broker::{self, RestartKind},
     classic, group,
@@ -214,7 +214,7 @@ pub(super) const CASES: &[Case] = &[
         "KIP-394: a pending member is awaited for one session timeout",
         "A rebalance waits for a pending member for exactly its session timeout.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let mut a = alone(s, PATIENT)?;
             let mut c = multi_member::new_member(s, "c", PLAIN);
             multi_member::request_member_id(s, &mut c)?;
@@ -244,7 +244,7 @@ pub(super) const CASES: &[Case] = &[
         CLASSIC,
         "A member waiting in JoinGroup does not expire; one that does not rejoin is removed at the rebalance timeout.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let a = alone(s, PATIENT)?;
             let mut b = multi_member::new_member(s, "b", PLAIN);
             multi_member::request_member_id(s, &mut b)?;
@@ -272,7 +272,7 @@ pub(super) const CASES: &[Case] = &[
         "KAFKA-13435: members that do not sync are dropped after the rebalance timeout",
         "A member waiting in SyncGroup does not expire; a leader that sends no assignment is removed at the timeout.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let mut a = alone(s, PATIENT)?;
             let mut b = joined_by(s, &mut a, PLAIN)?;
             multi_member::send_sync(s, &mut b, &[])?;
@@ -295,7 +295,7 @@ pub(super) const CASES: &[Case] = &[
         CLASSIC,
         "A member's session timeout triggers a rebalance.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let (mut a, b) = pair(s, PATIENT, PLAIN)?;
             broker::advance_ms(s, 9_999)?;
             classic::heartbeat(s, &a.member, "NONE")?;
@@ -432,7 +432,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             let (mut a, mut b) = pair(s, PLAIN, PATIENT)?;
             for how in RestartKind::ALL {
-                s.faults.apply(Order::StopClock)?;
+                s.faults.apply(FaultCommand::StopClock)?;
                 broker::restart_for_members(s, how)?;
                 multi_member::join_at_once(s, &mut b, "generation 2 by range, a leads []")?;
                 multi_member::send_sync(s, &mut b, &[])?;
@@ -460,7 +460,7 @@ pub(super) const CASES: &[Case] = &[
             let mut b = joined_by(s, &mut a, PLAIN)?;
             multi_member::send_sync(s, &mut b, &[])?;
             multi_member::await_pending(s, 1)?;
-            s.faults.apply(Order::FailWrite)?;
+            s.faults.apply(FaultCommand::FailWrite)?;
             multi_member::send_sync_of_leader(s, &mut a, "left", &[(&b, "right")])?;
             multi_member::synced(s, &mut a, "NOT_COORDINATOR")?;
             multi_member::synced(s, &mut b, "NOT_COORDINATOR")?;

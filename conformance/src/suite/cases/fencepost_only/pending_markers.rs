@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Case, fencepost_case};
 use crate::suite::context::{Abort, Commit};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{compare, coordinator, partition, pending_markers, setup};
 
 /// Longer than any step of these cases.
@@ -38,7 +38,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             for result in [Commit, Abort] {
                 setup::ongoing(s, 1)?;
-                s.faults.apply(Order::FailWrite)?;
+                s.faults.apply(FaultCommand::FailWrite)?;
                 coordinator::end(s, s.features.end_version(), s.me(), result)?;
                 pending_markers::completes(s)?;
                 compare::all(s)?;
@@ -69,9 +69,9 @@ pub(super) const CASES: &[Case] = &[
         "A transaction completes, and the next begins, after the broker's clock steps back.",
         |s| {
             setup::empty(s, 1)?;
-            s.faults.apply(Order::Pass(AN_HOUR))?;
+            s.faults.apply(FaultCommand::Pass(AN_HOUR))?;
             setup::begin(s)?;
-            s.faults.apply(Order::SetBack(AN_HOUR))?;
+            s.faults.apply(FaultCommand::SetBack(AN_HOUR))?;
             compare::transaction(s)?;
             coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
             setup::settle(s)?;

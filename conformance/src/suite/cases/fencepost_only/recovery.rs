@@ -4,7 +4,7 @@ use fencepost_wire::GroupMember;
 
 use super::{Case, fencepost_case, of_generation};
 use crate::suite::context::{Abort, Commit};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{
     broker::{self, RestartKind},
     classic, compare, coordinator, group, partition, setup,
@@ -135,7 +135,7 @@ pub(super) const CASES: &[Case] = &[
             setup::settle(s)?;
             coordinator::init(s)?;
             setup::begin(s)?;
-            s.faults.apply(Order::ReadDamaged)?;
+            s.faults.apply(FaultCommand::ReadDamaged)?;
             compare::all(s)
         },
     ),
@@ -145,7 +145,7 @@ pub(super) const CASES: &[Case] = &[
         RELOAD,
         "A reloaded group without members or offsets is deleted permanently.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let member = classic::join_as(s, None)?;
             classic::commit_as(s, &member, 3, "NONE")?;
             classic::leave_as(s, &member, "NONE")?;

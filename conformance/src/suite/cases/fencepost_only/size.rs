@@ -3,7 +3,7 @@
 use fencepost_wire::InitProducerId;
 
 use super::{Case, fencepost_case};
-use crate::suite::loopback::{Blocks, Order};
+use crate::suite::loopback::{Blocks, FaultCommand};
 use crate::suite::steps::{
     broker, classic, compare, coordinator, group, partition, setup, unclean_election,
     unmodelled::{self, Corruption},
@@ -140,9 +140,9 @@ pub(super) const CASES: &[Case] = &[
         "Each producer ID block is exhausted before the next is used, and no ID is assigned without a block.",
         |s| {
             unmodelled::take_producer_ids(s, None, 65)?;
-            s.faults.apply(Order::ProducerIds(Blocks::Refused))?;
+            s.faults.apply(FaultCommand::ProducerIds(Blocks::Refused))?;
             let last = unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
-            s.faults.apply(Order::LetGo)?;
+            s.faults.apply(FaultCommand::LetGo)?;
             broker::advance_ms(s, 2_000)?;
             unmodelled::take_producer_ids(s, last, 45)
         },
@@ -153,10 +153,10 @@ pub(super) const CASES: &[Case] = &[
         "KIP-730: AllocateProducerIds, one request in flight",
         "Only one block request is in flight, so no block is lost.",
         |s| {
-            s.faults.apply(Order::ProducerIds(Blocks::Late))?;
+            s.faults.apply(FaultCommand::ProducerIds(Blocks::Late))?;
             let last = unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
             unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
-            s.faults.apply(Order::LetGo)?;
+            s.faults.apply(FaultCommand::LetGo)?;
             unmodelled::take_producer_ids(s, last, 45)
         },
     ),
@@ -167,8 +167,8 @@ pub(super) const CASES: &[Case] = &[
         "A repeated, empty or overflowing block is rejected, and another is requested.",
         |s| {
             for blocks in [Blocks::GivenBefore, Blocks::Empty, Blocks::PastTheEnd] {
-                s.faults.apply(Order::StopClock)?;
-                s.faults.apply(Order::ProducerIds(blocks))?;
+                s.faults.apply(FaultCommand::StopClock)?;
+                s.faults.apply(FaultCommand::ProducerIds(blocks))?;
                 let last = unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
                 broker::advance_ms(s, 49)?;
                 unmodelled::use_up_producer_ids(s, "COORDINATOR_LOAD_IN_PROGRESS")?;
@@ -188,7 +188,7 @@ pub(super) const CASES: &[Case] = &[
             const IDS: usize = 40;
             const TIMES: &str = "transactional.id.expiration.ms";
             // Expire the existing IDs first.
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             broker::advance_ms(s, WEEK_MS)?;
             let ids: Vec<String> = (10..10 + IDS).map(|n| format!("{ID}{n}")).collect();
             for id in &ids {
@@ -197,12 +197,12 @@ pub(super) const CASES: &[Case] = &[
             // Six of them fit into 300 bytes and two into 100, as Kafka counts a record.
             let most = if s.features.is_tv2() { 6 } else { 2 };
             s.faults
-                .apply(Order::FillLog((IDS * 2).div_ceil(most) as u32))?;
+                .apply(FaultCommand::FillLog((IDS * 2).div_ceil(most) as u32))?;
             broker::advance_ms(s, WEEK_MS)?;
             for id in &ids {
                 unmodelled::described(s, id, "TRANSACTIONAL_ID_NOT_FOUND")?;
             }
-            s.faults.apply(Order::LetGo)
+            s.faults.apply(FaultCommand::LetGo)
         },
     ),
     fencepost_case(
@@ -226,7 +226,7 @@ pub(super) const CASES: &[Case] = &[
             unclean_election::produce_several(s, 0, 2, "OUT_OF_ORDER_SEQUENCE_NUMBER at -1")?;
             unclean_election::produce_several(s, 3, 4, "NONE at 3")?;
             unclean_election::produce_several(s, 0, 3, "NONE at 0")?;
-            s.faults.apply(Order::Restart { gently: true })?;
+            s.faults.apply(FaultCommand::Restart { gently: true })?;
             unclean_election::produce_several(s, 3, 4, "NONE at 3")?;
             unclean_election::produce_several(s, 7, 2, "NONE at 7")?;
             unclean_election::expect_state(

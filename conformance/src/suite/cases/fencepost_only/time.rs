@@ -3,7 +3,7 @@
 use super::{Case, fencepost_case};
 use crate::oracle::Elapsed;
 use crate::suite::context::{Abort, Commit};
-use crate::suite::loopback::Order;
+use crate::suite::loopback::FaultCommand;
 use crate::suite::steps::{
     broker, classic, compare, coordinator, group, partition, setup,
     unmodelled::{self, Api},
@@ -127,7 +127,7 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A transaction is aborted only once its timeout is exceeded; the duration filter is also strict.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             setup::ongoing(s, 1)?;
             broker::advance_ms(s, 59_999)?;
             compare::transactions(s, &[], true, 59_998, "NONE [Ongoing]")?;
@@ -155,7 +155,7 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "An idle transactional ID is retained for exactly a week.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             setup::empty(s, 1)?;
             broker::advance_ms(s, WEEK_MS - 1)?;
             compare::transaction(s)?;
@@ -169,7 +169,7 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "A heartbeat restarts the session timeout, after which the member is removed.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let member = classic::join_as(s, None)?;
             broker::advance_ms(s, 29_999)?;
             classic::heartbeat(s, &member, "NONE")?;
@@ -187,7 +187,7 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "An offset is kept for a week after its commit, or after its group became empty.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             group::offset_commit(s, 3)?;
             broker::advance_ms(s, WEEK_MS - 1)?;
             group::fetch_offset(s, true)?;
@@ -201,7 +201,7 @@ pub(super) const CASES: &[Case] = &[
         TIME,
         "Offset retention starts when the group becomes empty.",
         |s| {
-            s.faults.apply(Order::StopClock)?;
+            s.faults.apply(FaultCommand::StopClock)?;
             let member = classic::join_as(s, None)?;
             classic::commit_as(s, &member, 3, "NONE")?;
             broker::advance_ms(s, 20_000)?;

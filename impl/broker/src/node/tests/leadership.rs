@@ -14,7 +14,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::support::{config, frame, in_memory, response, step};
 use crate::clock::Clock;
-use crate::node::{Event, Node, Order, Unwatched};
+use crate::node::{Event, FaultCommand, Node, Unwatched};
 use crate::state::config::NodeConfig;
 use crate::state::queue::Work;
 use crate::state::timers::TICK;
@@ -150,8 +150,8 @@ fn offset_fetch_returns_not_coordinator_where_its_version_can() {
 #[test]
 fn messages_of_an_earlier_epoch_do_nothing_in_the_first_epoch() {
     let mut node = in_memory(config());
-    for order in [Order::ResignLate, Order::LoadLate] {
-        node.operate(order, clock(Duration::ZERO, 0));
+    for command in [FaultCommand::ResignLate, FaultCommand::LoadLate] {
+        node.operate(command, clock(Duration::ZERO, 0));
     }
     assert_eq!(node.state.coordinator.partitions().len(), 50);
 }

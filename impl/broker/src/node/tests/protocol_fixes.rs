@@ -12,7 +12,7 @@ use kafka_protocol::messages::{InitProducerIdRequest, ProduceRequest};
 use kafka_protocol::protocol::StrBytes;
 
 use super::support::{CLOCK, batch, config, frame, in_memory, response, step};
-use crate::node::Order;
+use crate::node::FaultCommand;
 use crate::state::checks::Unchecked;
 use crate::state::config::NodeConfig;
 use crate::state::queue::Work;
@@ -52,7 +52,7 @@ fn produce_error(protocol_fixes: bool, marker_epoch: i16) -> Option<ResponseErro
         .with_transactional_id(id())
         .with_acks(-1)
         .with_topic_data(vec![data]);
-    node.operate(Order::HoldLog, CLOCK);
+    node.operate(FaultCommand::HoldLog, CLOCK);
     let produce = node
         .checks()
         .check(Unchecked::read(frame(12, &produce)).unwrap(), CLOCK.now);
@@ -67,7 +67,7 @@ fn produce_error(protocol_fixes: bool, marker_epoch: i16) -> Option<ResponseErro
     };
     node.router()
         .run_with(Work::marker(TopicPartition::new("t", 0), marker));
-    let response = response::<ProduceRequest>(12, node.operate(Order::LetGo, CLOCK));
+    let response = response::<ProduceRequest>(12, node.operate(FaultCommand::LetGo, CLOCK));
     ResponseError::try_from_code(response.responses[0].partition_responses[0].error_code)
 }
 

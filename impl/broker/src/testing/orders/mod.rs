@@ -18,8 +18,8 @@ use serde_json::{Value, json};
 use super::control::Control;
 use super::producer::Producer;
 use super::reader;
-use crate::faults::order::{Blocks, Order};
-use crate::faults::refusals::Refusal;
+use crate::faults::command::{Blocks, FaultCommand};
+use crate::faults::injected_errors::InjectedError;
 use crate::protocol;
 use crate::state::hooks::Rights;
 
@@ -103,9 +103,9 @@ impl Orders {
             ["reject", name, error, ref options @ ..] => {
                 control.refuse(rejection(api(name)?, error_code(error)?, options)?)
             }
-            ["lose-response", name] => control.refuse(Refusal::lost_answer(api(name)?)),
+            ["lose-response", name] => control.refuse(InjectedError::lost_answer(api(name)?)),
             ["lose-response", name, "times", count] => {
-                control.refuse(Refusal::lost_answer(api(name)?).times(times(count)?))
+                control.refuse(InjectedError::lost_answer(api(name)?).times(times(count)?))
             }
             ["expire", "transactions"] => control.expire_transactions(),
             ["expire", "sessions"] => control.expire_sessions(),
@@ -128,7 +128,7 @@ impl Orders {
                     .fold(line, |rest, word| rest[word.len()..].trim_start());
                 self.producer(id)?.send(topic, number(partition)?, value)
             }
-            ref words => control.operate(order(words)?),
+            ref words => control.operate(command(words)?),
         }?;
         Ok(None)
     }
@@ -139,40 +139,40 @@ impl Orders {
     }
 }
 
-fn order(words: &[&str]) -> Result<Order> {
-    let grant = |all, two_phase| Order::Grant(Rights { all, two_phase });
+fn command(words: &[&str]) -> Result<FaultCommand> {
+    let grant = |all, two_phase| FaultCommand::Grant(Rights { all, two_phase });
     Ok(match *words {
-        ["pass", time] => Order::Pass(millis(time)?),
-        ["clock", "stop"] => Order::StopClock,
-        ["clock", "back", time] => Order::SetBack(millis(time)?),
-        ["coordinator", "resign"] => Order::Resign,
-        ["coordinator", "resign", partition] => Order::ResignOne(number(partition)?),
-        ["coordinator", "loading"] => Order::Unload,
-        ["stale", "election"] => Order::ElectAgain,
-        ["stale", "resignation"] => Order::ResignLate,
-        ["stale", "load"] => Order::LoadLate,
-        ["hold", "log"] => Order::HoldLog,
-        ["hold", "markers"] => Order::HoldMarkers,
-        ["release"] => Order::LetGo,
-        ["fail-write"] => Order::FailWrite,
-        ["fail-log", after, error] => Order::FailLog(number(after)?, error_code(error)?),
-        ["fill-log", after] => Order::FillLog(number(after)?),
+        ["pass", time] => FaultCommand::Pass(millis(time)?),
+        ["clock", "stop"] => FaultCommand::StopClock,
+        ["clock", "back", time] => FaultCommand::SetBack(millis(time)?),
+        ["coordinator", "resign"] => FaultCommand::Resign,
+        ["coordinator", "resign", partition] => FaultCommand::ResignOne(number(partition)?),
+        ["coordinator", "loading"] => FaultCommand::Unload,
+        ["stale", "election"] => FaultCommand::ElectAgain,
+        ["stale", "resignation"] => FaultCommand::ResignLate,
+        ["stale", "load"] => FaultCommand::LoadLate,
+        ["hold", "log"] => FaultCommand::HoldLog,
+        ["hold", "markers"] => FaultCommand::HoldMarkers,
+        ["release"] => FaultCommand::LetGo,
+        ["fail-write"] => FaultCommand::FailWrite,
+        ["fail-log", after, error] => FaultCommand::FailLog(number(after)?, error_code(error)?),
+        ["fill-log", after] => FaultCommand::FillLog(number(after)?),
         ["deny", "all"] => grant(Denied, Denied),
         ["deny", "two-phase"] => grant(Allowed, Denied),
         ["deny", "nothing"] => grant(Allowed, Allowed),
-        ["producer-ids", "next"] => Order::ProducerIds(Blocks::Next),
-        ["producer-ids", "error"] => Order::ProducerIds(Blocks::Refused),
-        ["producer-ids", "late"] => Order::ProducerIds(Blocks::Late),
-        ["producer-ids", "reused"] => Order::ProducerIds(Blocks::GivenBefore),
-        ["producer-ids", "empty"] => Order::ProducerIds(Blocks::Empty),
-        ["producer-ids", "overflow"] => Order::ProducerIds(Blocks::PastTheEnd),
-        ["restart"] => Order::Restart { gently: false },
-        ["restart", "clean"] => Order::Restart { gently: true },
-        ["restart", "foreign-records"] => Order::ForeignRecords,
-        ["restart", "epoch", epoch] => Order::RaiseEpochs(number(epoch)?),
-        ["restart", "two-phase", switch @ ("on" | "off")] => Order::TwoPhase(switch == "on"),
-        ["unclean-election", batches] => Order::Lose(number(batches)?),
-        ["check-corruption"] => Order::ReadDamaged,
+        ["producer-ids", "next"] => FaultCommand::ProducerIds(Blocks::Next),
+        ["producer-ids", "error"] => FaultCommand::ProducerIds(Blocks::Refused),
+        ["producer-ids", "late"] => FaultCommand::ProducerIds(Blocks::Late),
+        ["producer-ids", "reused"] => FaultCommand::ProducerIds(Blocks::GivenBefore),
+        ["producer-ids", "empty"] => FaultCommand::ProducerIds(Blocks::Empty),
+        ["producer-ids", "overflow"] => FaultCommand::ProducerIds(Blocks::PastTheEnd),
+        ["restart"] => FaultCommand::Restart { gently: false },
+        ["restart", "clean"] => FaultCommand::Restart { gently: true },
+        ["restart", "foreign-records"] => FaultCommand::ForeignRecords,
+        ["restart", "epoch", epoch] => FaultCommand::RaiseEpochs(number(epoch)?),
+        ["restart", "two-phase", switch @ ("on" | "off")] => FaultCommand::TwoPhase(switch == "on"),
+        ["unclean-election", batches] => FaultCommand::Lose(number(batches)?),
+        ["check-corruption"] => FaultCommand::ReadDamaged,
         _ => {
             let mut similar = USAGE
                 .iter()
@@ -185,15 +185,15 @@ fn order(words: &[&str]) -> Result<Order> {
     })
 }
 
-fn rejection(api: Api, error: ErrorCode, options: &[&str]) -> Result<Refusal> {
-    let mut refusal = Refusal::next(api, error);
+fn rejection(api: Api, error: ErrorCode, options: &[&str]) -> Result<InjectedError> {
+    let mut injected = InjectedError::next(api, error);
     let mut rest = options;
     loop {
-        (refusal, rest) = match rest {
-            [] => return Ok(refusal),
-            ["times", count, rest @ ..] => (refusal.times(times(count)?), rest),
+        (injected, rest) = match rest {
+            [] => return Ok(injected),
+            ["times", count, rest @ ..] => (injected.times(times(count)?), rest),
             ["at", topic, partition, rest @ ..] if api == Api::Produce => {
-                (refusal.at(topic, number(partition)?), rest)
+                (injected.at(topic, number(partition)?), rest)
             }
             _ => return Err("expected `times N` or, for Produce, `at TOPIC PARTITION`".into()),
         };

@@ -141,7 +141,7 @@ impl World {
         }
     }
 
-    pub(super) fn coordinator_answered(&mut self, to: Correlation, answer: coordinator::Answer) {
+    pub(super) fn coordinator_answered(&mut self, to: Correlation, answer: coordinator::Response) {
         use coordinator::Answer;
         let code = |result: Result<(), ErrorCode>| result.err().unwrap_or(ErrorCode::None);
         match (self.origins.remove(&to.0).unwrap(), answer) {

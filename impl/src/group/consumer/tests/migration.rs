@@ -1,6 +1,6 @@
 //! Online migration of a group from the classic protocol to KIP-848, and back.
 
-use super::party::{Classic, Party, of_a};
+use super::multi_member::{Classic, MultiMember, of_a};
 use super::*;
 use crate::batch::no_codecs;
 use crate::error_code::ErrorCode;
@@ -24,7 +24,7 @@ fn numbers(partitions: &ByTopic) -> Vec<i32> {
 
 #[test]
 fn members_of_both_protocols_share_the_partitions() {
-    let mut party = Party::new(4);
+    let mut party = MultiMember::new(4);
     let mut old = party.classic(&[&[0, 1], &[2, 3]]);
     let answer = party.send(&joining("new", "a")).expect("joins");
     assert_eq!(
@@ -55,7 +55,7 @@ fn members_of_both_protocols_share_the_partitions() {
 
 #[test]
 fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
-    let mut party = Party::new(1);
+    let mut party = MultiMember::new(1);
     party.send(&joining("new", "a")).expect("joins");
     // A tick would expire the empty group.
     party.host.send(&beating("new", -1)).expect("leaves");
@@ -85,7 +85,7 @@ fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
 /// KIP-429: it keeps consuming while it rejoins, and revokes only the reassigned partitions.
 #[test]
 fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     let [mut old] = <[Classic; 1]>::try_from(party.classic(&[&[0, 1]])).expect("one");
     old.cooperates = true;
     party.send(&joining("new", "a")).expect("joins");
@@ -103,7 +103,7 @@ fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
 
 #[test]
 fn the_group_downgrades_when_the_last_kip_848_member_leaves() {
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     let mut old = party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
     old.iter_mut().for_each(|it| party.catches_up(it, "a"));
@@ -126,7 +126,7 @@ fn the_group_downgrades_when_the_last_kip_848_member_leaves() {
 /// A member is removed on a session or rebalance timeout, which can also downgrade the group.
 #[test]
 fn timed_out_members_are_removed_and_can_trigger_a_downgrade() {
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     let mut old = party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
     let (first, second) = old.split_at_mut(1);
@@ -161,7 +161,7 @@ fn each_migration_policy_is_enforced() {
             MigrationPolicy::Downgrade => (false, true),
             MigrationPolicy::Disabled => (false, false),
         };
-        let mut party = Party::new(2);
+        let mut party = MultiMember::new(2);
         party.host.configure(|it| it.migration = policy);
         party.classic(&[&[0, 1]]);
         let joined = party.send(&joining("new", "a"));
@@ -172,7 +172,7 @@ fn each_migration_policy_is_enforced() {
             assert!(text.contains("group.consumer.migration.policy"), "{text}");
         }
 
-        let mut party = Party::new(2);
+        let mut party = MultiMember::new(2);
         party.host.configure(|it| it.migration = policy);
         party.host.join("new", "a");
         let request = party.joins(&Classic::default(), "a");
@@ -202,8 +202,8 @@ fn each_migration_policy_is_enforced() {
 
 #[test]
 fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
-    let refused = |change: fn(&mut Party)| {
-        let mut party = Party::new(2);
+    let refused = |change: fn(&mut MultiMember)| {
+        let mut party = MultiMember::new(2);
         party.classic(&[&[0, 1], &[]]);
         change(&mut party);
         let refused = party.send(&joining("new", "a")).expect_err("an error");
@@ -216,7 +216,7 @@ fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
     };
     let too_large = refused(|it| it.host.configure(|it| it.max_size = 1));
     assert!(too_large.contains("group.consumer.max.size"), "{too_large}");
-    fn change(party: &mut Party, change: fn(&mut Member)) {
+    fn change(party: &mut MultiMember, change: fn(&mut Member)) {
         let classic = party.host.group.groups.get_mut(&group()).expect("there");
         classic.members.values_mut().for_each(change);
     }
@@ -236,7 +236,7 @@ fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
         classic.protocol_type = "connect".to_owned();
     });
     assert!(others.contains("not consumer"), "{others}");
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     party.classic(&[&[0, 1]]);
     let late = party.send(&beating("new", 7)).expect_err("an error");
     assert!(late.to_string().contains("epoch 0"), "{late}");
@@ -245,7 +245,7 @@ fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
 /// The instance ID identifies a member across both protocols.
 #[test]
 fn a_static_member_changes_its_protocol() {
-    let mut party = Party::new(3);
+    let mut party = MultiMember::new(3);
     party.host.join("other", "a");
     let mut member = Classic {
         instance: Some("i"),
@@ -272,7 +272,7 @@ fn a_static_member_changes_its_protocol() {
 /// The last KIP-848 member rejoins with the classic protocol: the group downgrades before the member joins.
 #[test]
 fn the_last_static_kip_848_member_rejoining_as_classic_downgrades_the_group() {
-    let mut party = Party::new(1);
+    let mut party = MultiMember::new(1);
     let mut first = joining("new", "a");
     first.instance_id = Some(GroupInstanceId::new("i"));
     party.send(&first).expect("joins");
@@ -289,7 +289,7 @@ fn the_last_static_kip_848_member_rejoining_as_classic_downgrades_the_group() {
 
 #[test]
 fn a_classic_member_commits_with_its_generation_id() {
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     let [mut old] = <[Classic; 1]>::try_from(party.classic(&[&[0, 1]])).expect("one");
     party.send(&joining("new", "a")).expect("joins");
     party.catches_up(&mut old, "a");
@@ -324,7 +324,7 @@ fn a_classic_member_commits_with_its_generation_id() {
     assert_eq!((fetches(2), fetches(1)), (Ok(()), Err(22)));
 }
 
-pub(super) fn read_again(party: &Party) -> GroupCoordinator {
+pub(super) fn read_again(party: &MultiMember) -> GroupCoordinator {
     let partition = party.host.group.partition().clone();
     let mut again = GroupCoordinator::of(GroupConfig::default(), partition);
     let leader_epoch = LeaderEpoch::new(2);
@@ -342,7 +342,7 @@ pub(super) fn read_again(party: &Party) -> GroupCoordinator {
 
 #[test]
 fn a_migrated_group_survives_a_restart() {
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     let mut old = party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
     party.catches_up(&mut old[0], "a");
@@ -357,12 +357,12 @@ fn a_migrated_group_survives_a_restart() {
         "classic members keep their session timeouts"
     );
     // The members of a just-downgraded group must still rejoin, or the departed member's partitions stay unassigned.
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
     party.send(&beating("new", -1)).expect("leaves");
     party.host.group = read_again(&party);
-    let phase = |party: &Party| party.host.group.group(&group()).map(|it| it.phase());
+    let phase = |party: &MultiMember| party.host.group.group(&group()).map(|it| it.phase());
     assert_eq!(phase(&party), Some(GroupPhase::PreparingRebalance));
     party.pass(20_000);
     assert_eq!(
@@ -375,11 +375,11 @@ fn a_migrated_group_survives_a_restart() {
 /// A failed append is rolled back: the group keeps its previous protocol.
 #[test]
 fn a_failed_append_rolls_back_the_migration() {
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     let old = party.classic(&[&[0], &[1]]);
     let from = party.host.group.partition().log().end_offset();
     let now = Timestamp::from_millis(party.host.now);
-    let upgrade = |party: &mut Party| {
+    let upgrade = |party: &mut MultiMember| {
         let beat = joining("new", "a");
         let turn = party
             .host

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 
 use super::lives::written;
 use super::migration::read_again;
-use super::party::{Classic, Party, of_a};
+use super::multi_member::{Classic, MultiMember, of_a};
 use super::*;
 use crate::error_code::ErrorCode;
 use crate::group::{Joined, MemberIdentity, OffsetToCommit, may_commit};
@@ -76,7 +76,7 @@ impl Client {
     }
 
     /// Takes its next step.
-    fn work(&mut self, party: &mut Party) {
+    fn work(&mut self, party: &mut MultiMember) {
         match self {
             Self::Old(member, waits) => work_as_classic(member, waits, party),
             Self::New { id, epoch, has } => {
@@ -107,7 +107,7 @@ impl Client {
 }
 
 /// It revokes everything before it rejoins.
-fn work_as_classic(member: &mut Classic, waits: &mut Waits, party: &mut Party) {
+fn work_as_classic(member: &mut Classic, waits: &mut Waits, party: &mut MultiMember) {
     let failed = |member: &mut Classic, code| {
         member.has.clear();
         if code != ErrorCode::RebalanceInProgress {
@@ -159,7 +159,7 @@ fn shares(joined: &Joined) -> Vec<(String, ByTopic)> {
 
 type Clients = BTreeMap<u8, Client>;
 
-fn carry_out(party: &mut Party, clients: &mut Clients, act: &Act, turn: usize) {
+fn carry_out(party: &mut MultiMember, clients: &mut Clients, act: &Act, turn: usize) {
     match act {
         Act::Come(who, by_classic) => {
             clients.entry(*who).or_insert_with(|| {
@@ -209,7 +209,7 @@ fn carry_out(party: &mut Party, clients: &mut Clients, act: &Act, turn: usize) {
 }
 
 /// Whether the coordinator would accept an offset commit for this partition.
-fn may_move(party: &Party, (id, generation): (&str, i32), partition: i32) -> bool {
+fn may_move(party: &MultiMember, (id, generation): (&str, i32), partition: i32) -> bool {
     let member = MemberIdentity {
         generation: GenerationId::from_wire(generation),
         member_id: MemberId::new(id),
@@ -233,7 +233,7 @@ fn may_move(party: &Party, (id, generation): (&str, i32), partition: i32) -> boo
     }
 }
 
-fn check(party: &Party, clients: &Clients) {
+fn check(party: &MultiMember, clients: &Clients) {
     let id = GroupId::new(G);
     let group = &party.host.group;
     assert!(
@@ -256,7 +256,7 @@ fn check(party: &Party, clients: &Clients) {
 proptest! {
     #[test]
     fn a_partition_has_one_owner_in_a_mixed_protocol_group(acts in prop::collection::vec(act(), 1..120)) {
-        let mut party = Party::new(PARTITIONS);
+        let mut party = MultiMember::new(PARTITIONS);
         let mut clients = Clients::new();
         for (turn, act) in acts.iter().enumerate() {
             carry_out(&mut party, &mut clients, act, turn);

@@ -6,8 +6,8 @@ mod lives;
 mod members;
 mod migration;
 mod mixed;
+mod multi_member;
 mod offsets;
-mod party;
 mod records;
 
 use std::collections::BTreeSet;

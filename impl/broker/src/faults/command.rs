@@ -8,7 +8,7 @@ use crate::state::hooks::Rights;
 
 /// A fault to inject into a broker that keeps its data in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum FaultCommand {
     /// Appends to the transaction log do not complete until [`Self::LetGo`].
     HoldLog,
     /// Markers are not sent until [`Self::LetGo`].
@@ -62,7 +62,7 @@ pub enum Order {
     },
 }
 
-impl Order {
+impl FaultCommand {
     /// Whether it rewrites logs or epochs without the journal, which would corrupt a data directory.
     pub(crate) fn bypasses_journal(self) -> bool {
         match self {
@@ -102,7 +102,7 @@ pub enum Blocks {
     Next,
     /// With an error.
     Refused,
-    /// With the next block, after [`Order::LetGo`].
+    /// With the next block, after [`FaultCommand::LetGo`].
     Late,
     /// Once with the previous block.
     GivenBefore,

@@ -11,7 +11,7 @@ use crate::records::assignment::{Assignment, ByTopic, encode};
 use crate::types::{GenerationId, RequestId};
 
 /// A coordinator and its responses.
-pub(super) struct Party {
+pub(super) struct MultiMember {
     pub(super) host: Host,
     answers: BTreeMap<RequestId, Answer>,
     last: u64,
@@ -68,7 +68,7 @@ impl Classic {
     }
 }
 
-impl Party {
+impl MultiMember {
     pub(super) fn new(partitions: i32) -> Self {
         let host = Host::new(&[('a', partitions)]);
         Self {

@@ -5,7 +5,7 @@ use crate::types::Timestamp;
 /// A previously empty group waits `group.initial.rebalance.delay.ms` for more members. The delay repeats while members join, up to
 /// the group's initial rebalance timeout.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Gathering {
+pub(super) struct InitialDelay {
     until: Timestamp,
     /// The remaining time for extensions.
     left_ms: i64,
@@ -13,7 +13,7 @@ pub(super) struct Gathering {
     member_added: bool,
 }
 
-impl Gathering {
+impl InitialDelay {
     pub(super) fn begin(delay_ms: i64, rebalance_timeout_ms: i64, now: Timestamp) -> Self {
         Self {
             until: now.plus_millis(delay_ms),

@@ -5,15 +5,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Set permanently by the first failure, because a later fsync can report success without making the change durable.
 #[derive(Debug, Default)]
-pub(crate) struct Doubt(AtomicBool);
+pub(crate) struct SyncFailure(AtomicBool);
 
-impl Doubt {
+impl SyncFailure {
     /// Passes through the result of a rename or directory fsync, and sets the flag on error.
-    pub(crate) fn unless_done<T>(&self, done: io::Result<T>) -> io::Result<T> {
-        done.inspect_err(|_| self.0.store(true, Ordering::Relaxed))
+    pub(crate) fn record<T>(&self, result: io::Result<T>) -> io::Result<T> {
+        result.inspect_err(|_| self.0.store(true, Ordering::Relaxed))
     }
 
-    pub(crate) fn is_there(&self) -> bool {
+    pub(crate) fn has_occurred(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }

@@ -6,7 +6,7 @@ use fencepost::types::TopicPartition;
 
 /// Rejects requests of one API without applying them, or drops their responses.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
+pub struct InjectedError {
     api: Api,
     /// `None` applies the request and drops its response.
     code: Option<ErrorCode>,
@@ -14,7 +14,7 @@ pub struct Refusal {
     at: Option<TopicPartition>,
 }
 
-impl Refusal {
+impl InjectedError {
     /// Rejects the next request with this error.
     #[must_use]
     pub fn next(api: Api, code: ErrorCode) -> Self {
@@ -54,13 +54,13 @@ impl Refusal {
 
 /// The injected errors that are still pending.
 #[derive(Debug, Default)]
-pub(super) struct Refusals {
-    pending: Vec<Refusal>,
+pub(super) struct InjectedErrors {
+    pending: Vec<InjectedError>,
 }
 
-impl Refusals {
-    pub(super) fn add(&mut self, refusal: Refusal) {
-        self.pending.push(refusal);
+impl InjectedErrors {
+    pub(super) fn add(&mut self, injected: InjectedError) {
+        self.pending.push(injected);
     }
 
     pub(super) fn len(&self) -> usize {
@@ -69,7 +69,7 @@ impl Refusals {
 
     /// Whether to drop the response to this request.
     pub(super) fn loses(&mut self, api_key: i16) -> bool {
-        let is_it = |it: &Refusal| key(it.api) == api_key && it.code.is_none();
+        let is_it = |it: &InjectedError| key(it.api) == api_key && it.code.is_none();
         let found = self.pending.iter().position(is_it);
         found.map(|found| self.count(found)).is_some()
     }
@@ -85,10 +85,10 @@ impl Refusals {
 
     /// Consumes one use of an injected error.
     fn count(&mut self, found: usize) -> Option<ErrorCode> {
-        let refusal = &mut self.pending[found];
-        let code = refusal.code;
-        refusal.times = refusal.times.saturating_sub(1);
-        if refusal.times == 0 {
+        let injected = &mut self.pending[found];
+        let code = injected.code;
+        injected.times = injected.times.saturating_sub(1);
+        if injected.times == 0 {
             self.pending.remove(found);
         }
         code
