@@ -3,22 +3,26 @@
 use bytes::BufMut;
 
 /// Takes a 32-bit integer off the front of `bytes`; `None` when it is cut short or longer than 5 bytes.
+#[inline(always)]
 pub(crate) fn take_i32(bytes: &mut &[u8]) -> Option<i32> {
     let raw = take_u32(bytes)?;
     Some((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
 }
 
 /// Takes a 64-bit integer off the front of `bytes`; `None` when it is cut short or longer than 10 bytes.
+#[inline(always)]
 pub(crate) fn take_i64(bytes: &mut &[u8]) -> Option<i64> {
     let raw = take(bytes, 10)?;
     Some((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
 }
 
 /// The unsigned form of [`take_i32`].
+#[inline(always)]
 pub(crate) fn take_u32(bytes: &mut &[u8]) -> Option<u32> {
     u32::try_from(take(bytes, 5)?).ok()
 }
 
+#[inline(always)]
 fn take(bytes: &mut &[u8], longest: usize) -> Option<u64> {
     let mut value = 0_u64;
     for index in 0..longest {

@@ -14,6 +14,8 @@ pub(super) struct Prefix {
 }
 
 /// A position inside one record. No read goes past the record's declared length.
+///
+/// The methods are always inlined, because returning a `Result` through memory costs more than reading a field.
 pub(super) struct Cursor<'a, R> {
     input: &'a mut R,
     index: i32,
@@ -22,6 +24,7 @@ pub(super) struct Cursor<'a, R> {
 
 impl<'a, R: BufRead> Cursor<'a, R> {
     /// Reads the length of the next record.
+    #[inline(always)]
     pub(super) fn begin(input: &'a mut R, index: i32) -> Result<Self, StreamError> {
         let mut cursor = Self {
             input,
@@ -41,6 +44,7 @@ impl<'a, R: BufRead> Cursor<'a, R> {
         BatchError::Record { index: self.index }.into()
     }
 
+    #[inline(always)]
     pub(super) fn prefix(&mut self) -> Result<Prefix, StreamError> {
         Ok(Prefix {
             attributes: self.byte()?,
@@ -50,11 +54,13 @@ impl<'a, R: BufRead> Cursor<'a, R> {
     }
 
     /// A non-negative length or count.
+    #[inline(always)]
     pub(super) fn length(&mut self) -> Result<usize, StreamError> {
         usize::try_from(self.varint(take_i32)?).map_err(|_| self.malformed())
     }
 
     /// Copies a length-prefixed field to `out`. Returns `false` if the field is null.
+    #[inline(always)]
     pub(super) fn field(&mut self, out: &mut impl Write) -> Result<bool, StreamError> {
         let length = self.varint(take_i32)?;
         if length == -1 {
@@ -65,10 +71,12 @@ impl<'a, R: BufRead> Cursor<'a, R> {
     }
 
     /// Like [`Self::field`], but discards the bytes.
+    #[inline(always)]
     pub(super) fn skip_field(&mut self) -> Result<bool, StreamError> {
         self.field(&mut io::sink())
     }
 
+    #[inline(always)]
     pub(super) fn copy(
         &mut self,
         mut length: usize,
@@ -90,6 +98,7 @@ impl<'a, R: BufRead> Cursor<'a, R> {
         Ok(())
     }
 
+    #[inline(always)]
     fn varint<T>(&mut self, take: impl Fn(&mut &[u8]) -> Option<T>) -> Result<T, StreamError> {
         let buffer = self.input.fill_buf()?;
         let buffer = &buffer[..buffer.len().min(self.remaining)];
@@ -99,7 +108,15 @@ impl<'a, R: BufRead> Cursor<'a, R> {
             self.advance(count);
             return Ok(value);
         }
-        // The varint is malformed, or spans two buffers.
+        self.split_varint(take)
+    }
+
+    /// Reads a varint that is malformed, or spans two buffers.
+    #[cold]
+    fn split_varint<T>(
+        &mut self,
+        take: impl Fn(&mut &[u8]) -> Option<T>,
+    ) -> Result<T, StreamError> {
         let mut bytes = [0; 10];
         for byte in &mut bytes {
             *byte = self.byte()?;
@@ -110,6 +127,7 @@ impl<'a, R: BufRead> Cursor<'a, R> {
         take(&mut &bytes[..]).ok_or_else(|| self.malformed())
     }
 
+    #[inline(always)]
     fn byte(&mut self) -> Result<u8, StreamError> {
         let byte = self.input.fill_buf()?.first().copied();
         let byte = byte
