@@ -6,7 +6,7 @@ use super::outcome::{commit_asked, outcome};
 use crate::client::{Held, Item, Outcome, Producer};
 use crate::coordinator::Role;
 use crate::message::Message;
-use crate::partition::{Partition, Record, RecordKind, read_committed_view};
+use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
 use crate::types::*;
 use crate::world::exemptions::is_rejected_without_cause;
 use crate::world::{Seed, State, World};
@@ -72,6 +72,9 @@ fn log_broken(
     if served && stable > partition.high_watermark {
         broken |= Id::S11.bit();
     }
+    if exposes_uncommitted(world, partition, stable) {
+        broken |= Id::S2.bit();
+    }
     let mut committed: List<&Record, 6> = List::new();
     for record in partition.log.iter().filter(|r| r.kind == RecordKind::Data) {
         let marker = deciding_marker(partition, record);
@@ -107,7 +110,9 @@ fn log_broken(
         let verdict_of = &mut verdicts[usize::from(producer.0)][usize::from(txn)];
         match verdict {
             Some(TransactionResult::Commit) => verdict_of.committed = true,
-            Some(TransactionResult::Abort) => verdict_of.aborted = true,
+            Some(TransactionResult::Abort) => {
+                verdict_of.aborted |= !repeats_committed(partition, record)
+            }
             None => {}
         }
         if verdict == Some(TransactionResult::Commit) && !commit_asked(world, state, producer, txn)
@@ -119,6 +124,34 @@ fn log_broken(
         broken |= Id::S6.bit();
     }
     broken
+}
+
+/// Whether a read_committed fetch passes the last stable offset and returns an uncommitted record, which takes a changed rule.
+fn exposes_uncommitted(world: &World, partition: &Partition, stable: Offset) -> bool {
+    if stable >= partition.log_end && !partition.recovering || world.is_offsets(partition.index) {
+        return false;
+    }
+    let bound = partition.fetch_bound(&world.rules.fetch, IsolationLevel::ReadCommitted);
+    let Some(bound) = bound.filter(|it| it.upper > stable || partition.recovering) else {
+        return false;
+    };
+    let fetched = partition.log.iter().filter(|r| r.offset < bound.upper);
+    let received = read_committed_view(fetched, &partition.aborted);
+    received
+        .iter()
+        .any(|it| decided(&partition.log, it) != Some(TransactionResult::Commit))
+}
+
+/// Whether a record is a late copy of a committed one. Aborting it loses nothing.
+fn repeats_committed(partition: &Partition, record: &Record) -> bool {
+    let mut earlier = partition.log.iter().filter(|it| it.offset < record.offset);
+    earlier.any(|it| {
+        Record {
+            offset: record.offset,
+            ..*it
+        } == *record
+            && decided(&partition.log, it) == Some(TransactionResult::Commit)
+    })
 }
 
 pub(super) fn deciding_marker<'a>(partition: &'a Partition, record: &Record) -> Option<&'a Record> {

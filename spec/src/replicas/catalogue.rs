@@ -200,7 +200,10 @@ pub const CATALOGUE: &[Entry] = &[
         name: "replicas-tombstone",
         description: "A replica of the transaction log misses the compacted tombstone of an expired ID, and as coordinator restores an old epoch.",
         profile: Profile::Default,
-        runs: &[(Tv1, &[S1, S5, S7, L2, L4]), (Tv2, &[S1, S5, S7, S8])],
+        runs: &[
+            (Tv1, &[S1, S5, S7, S12, L2, L4]),
+            (Tv2, &[S1, S5, S7, S8, S12]),
+        ],
         fixes: None,
         build: expired_id,
     },

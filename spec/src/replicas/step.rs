@@ -4,6 +4,7 @@ use super::Replicas;
 use super::action::{Action, Event, Topic};
 use super::state::State;
 use super::txn_log::TxnLog;
+use crate::coordinator::{TransactionMetadata, TransactionState};
 use crate::coverage::Cell;
 use crate::partition::Partition;
 use crate::property_id::Id;
@@ -100,7 +101,11 @@ impl Replicas {
                         world::Action::CrashCoordinator(BrokerId(0)),
                     )?;
                     for (id, committed) in (0..).zip(&mut next.world.log.committed) {
-                        *committed = next.txn_leader.latest(TransactionalId(id));
+                        let loaded = next.txn_leader.latest(TransactionalId(id));
+                        if reopens_transaction(*committed, loaded) {
+                            next.world.ghost_broken |= Id::S12.bit();
+                        }
+                        *committed = loaded;
                     }
                 }
             }
@@ -125,4 +130,15 @@ impl Replicas {
         *world = self.world.take(world, &stop)?;
         Some(())
     }
+}
+
+/// S12: an election restores the Ongoing record of a transaction that has ended. As an append, that would be a valid transition.
+fn reopens_transaction(
+    before: Option<TransactionMetadata>,
+    loaded: Option<TransactionMetadata>,
+) -> bool {
+    let open =
+        |it: TransactionMetadata| (it.state == TransactionState::Ongoing).then_some(it.ghost);
+    let restored = loaded.and_then(open);
+    restored.is_some() && restored != before.and_then(open)
 }
