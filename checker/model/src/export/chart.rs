@@ -28,6 +28,18 @@ pub struct Step {
     pub is_error: bool,
 }
 
+impl Step {
+    /// The label, and the step that sent the message unless that is the previous one.
+    pub(super) fn label_with_origin(&self) -> String {
+        match self.sent_at {
+            Some(number) if number + 1 < self.number => {
+                format!("{}, sent in step {number}", self.label)
+            }
+            _ => self.label.clone(),
+        }
+    }
+}
+
 pub struct Response {
     pub lane: usize,
     pub label: String,

@@ -99,12 +99,7 @@ impl Row {
             labels: Vec::new(),
             arrows: Vec::new(),
         };
-        let label = match step.sent_at {
-            Some(number) if number + 1 < step.number => {
-                format!("{}, sent in step {number}", step.label)
-            }
-            _ => step.label.clone(),
-        };
+        let label = step.label_with_origin();
         // Text beside the lane goes to its left if all of it fits there, which keeps the chart narrow.
         let fits = |text: &str| x > LEFT + GAP + text_width(text);
         let sender = step.sender.filter(|it| *it != step.lane);

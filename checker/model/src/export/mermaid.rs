@@ -17,7 +17,7 @@ pub fn mermaid(chart: &Chart, story: &str) -> String {
             text,
             "    L{from}{arrow}L{to}: {}. {}",
             step.number,
-            clean(&step.label)
+            clean(&step.label_with_origin())
         );
         for it in &step.responses {
             let _ = writeln!(text, "    L{to}-->>L{}: {}", it.lane, clean(&it.label));

@@ -10,6 +10,59 @@ pub(super) fn rejoin_before(run: &Execution, at: usize) -> Option<usize> {
     earlier.rposition(|it| it.line.verb == "join_isr" && it.line.actor == election.actor)
 }
 
+/// The earlier step that handled the request which step `at` handles again, on any broker.
+pub(super) fn first_attempt(run: &Execution, at: usize) -> Option<usize> {
+    let request = |at: usize| {
+        let line = &run.steps[at].line;
+        Some((&line.verb, line.field("from")?, line.field("number")?))
+    };
+    let retry = request(at)?;
+    (0..at).find(|it| request(*it) == Some(retry))
+}
+
+/// The EndTxn behind the outcome that step `at` reports to an application.
+pub(super) fn end_txn_before(run: &Execution, at: usize) -> Option<usize> {
+    let mut changes = run.steps[at].changes.iter();
+    let outcome = changes.find(|it| it.after.as_deref() == Some("CommitTold"))?;
+    let transaction = outcome.field.strip_prefix("transaction ")?;
+    let mut steps = run.steps[..=at].iter();
+    steps.rposition(|it| it.line.verb == "end_txn" && it.line.field("txn") == Some(transaction))
+}
+
+/// The marker that ended the transaction of the record which step `at` appends too late.
+pub(super) fn marker_before(run: &Execution, at: usize) -> Option<usize> {
+    let late = &run.steps[at];
+    let transaction = |step: &Step, is_marker: bool| {
+        let changes = step.changes.iter();
+        let mut records =
+            changes.filter(|it| it.before.is_none() && it.field.starts_with("offset "));
+        let record = records
+            .next()?
+            .after
+            .as_ref()
+            .filter(|it| it.contains(" marker ") == is_marker)?;
+        Some(record.rsplit_once(' ')?.1.to_owned())
+    };
+    let own = transaction(late, false)?;
+    let mut earlier = run.steps[..at].iter();
+    earlier.rposition(|it| {
+        it.line.actor == late.line.actor && transaction(it, true).as_ref() == Some(&own)
+    })
+}
+
+/// The steps that bring in a rival: a later instance's first InitProducerId, or a new group epoch.
+pub(super) fn arrivals(run: &Execution) -> impl Iterator<Item = usize> {
+    let arrives = |at: &usize| {
+        let Step { line, changes, .. } = &run.steps[*at];
+        let initializes = line.verb == "init_producer_id" && line.field("number") == Some("1");
+        initializes && first_attempt(run, *at).is_none()
+            || changes
+                .iter()
+                .any(|it| it.actor == "group" && it.field == "epoch")
+    };
+    (0..run.steps.len()).filter(arrives).skip(1)
+}
+
 /// Whether a member of a consumer group commits an offset. A duplicate needs two commits, and neither causes the other.
 pub(super) fn commits_input(run: &Execution, at: usize) -> bool {
     let mut changes = run.steps[at].changes.iter();

@@ -159,7 +159,9 @@ impl Step {
             "position",
         ];
         self.changes.iter().filter(|change| {
-            let is_major = FIELDS.iter().any(|it| change.field.contains(it));
+            let rolls_back_log =
+                self.is_fault && change.actor == "log" && change.field.starts_with("id ");
+            let is_major = rolls_back_log || FIELDS.iter().any(|it| change.field.contains(it));
             // An elected follower keeps its records, as the partition's log.
             let is_elected = change.field == "records"
                 && change.actor.contains("-replica/")
@@ -221,7 +223,8 @@ pub(super) fn result_text(result: ErrorCode) -> String {
 pub(super) fn notable_changes(before: &[Fact], after: &[Fact]) -> Vec<Change> {
     let mut list = changes(before, after);
     list.retain(|change| {
-        let consumed = change.is_message() && change.after.is_none();
+        let copies = |it: &Option<String>| it.as_ref().map(|it| it.parse::<usize>().ok());
+        let consumed = change.is_message() && copies(&change.after) < copies(&change.before);
         !consumed && !change.field.starts_with("faults left")
     });
     list

@@ -2,7 +2,8 @@
 
 use super::causality::CausalGraph;
 use super::evidence::{
-    commits_input, outcome_of_blamed_record, ownership_before, rejoin_before, writes_blamed_record,
+    arrivals, commits_input, end_txn_before, first_attempt, marker_before,
+    outcome_of_blamed_record, ownership_before, rejoin_before, writes_blamed_record,
 };
 use super::execution::Execution;
 use fencepost_spec::properties::{Id, Kind};
@@ -91,7 +92,11 @@ pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usi
     ranked.truncate(count.max(up_to(Relation::Result)));
     let mut chosen: Vec<_> = ranked.into_iter().map(|(_, at)| at).collect();
     let mut evidence = outcome_of_blamed_record(run, property);
+    evidence.extend(arrivals(run).filter(|at| is_cause(*at)));
     for at in &chosen {
+        evidence.extend(first_attempt(run, *at));
+        evidence.extend(end_txn_before(run, *at).filter(|_| is_result(*at)));
+        evidence.extend(marker_before(run, *at));
         evidence.extend(rejoin_before(run, *at));
         evidence.extend(ownership_before(run, *at));
     }
@@ -155,6 +160,65 @@ mod tests {
                 "{part}: {lines:?}"
             );
         }
+    }
+
+    #[test]
+    fn the_other_side_of_a_race_is_a_key_step() {
+        for (name, property, part, times) in [
+            (
+                "S7_bump_retry_tv1.trace",
+                Id::S7,
+                "init_producer_id from=P number=4",
+                2,
+            ),
+            (
+                "S7_late_bump_tv1.trace",
+                Id::S7,
+                "init_producer_id from=Q",
+                1,
+            ),
+            (
+                "S2_stale_coordinator_tv1.trace",
+                Id::S2,
+                "write_txn_markers",
+                2,
+            ),
+            (
+                "S1_replicas_tombstone_tv2.trace",
+                Id::S1,
+                "end_txn from=P",
+                1,
+            ),
+            (
+                "S6_consumer_two_revocations_tv2.trace",
+                Id::S6,
+                "Q heartbeat",
+                1,
+            ),
+        ] {
+            let lines = key_lines(name, property, 5);
+            let found = lines.iter().filter(|it| it.contains(part));
+            assert_eq!(found.count(), times, "{name}: {lines:?}");
+        }
+    }
+
+    #[test]
+    fn the_arrival_of_one_copy_does_not_send_the_other() {
+        let mut repeated = 0;
+        for name in crate::builtin_traces::names() {
+            let trace = Trace::read(name.as_ref()).expect("a built-in trace");
+            let run = replay(&trace).expect("it replays").execution;
+            for (at, step) in run.steps.iter().enumerate() {
+                if step.line.verb == "write_txn_markers" && step.rejection().is_none() {
+                    let is_copy = |it: usize| {
+                        run.steps[it].line == step.line && run.steps[it].rejection().is_none()
+                    };
+                    assert!(!run.sending_step(at).is_some_and(is_copy), "{name}: {at}");
+                    repeated += usize::from((0..at).any(is_copy));
+                }
+            }
+        }
+        assert!(repeated > 0);
     }
 
     #[test]
