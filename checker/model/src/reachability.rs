@@ -134,6 +134,10 @@ fn assumptions(condition: &Query, targets: &[Target]) -> Vec<&'static str> {
     if condition.names_end_of_run() {
         all.push("A run ends only when no step is enabled, not even a fault; one that retries for ever has no end.");
     }
+    if condition.names_abortable_error() {
+        all.push("An application aborts in the step in which it gets an abortable error, unless a request is in flight; \
+                  search for the response or for `P0's abort is requested` instead.");
+    }
     let mut seen = BTreeSet::new();
     all.retain(|it| seen.insert(*it));
     all
@@ -188,6 +192,17 @@ pub fn find(
             report.distinct += distinct;
         }
     }
+    if best.is_none() && condition.names_liveness_property() {
+        let cyclic = targets
+            .iter()
+            .filter(|it| may_retry_for_ever(**it) && applies(condition, **it));
+        report.incomplete.extend(cyclic.map(|it| {
+            format!(
+                "{}: `find` does not search endless retries for liveness violations; `check` does",
+                it.title()
+            )
+        }));
+    }
     if let Some(Match { trace, replay }) = &best {
         report.scenario = Some(trace.target.scenario.name);
         report.rules = Some(trace.target.rules_name());
@@ -200,6 +215,13 @@ pub fn find(
         )));
     }
     Ok((report, best))
+}
+
+/// Whether retriable errors are sent, so that a lack of progress can be a cycle instead of a terminal state.
+fn may_retry_for_ever(target: Target) -> bool {
+    target
+        .protocol()
+        .is_some_and(|(entry, rules)| !entry.scenario(rules).blocking)
 }
 
 /// The shortest match, the number of states visited, and why the search stopped early.

@@ -4,12 +4,22 @@ use crate::model::Target;
 use crate::progress;
 use std::collections::BTreeSet;
 
-/// The contradictions in these scenarios, each once, as sentences without a full stop.
+/// The contradictions in these scenarios and the rule changes that they cannot test, each once, as sentences without a full stop.
 pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
     let mut warnings = Vec::new();
-    for entry in targets.into_iter().filter_map(|it| it.scenario.protocol()) {
+    let mut untested = BTreeSet::new();
+    let mut has_reader = false;
+    for (entry, rules) in targets.into_iter().filter_map(Target::protocol) {
         let contradictions = entry.contradictions().into_iter();
         warnings.extend(contradictions.map(|it| format!("in {}, {it}", entry.name)));
+        let changed = Target::from((entry, rules)).changed_rules().into_iter();
+        untested.extend(changed.filter(|it| it.starts_with("fetch.")));
+        has_reader |= !entry.scenario(rules).readers.is_empty();
+    }
+    if !has_reader {
+        warnings.extend(untested.iter().map(|it| {
+            format!("{it} is not fully tested without a consumer that fetches in steps; add the line `reader: p0 read_committed`")
+        }));
     }
     let mut seen = BTreeSet::new();
     warnings.retain(|it| seen.insert(it.clone()));

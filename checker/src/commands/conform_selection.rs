@@ -74,7 +74,7 @@ impl GroupOrReplicas {
 
     pub(super) fn deviations(self, rules: RuleSet) -> Vec<Deviation> {
         match self {
-            Self::Group(_) => Vec::new(),
+            Self::Group(case) => case.deviations(),
             Self::Replicas(entry) => lockstep::replicas_deviations(entry, rules),
         }
     }

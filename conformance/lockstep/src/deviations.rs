@@ -44,6 +44,11 @@ pub(crate) const UNCLEAN_ELECTION: Deviation = Deviation {
     reason: "Fencepost's Raft cluster never elects a replica that lacks a committed record, so only its state machines take this step",
 };
 
+pub(crate) const LAGGING_MEMBER: Deviation = Deviation {
+    rule: "lagging_member_commits=own-partitions",
+    reason: "Kafka lets a KIP-848 member behind the group epoch commit any partition, and Fencepost only those that it holds (F8)",
+};
+
 const KEEP_PREPARED: Deviation = Deviation {
     rule: "keep_prepared_txn=tv2-only",
     reason: "the model accepts keepPreparedTxn with TV1, which KIP-939 does not specify, and Fencepost rejects it",

@@ -116,7 +116,7 @@ pub const CATALOGUE: &[Entry] = &[
     },
     Entry {
         name: "power-cut-retry",
-        says: "Power loss while a producer retries requests and batches whose originals may still arrive.",
+        says: "Retries around a power loss. Under TV1 a late original ends or joins the next transaction (KAFKA-17754), also without the loss.",
         profile: Profile::Default,
         runs: &[(Tv1, &[S2, S4, S7]), (Tv2, &[])],
         build: || {

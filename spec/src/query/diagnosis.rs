@@ -1,9 +1,10 @@
 //! Explains a query's result: the values that it compared, or why it cannot be searched for.
 
-use super::condition::{Condition, Fact, Number, Order, Txn};
+use super::condition::{Condition, Fact, Number, Order, Stage, Txn};
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query, Term};
+use crate::property_id::Kind;
 use crate::types::{PartitionIndex, ProducerIndex};
 use crate::world::World;
 
@@ -39,6 +40,21 @@ impl Query {
                 _ => None,
             }
         })
+    }
+
+    /// Whether it asks for the violation of a liveness property.
+    #[doc(hidden)]
+    pub fn names_liveness_property(&self) -> bool {
+        let is_liveness =
+            |it| matches!(it, Atom::Fact(Fact::Broken(id)) if id.row().kind == Kind::Liveness);
+        self.0.atoms().into_iter().any(is_liveness)
+    }
+
+    /// Whether it names the producer state that an application usually leaves in the step that enters it.
+    #[doc(hidden)]
+    pub fn names_abortable_error(&self) -> bool {
+        let mut atoms = self.0.atoms().into_iter();
+        atoms.any(|it| matches!(it, Atom::Fact(Fact::Stands(_, Stage::AbortableError))))
     }
 
     /// Why [`QueryModel::new`] rejects it, as the predicate of a sentence about the scenario; `None` if it does not. With the

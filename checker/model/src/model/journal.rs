@@ -66,6 +66,8 @@ impl Model for Node {
             false => "A request completes in one step with its verification, log appends and markers; conditions see no state in \
                       between, such as PrepareCommit.",
         });
+        all.push("Conditions see records before they are durable. A crash that loses them violates S10 only if a consumer of the scenario \
+                  has read them, S1 only if they were acknowledged, and never S12.");
         all
     }
 

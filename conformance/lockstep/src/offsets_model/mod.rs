@@ -7,6 +7,7 @@ mod members;
 mod search;
 
 use crate::Run;
+use crate::deviations::{Deviation, LAGGING_MEMBER};
 use crate::reachable::{count, reachable_offsets_states};
 use coordinator::Coordinator;
 use fencepost_spec::consumer_group::{self, ConsumerGroup};
@@ -65,6 +66,15 @@ impl GroupCase {
                 let model = ConsumerGroup::new(entry, rules, None).fixed();
                 search::run::<_, Members>(&model, self.name, rules, &[])
             }
+        }
+    }
+
+    /// The rules of Fencepost under which it runs.
+    #[doc(hidden)]
+    pub fn deviations(self) -> Vec<Deviation> {
+        match self.source {
+            Source::Offsets(_) => Vec::new(),
+            Source::ConsumerGroup(_) => vec![LAGGING_MEMBER],
         }
     }
 

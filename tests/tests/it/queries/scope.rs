@@ -187,3 +187,28 @@ fn a_waived_violation_is_not_counted_as_new() {
     assert!(text.contains("as expected in this scenario"), "{text}");
     assert!(!text.contains("new violations"), "{text}");
 }
+
+#[test]
+fn a_changed_fetch_rule_is_checked_or_warned_of_without_a_consumer() {
+    let check = |rule| fencepost(&["check", "P: send p0", "--rules", "tv2", "--rule", rule]);
+    for rule in ["fetch.bound_by_lso=off", "fetch.bound_exclusive=off"] {
+        let output = check(rule);
+        assert_eq!(code(&output), 1, "{rule}");
+        assert!(stdout(&output).contains("S2"), "{rule}");
+    }
+    let text = stdout(&check("fetch.aborted_list_when_delayed=off"));
+    assert!(text.contains("reader: p0 read_committed"), "{text}");
+}
+
+#[test]
+fn find_says_what_it_cannot_see() {
+    let livelock = "P: send p0, 2 transactions;faults: lost-marker;retriable: sent;rule: markers.resend_lost=off";
+    for (condition, scenario, expected) in [
+        ("L4 is violated", livelock, "Inconclusive"),
+        ("P AbortableError", "late", "aborts in the step"),
+        ("S10 is violated", "fsync-never-power-cut", "S10 only if"),
+    ] {
+        let text = stdout(&fencepost(&["find", condition, scenario, "--rules", "tv2"]));
+        assert!(text.contains(expected), "{text}");
+    }
+}
