@@ -66,10 +66,10 @@ impl Reader {
         }
     }
 
-    /// The first batch with a record at or after `time`. Corrupt batches are skipped.
+    /// The first batch with a record at or after `time`.
     ///
     /// # Errors
-    /// An I/O error.
+    /// An I/O error, or a corrupt batch that may be the first: a consumer that began after it would lose records unnoticed.
     pub fn find_time(&self, at: PartitionId, time: Timestamp) -> io::Result<Option<RecordBatch>> {
         let Some(log) = self.logs.get(at) else {
             return Ok(None);

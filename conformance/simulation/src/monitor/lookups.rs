@@ -95,8 +95,8 @@ fn is_offset(
             it.start == result.offset
                 && (has_epoch_of(it.start) || it.start == it.end && has_current_epoch)
         }),
-        // A search skips what is corrupt or compacted, so only the record that it finds can be checked.
-        MAX_TIMESTAMP | 0.. if topic.was_compacted() || conditions.is_corrupt => {
+        // A search skips what is compacted, so only the record that it finds can be checked.
+        MAX_TIMESTAMP | 0.. if topic.was_compacted() => {
             let records = log
                 .from(result.offset)
                 .first()

@@ -241,7 +241,7 @@ impl LogFiles<'_> {
         restored.collect()
     }
 
-    /// The first batch that ends after `start` and has a record at or after this time. Corrupt batches are skipped.
+    /// The first batch that ends after `start` and has a record at or after this time. Fails if a corrupt batch may be that one.
     pub(crate) fn find_time(
         &self,
         log: &StoredLog,
@@ -257,7 +257,7 @@ impl LogFiles<'_> {
             let is_before = |it: &RecordBatch| {
                 it.header().max_timestamp.as_millis() < timestamp || it.next_offset() <= start
             };
-            let position = self.pass(segment, near, is_before, |_| true)?;
+            let position = self.pass(segment, near, is_before, |it| it.next_offset <= start)?;
             if let Ok(found) = self.batches(segment, position, HEADER_LEN)?
                 && let Some(found) = found.into_iter().next()
             {

@@ -267,15 +267,17 @@ fn a_corrupt_index_hides_no_batch() {
 }
 
 #[test]
-fn timestamp_lookup_continues_past_corruption() {
+fn timestamp_lookup_fails_rather_than_skip_a_corrupt_batch() {
     let disk = SimDisk::new(1);
     let (storage, batches) = many_batches(&disk);
     let (path, position) = &places(&disk, &batches)[66];
     disk.corrupt(path, position + HEADER + 1);
     for (number, batch) in batches.iter().enumerate() {
         let time = batch.header().max_timestamp;
-        let found = storage.reader.find_time(at(0), time).unwrap().unwrap();
-        let expected = if number == 66 { 67 } else { number };
-        assert_eq!(found.base_offset(), batches[expected].base_offset());
+        match storage.reader.find_time(at(0), time) {
+            Ok(found) => assert_eq!(found.unwrap().base_offset(), batch.base_offset()),
+            // The next entry of the time index shows that the corrupt batch is too old.
+            Err(_) => assert!((66..80).contains(&number), "{number}"),
+        }
     }
 }
