@@ -1,6 +1,6 @@
 //! One partition's log, reconstructed from Produce and Fetch responses.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use super::attempts::Attempts;
 use super::event::{Fetched, Pair, Sent, Stored};
@@ -29,8 +29,10 @@ pub(super) struct Log {
     blocked_at: Option<i64>,
     /// The first offset that a Fetch skipped, if compaction may have removed it.
     skipped: Option<i64>,
-    /// The highest offset that a consumer has reached.
-    fetched_to: i64,
+    /// The offsets of the latest fetched batches, whose acknowledgements may come later.
+    fetched: BTreeSet<i64>,
+    /// The offsets of the acknowledged transactional batches that no Fetch has returned.
+    unfetched: BTreeSet<i64>,
     /// The offset of the last acknowledged transactional batch.
     last_transactional: Option<i64>,
     pub(super) attempts: Attempts,
@@ -75,6 +77,9 @@ impl Log {
         self.first_acknowledged.get_or_insert(batch.offset);
         if batch.transactional {
             self.last_transactional = self.last_transactional.max(Some(batch.offset));
+            if !self.fetched.contains(&batch.offset) {
+                self.unfetched.insert(batch.offset);
+            }
         }
         if batch.producer.0 >= 0 {
             self.floor.acknowledged = self.floor.acknowledged.max(batch.last + 1);
@@ -119,14 +124,24 @@ impl Log {
         })
     }
 
-    /// Describes transactional batches that no consumer has reached.
+    /// Describes the transactional batches, or else the last marker, that no Fetch has returned.
     pub(super) fn unfetched(&self) -> Option<String> {
-        let last = self
-            .last_transactional
-            .filter(|it| *it >= self.fetched_to)?;
-        Some(format!(
-            "no Fetch reaches the transactional batch at offset {last}, so its records and its marker were not checked"
-        ))
+        if let Some((first, last)) = self.unfetched.first().zip(self.unfetched.last()) {
+            let batches = match self.unfetched.len() {
+                1 => format!("the transactional batch at offset {first}"),
+                count => format!("{count} transactional batches from offset {first} to {last}"),
+            };
+            return Some(format!(
+                "no Fetch returns {batches}, so a loss would go unnoticed"
+            ));
+        }
+        let last = self.batches.get(&self.last_transactional?)?;
+        self.outcomes.awaits_marker(last, false).then(|| {
+            format!(
+                "no Fetch returns the marker of the batch at offset {}",
+                last.offset
+            )
+        })
     }
 
     /// Describes the gaps that were attributed to compaction.
@@ -235,9 +250,12 @@ impl Log {
         for batch in &answer.batches {
             markers.extend(self.insert(batch)?);
             self.attempts.fetched(batch)?;
+            self.unfetched.remove(&batch.offset);
+            self.fetched.insert(batch.offset);
+            if self.fetched.len() > REMEMBERED {
+                self.fetched.pop_first();
+            }
         }
-        let reached = answer.batches.last().map(|it| it.last.saturating_add(1));
-        self.fetched_to = self.fetched_to.max(reached.unwrap_or(0));
         self.check_offsets(request.from, may_be_compacted, answer)?;
         let bound = if committed {
             stable

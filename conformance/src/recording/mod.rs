@@ -26,7 +26,7 @@ pub use event::{
 };
 pub use journal::{Events, watch};
 pub use proxy::{Interceptor, Proxy};
-pub use validator::{Abandoned, Limitation, Rejection, Summary, Validator, Warning};
+pub use validator::{Abandoned, Limitation, Rejection, Summary, Validator, Warning, is_rejection};
 
 // Names of earlier releases.
 pub use self::{

@@ -111,7 +111,7 @@ pub struct Rejection {
     pub id: Option<String>,
     /// The request and, for Produce, its partition.
     pub request: String,
-    pub error: &'static str,
+    pub error: fencepost_wire::ErrorCode,
     pub exchange: u64,
 }
 

@@ -106,6 +106,13 @@ impl Evidence {
             query = Query::of(&incident);
             query.seen = seen;
         }
+        if query.is_empty() && !incident.refused.is_empty() {
+            return Err(Failure::Usage(format!(
+                "{}: inconclusive: no transaction is open, and the model is not searched for the causes of these errors:\n{}",
+                path.display(),
+                summary::format_evidence(&[], &incident.refused).trim_end()
+            )));
+        }
         Ok((!query.is_empty()).then(|| Self {
             open: summary::open(&incident),
             refused: incident.refused,

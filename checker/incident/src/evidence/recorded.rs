@@ -6,7 +6,7 @@ use super::summary::printable;
 use crate::causes::Constraints;
 use crate::recording::Recording;
 use fencepost_conformance::recording::{
-    Event, Pair, PartitionId, RecordedRequest, RecordedResponse,
+    Event, Pair, PartitionId, RecordedRequest, RecordedResponse, is_rejection,
 };
 use fencepost_model::exit::Failure;
 use fencepost_spec::error_code::ErrorCode;
@@ -297,11 +297,11 @@ fn rejections(
     };
     let rejection = |place: Option<&PartitionId>, error: i16| {
         let to = place.map(|at| format!(" to {}", printable(&named(at))));
-        let (to, error) = (to.unwrap_or_default(), fatal_error(error)?.name());
-        Some(Rejection {
+        let to = to.unwrap_or_default();
+        is_rejection(error).then(|| Rejection {
             id: id.map(printable),
             request: format!("{word}{to}"),
-            error,
+            error: fencepost_wire::ErrorCode(error),
             exchange,
         })
     };
@@ -328,7 +328,7 @@ fn newest(word: &str, error: ErrorCode) -> ErrorCode {
     }
 }
 
-/// The error code, if it is not retriable.
+/// The error code, if it is a fatal one whose cause the model is searched for.
 fn fatal_error(number: i16) -> Option<ErrorCode> {
     let known = ErrorCode::ALL
         .iter()

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use fencepost::types::TransactionResult;
 use fencepost_admin::audit::{BLIND_SPOTS, Coverage, Finding, Flaw, LogAudit, read_partition};
-use fencepost_admin::txn::{self, partition_name};
+use fencepost_admin::txn::{self, is_corrupt, partition_name};
 use fencepost_wire::{Cluster, RequestError, TopicPartition};
 use serde::Serialize;
 
@@ -188,8 +188,9 @@ impl Report {
         let exit = match self
             .errors
             .iter()
-            .all(|it| matches!(it, RequestError::NoLeader))
+            .all(|it| matches!(it, RequestError::NoLeader) || is_corrupt(it))
         {
+            true if self.findings.is_empty() && self.errors.iter().any(is_corrupt) => Exit::Usage,
             true if self.doubt().is_some() => Exit::Usage,
             true => Exit::of_report(self.findings.is_empty() && self.not_read.is_empty()),
             false => Exit::Unreachable,

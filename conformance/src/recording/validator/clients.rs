@@ -15,6 +15,13 @@ const AGAIN: [i16; 6] = [6, 14, 15, 16, 19, 51];
 /// The batch is there already.
 const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 
+/// Whether an error code fails a transactional request for good. `validate` counts these, and `explain` lists them.
+#[doc(hidden)]
+#[must_use]
+pub fn is_rejection(error: i16) -> bool {
+    error != 0 && error != DUPLICATE_SEQUENCE_NUMBER && !AGAIN.contains(&error)
+}
+
 /// A protocol violation by a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Warning {
@@ -107,7 +114,7 @@ impl Clients {
             ) => self.produced(events, id, batches, written),
             _ => 0,
         };
-        if error != 0 && !AGAIN.contains(&error) {
+        if is_rejection(error) {
             self.refusals += 1;
         }
     }

@@ -24,7 +24,7 @@ use super::track::{
     DATA_PARTITIONS, Mismatch, Operation, OperationId, Options, Projections, Said, Track,
 };
 use clients::Clients;
-pub use clients::Warning;
+pub use clients::{Warning, is_rejection};
 use stateless::{answer_text, is_malformed, name, verdict_of};
 pub use summary::{Abandoned, Limitation, Rejection, Summary};
 use transactions::Transactions;

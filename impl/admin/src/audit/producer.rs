@@ -39,6 +39,8 @@ pub(super) struct Producer {
     open: Vec<(Written, Option<&'static str>)>,
     /// Its last batches at this epoch, with their sequence ranges.
     last: VecDeque<([Sequence; 2], Written)>,
+    /// Its batch with sequence 0, whose duplicate would pass for a restart however late it comes.
+    initial: Option<([Sequence; 2], Written)>,
     /// `None` if the epoch began before the audited part of the log.
     next_sequence: Option<Sequence>,
     /// The position of its last data batch.
@@ -54,6 +56,7 @@ impl Producer {
             epoch,
             open: Vec::new(),
             last: VecDeque::new(),
+            initial: None,
             next_sequence: None,
             position,
             has_context: false,
@@ -160,6 +163,7 @@ impl Producer {
         if epoch > self.epoch {
             self.epoch = epoch;
             self.last.clear();
+            self.initial = None;
             self.next_sequence = Some(Sequence::new(0));
         }
     }
@@ -174,7 +178,14 @@ impl Producer {
         let may_have_ended =
             self.open.is_empty() || position.unread_gaps > self.position.unread_gaps;
         let is_restart = first.get() == 0 && may_have_ended;
-        let original = self.last.iter().find(|it| it.0 == sequences).map(|it| it.1);
+        // After 2^31 records, 0 is the next sequence again.
+        let initial = self.initial.filter(|_| self.next_sequence != Some(first));
+        let original = self
+            .last
+            .iter()
+            .chain(&initial)
+            .find(|it| it.0 == sequences)
+            .map(|it| it.1);
         let mut found = None;
         if let Some(original) = original {
             let repeated = Flaw::Repeated(original.first_offset);
@@ -189,6 +200,9 @@ impl Producer {
         let expected = self.next_sequence.replace(last.plus(1));
         if is_restart && expected != Some(first) {
             self.last.clear();
+        }
+        if first.get() == 0 {
+            self.initial = Some((sequences, data.written));
         }
         self.last.push_back((sequences, data.written));
         if self.last.len() > MAX_IN_FLIGHT {

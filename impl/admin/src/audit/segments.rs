@@ -86,7 +86,9 @@ fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), Segme
         if batch.is_empty() {
             return Ok(());
         }
-        let (end, is_zero) = (at + batch.len() as u64, batch.iter().all(|it| *it == 0));
+        let end = at + batch.len() as u64;
+        // Fewer zeros than a batch's offset and length may be the start of one.
+        let is_zero = batch == [0; HEAD];
         let taken = RecordBatch::parse(Bytes::from(batch)).and_then(|batch| audit.take(&batch));
         match taken {
             // These formats predate transactions.

@@ -120,6 +120,30 @@ fn a_duplicate_batch_is_detected() {
 }
 
 #[test]
+fn a_duplicate_of_any_batch_is_detected_at_any_distance() {
+    for count in 1..12 {
+        for repeated in 0..count {
+            let commit = |log: Log, sequence| log.data(1, 0, sequence).marker(1, 0, Commit);
+            let log = (0..count).chain([repeated]).fold(Log::default(), commit);
+            assert_eq!(log.found().len(), 1, "{repeated} of {count}");
+        }
+    }
+}
+
+#[test]
+fn a_segment_that_ends_anywhere_inside_a_batch_has_unread_bytes() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let batch = Log::default().data(1, 0, 0).0[0].bytes().clone();
+    for length in 1..batch.len() {
+        std::fs::write(folder.path().join("0.log"), &batch[..length])
+            .expect("the directory is writable");
+        let mut audit = LogAudit::default();
+        read_partition(folder.path(), &mut audit).expect("a readable segment");
+        assert_eq!(audit.coverage().unread_bytes, length as u64);
+    }
+}
+
+#[test]
 fn sequences_are_consecutive_and_wrap_around() {
     let log = Log::default().data(1, 0, i32::MAX).data(1, 0, 0);
     assert_eq!(log.found(), []);

@@ -4,6 +4,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fencepost_wire::cluster::PerPartition;
 use fencepost_wire::{Cluster, RequestError, TopicPartition};
+use kafka_protocol::ResponseError;
 
 use crate::audit::{LiveError, LogAudit, audit_live};
 
@@ -23,6 +24,18 @@ pub fn audit<T>(
         let audit = audit_live(leader, partition, since).map_err(classify)?;
         Ok(summarize(partition, &audit))
     })
+}
+
+/// Whether an error of [`audit`] means that the leader responded, but its log is corrupt.
+#[must_use]
+pub fn is_corrupt(error: &RequestError) -> bool {
+    match error {
+        RequestError::Rejected(_, error) => matches!(
+            error,
+            ResponseError::CorruptMessage | ResponseError::KafkaStorageError
+        ),
+        _ => false,
+    }
 }
 
 fn classify(error: LiveError) -> RequestError {

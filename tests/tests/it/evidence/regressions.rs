@@ -230,3 +230,27 @@ fn a_producer_that_starts_again_after_expiry_repeats_no_batch() {
         2
     );
 }
+
+#[test]
+fn explain_names_every_rejection_that_validate_counts() {
+    for (code, name) in [
+        (22, "ILLEGAL_GENERATION"),
+        (25, "UNKNOWN_MEMBER_ID"),
+        (30, "GROUP_AUTHORIZATION_FAILED"),
+        (120, "TRANSACTION_ABORTABLE"),
+    ] {
+        let recording = [
+            r#"{"event":"asked","exchange":1,"request":{"kind":"txn_offset_commit","version":4,"id":"t","producer":[1,0],"group":"g","offsets":[[["in",0],1]]}}"#,
+            &format!(
+                r#"{{"event":"answered","exchange":1,"answer":{{"kind":"plain","error":{code}}}}}"#
+            ),
+            r#"{"event":"asked","exchange":2,"request":{"kind":"end_txn","version":3,"id":"t","producer":[1,0],"commit":false}}"#,
+        ];
+        for lines in [2, 3] {
+            assert!(
+                explain(&recording[..lines].join("\n")).mentions(name),
+                "{name}"
+            );
+        }
+    }
+}

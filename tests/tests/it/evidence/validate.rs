@@ -17,8 +17,10 @@ pub(crate) fn a_valid_recording_is_accepted(rng: &mut Rng) -> Result<bool, Strin
         true => history.compacted(rng),
         false => history.log.clone(),
     };
+    let mut first_fetched = i64::MAX;
     for _ in 0..rng.u8(1..3) {
         let start = history.log_start(rng);
+        first_fetched = first_fetched.min(start);
         recording.consume(rng, &log, start, |_, _| {});
     }
     let all = recording.lines.len();
@@ -36,9 +38,12 @@ pub(crate) fn a_valid_recording_is_accepted(rng: &mut Rng) -> Result<bool, Strin
         &text,
     )?;
     let is_whole = lines.len() == all && !is_compacted;
+    let has_unfetched = log
+        .iter()
+        .any(|it| it.marker.is_none() && it.offset < first_fetched);
     report.require(
-        !is_whole || is_checked && !report.has("/limitations"),
-        "no limitation",
+        !is_whole || is_checked && report.has("/limitations") == has_unfetched,
+        "a limitation exactly if records were not fetched",
         &text,
     )?;
     Ok(is_checked)
