@@ -5,7 +5,8 @@
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
 use std::hash::{BuildHasher, RandomState};
-use std::io;
+use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -133,6 +134,22 @@ pub trait DiskFile: Debug + Send + Sync {
     /// # Errors
     /// Those of the operating system; some of it may have been written.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
+
+    /// Writes the concatenation of `parts` at `offset`.
+    ///
+    /// # Errors
+    /// As [`Self::write_at`].
+    fn write_vectored_at(&self, parts: &[&[u8]], offset: u64) -> io::Result<()> {
+        self.write_at(&parts.concat(), offset)
+    }
+
+    /// Writes zeros to a range that small writes will overwrite.
+    ///
+    /// # Errors
+    /// As [`Self::write_at`].
+    fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
+        self.write_at(&vec![0; (range.end - range.start) as usize], range.start)
+    }
 
     /// Makes the data and any increased length durable. After an error the durable state is unknown, and a retry may
     /// falsely succeed.
@@ -338,6 +355,33 @@ impl DiskFile for RealFile {
         self.file.write_all_at(bytes, offset)
     }
 
+    fn write_vectored_at(&self, parts: &[&[u8]], mut offset: u64) -> io::Result<()> {
+        let mut slices = Vec::from_iter(parts.iter().map(|it| IoSlice::new(it)));
+        let mut rest = &mut slices[..];
+        // Skips empty parts, for which writing nothing is no error.
+        IoSlice::advance_slices(&mut rest, 0);
+        while !rest.is_empty() {
+            let count =
+                rustix::io::retry_on_intr(|| rustix::io::pwritev(&self.file, rest, offset))?;
+            if count == 0 {
+                return Err(io::ErrorKind::WriteZero.into());
+            }
+            IoSlice::advance_slices(&mut rest, count);
+            offset += count as u64;
+        }
+        Ok(())
+    }
+
+    /// Linux sizes a page cache folio after the write that creates it, and ext4 visits all of its blocks at each later write and
+    /// fsync. Small pieces keep that cheap.
+    fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
+        const PIECE: usize = 64 << 10;
+        let (zeros, end) = (vec![0; PIECE], range.end);
+        range.step_by(PIECE).try_for_each(|offset| {
+            self.write_at(&zeros[..PIECE.min((end - offset) as usize)], offset)
+        })
+    }
+
     fn sync(&self) -> io::Result<()> {
         match self.is_kept {
             true => self.file.sync_data(),
@@ -369,6 +413,17 @@ mod tests {
             let error = file.read_vec(3, offset).unwrap_err();
             assert_eq!(error.kind(), io::ErrorKind::UnexpectedEof);
         }
+    }
+
+    #[test]
+    fn zeros_fill_exactly_their_range() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut expected = vec![1; 200_000];
+        std::fs::write(dir.path().join("file"), &expected).unwrap();
+        let file = RealDisk::new(dir.path()).unwrap().open("file").unwrap();
+        file.write_zeros(5..150_000).unwrap();
+        expected[5..150_000].fill(0);
+        assert!(std::fs::read(dir.path().join("file")).unwrap() == expected);
     }
 
     #[test]

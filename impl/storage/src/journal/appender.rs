@@ -12,6 +12,8 @@ use crate::reserve;
 
 /// A new file grows by this many zeros at a time, because an fsync is faster if the length does not change.
 const FILL_BYTES: u64 = 1 << 20;
+/// Without fsync, frames of this size extend the file themselves: zeros would only double what is written.
+const UNFILLED_BYTES: u64 = 64 << 10;
 /// A frame that will be fsynced is padded to the kernel's unit of writing.
 const PAGE: usize = 4096;
 
@@ -102,7 +104,9 @@ impl Appender {
             (self.name, self.offset, self.filled) = (name, 0, filled);
         }
         let end = self.offset + length;
-        if end > self.filled {
+        if self.options.fsync == Fsync::Never && length >= UNFILLED_BYTES {
+            self.filled = self.filled.max(end);
+        } else if end > self.filled {
             let room = self.disk.available()?;
             // The remaining space of a full disk must last for many restarts.
             let full = match room < 2 * FILL_BYTES {
@@ -110,9 +114,11 @@ impl Appender {
                 false => end.next_multiple_of(FILL_BYTES),
             };
             self.filled = full.min(self.options.journal_file_bytes).max(end);
-            bytes.resize((self.filled - self.offset) as usize, 0);
+            if self.filled > end {
+                self.file.write_zeros(end..self.filled)?;
+            }
         }
-        self.file.write_at(bytes, self.offset)?;
+        bytes.write_to(self.file.as_ref(), self.offset)?;
         let location = self.location();
         self.offset = end;
         self.written = Position(self.written.0 + u64::from(count));
