@@ -183,7 +183,11 @@ fn a_baseline_is_measured_in_turn_with_light_record_clients_and_neighbours() {
         column(&report["results"], "broker"),
         ["fencepost", "baseline"]
     );
-    for counter in ["node_cpu_ms_per_1000", "context_switches_per_transaction"] {
+    for counter in [
+        "node_cpu_ms_per_1000",
+        "context_switches_per_transaction",
+        "write_calls_per_transaction",
+    ] {
         let values = column(&report["results"], counter);
         assert!(!cfg!(target_os = "linux") || values.iter().all(|it| it.is_number()));
     }

@@ -59,6 +59,8 @@ impl Producer {
         admin::create_topic(broker, topic, PARTITIONS)?;
         let records_per_batch = (BATCH_BYTES / size).max(1);
         admin::retry(broker, "connecting a producer", |connection| {
+            // Kafka creates the partitions after its response, which must not count as producing.
+            Consumer::connect(broker, topic)?.fetch()?;
             let batch = batch(size, records_per_batch, is_lz4)?;
             let partitions = (0..PARTITIONS).map(|index| {
                 PartitionProduceData::default()

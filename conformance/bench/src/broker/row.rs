@@ -21,6 +21,7 @@ pub(super) struct Sample {
     /// The part of it on the thread of Fencepost's state machines.
     pub node_cpu_ms_per_1000: Option<f64>,
     pub context_switches_per_transaction: Option<f64>,
+    pub write_calls_per_transaction: Option<f64>,
     pub flushes_per_transaction: Option<f64>,
     /// Unknown with `fsync=never`, where the disk writes later.
     pub disk_bytes_per_transaction: Option<f64>,
@@ -43,6 +44,7 @@ impl Sample {
             cpu_ms_per_1000: used(|it| it.cpu_ms).and_then(|it| each(it * 1_000)),
             node_cpu_ms_per_1000: used(|it| it.node_cpu_ms).and_then(|it| each(it * 1_000)),
             context_switches_per_transaction: used(|it| it.context_switches).and_then(each),
+            write_calls_per_transaction: used(|it| it.write_calls).and_then(each),
             flushes_per_transaction: used(|it| it.flushes).or(observed.flushes).and_then(each),
             disk_bytes_per_transaction: used(|it| it.disk_bytes)
                 .filter(|_| broker.fsync() == FsyncArg::Group)
@@ -60,6 +62,7 @@ impl Sample {
             cpu_ms_per_1000: of(|it| it.cpu_ms_per_1000),
             node_cpu_ms_per_1000: of(|it| it.node_cpu_ms_per_1000),
             context_switches_per_transaction: of(|it| it.context_switches_per_transaction),
+            write_calls_per_transaction: of(|it| it.write_calls_per_transaction),
             flushes_per_transaction: of(|it| it.flushes_per_transaction),
             disk_bytes_per_transaction: of(|it| it.disk_bytes_per_transaction),
             failed: samples.iter().map(|it| it.failed).sum(),

@@ -11,15 +11,15 @@ use fencepost_model::numbers::count;
 
 /// Above the rows that are printed as they are measured.
 pub(super) const HEAD: &str = "
-| broker             | fsync | workload                     | commits/s |  p50 ms |  p99 ms |  CPU µs/txn | node thread | switches/txn |  fsyncs/txn |  bytes/txn | failed |
-|--------------------|-------|------------------------------|----------:|--------:|--------:|------------:|------------:|-------------:|------------:|-----------:|-------:|
+| broker             | fsync | workload                     | commits/s |  p50 ms |  p99 ms |  CPU µs/txn | node thread | switches/txn | writes/txn |  fsyncs/txn |  bytes/txn | failed |
+|--------------------|-------|------------------------------|----------:|--------:|--------:|------------:|------------:|-------------:|-----------:|------------:|-----------:|-------:|
 ";
 
 /// The medians of one workload on one broker.
 pub(super) fn line(row: &Row) -> String {
     let median = &row.median;
     format!(
-        "| {:<18} | {:<5} | {:<28} | {:>9.0} | {:>7} | {:>7} | {:>11} | {:>11} | {:>12} | {:>11} | {:>10} | {:>6} |\n",
+        "| {:<18} | {:<5} | {:<28} | {:>9.0} | {:>7} | {:>7} | {:>11} | {:>11} | {:>12} | {:>10} | {:>11} | {:>10} | {:>6} |\n",
         row.broker,
         row.fsync,
         workload(row),
@@ -29,6 +29,7 @@ pub(super) fn line(row: &Row) -> String {
         number(median.cpu_ms_per_1000, 0),
         number(median.node_cpu_ms_per_1000, 0),
         number(median.context_switches_per_transaction, 1),
+        number(median.write_calls_per_transaction, 1),
         number(median.flushes_per_transaction, 2),
         number(median.disk_bytes_per_transaction, 0),
         median.failed,

@@ -20,6 +20,8 @@ pub(super) struct Used {
     pub node_cpu_ms: Option<u64>,
     /// Of the threads that still run.
     pub context_switches: Option<u64>,
+    /// System calls of the `write` family, to sockets and files.
+    pub write_calls: Option<u64>,
     /// The bytes written by all processes to the disk that holds the temporary directory.
     pub disk_bytes: Option<u64>,
     /// The fsync count. For Apache Kafka, the client program collects it.
@@ -42,6 +44,12 @@ impl Used {
                     Some(count("voluntary_ctxt_switches:")? + count("nonvoluntary_ctxt_switches:")?)
                 });
                 counts.sum()
+            }),
+            write_calls: sum(|it| {
+                number_after(
+                    &fs::read_to_string(format!("/proc/{it}/io")).ok()?,
+                    "syscw:",
+                )
             }),
             disk_bytes: disk_bytes(),
             flushes: metrics
