@@ -37,7 +37,10 @@ impl Repository {
             return Err(String::from_utf8_lossy(&listed.stderr).into());
         }
         let names = String::from_utf8(listed.stdout)?;
-        let files = names.split('\0').filter(|it| root.join(it).is_file());
+        // The copy would not keep the compiler wrapper executable, and builds no unit tests.
+        let files = names
+            .split('\0')
+            .filter(|it| root.join(it).is_file() && !it.starts_with(".cargo/"));
         Ok(Self {
             files: files.map(str::to_owned).collect(),
             root: root.canonicalize()?,

@@ -282,7 +282,7 @@ impl ManagedBroker {
         match &self.server {
             Server::Kafka(_) => return Ok(false),
             Server::Loopback(loopback) => loopback.coordinate(does)?,
-            Server::Serve(serve) => locked(serve).command(match does {
+            Server::Serve(serve) => locked(serve).order(match does {
                 true => "coordinator back",
                 false => "coordinator away",
             })?,
