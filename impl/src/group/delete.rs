@@ -207,6 +207,10 @@ impl GroupCoordinator {
     /// its deletion also removes the old record.
     pub(super) fn restore_removed(&mut self, log_end: Offset) {
         while let Some(removed) = self.removed.pop_back_if(|it| it.end > log_end) {
+            // The classic group came from a downgrade that was rolled back too.
+            if self.is_consumer_group(&removed.id) {
+                continue;
+            }
             let successor = self.groups.entry(removed.id).or_default();
             if successor.members.is_empty() && successor.pending.is_empty() {
                 *successor = removed.group;

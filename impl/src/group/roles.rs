@@ -59,12 +59,9 @@ impl GroupCoordinator {
             .collect();
         for id in unrecorded {
             if let Some(group) = self.groups.get_mut(&id) {
-                group.record_offset = None;
+                group.record_offset = earlier;
                 let turn = match group.phase {
-                    GroupPhase::Empty => {
-                        group.record_offset = earlier;
-                        Turn::default()
-                    }
+                    GroupPhase::Empty => Turn::default(),
                     GroupPhase::PreparingRebalance
                     | GroupPhase::CompletingRebalance
                     | GroupPhase::Stable => group.rebalance(Cause::Other, &config, now),

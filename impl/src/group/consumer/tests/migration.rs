@@ -4,7 +4,7 @@ use super::multi_member::{Classic, MultiMember, of_a};
 use super::*;
 use crate::batch::no_codecs;
 use crate::error_code::ErrorCode;
-use crate::group::{GroupPhase, Member, MemberIdentity};
+use crate::group::{GroupPhase, Member, MemberIdentity, SyncGroup};
 use crate::records::assignment::ByTopic;
 use crate::types::{GenerationId, Offset, RequestId};
 
@@ -411,4 +411,48 @@ fn a_failed_append_rolls_back_the_migration() {
     let is_told = |it: &Effect| matches!(it, Effect::Reply { request, .. } if request.0 == 99);
     let told = effects.iter().any(is_told);
     assert!(told, "the waiting request gets a response");
+}
+
+/// Undoing the upgrade must not bring back the classic group that the undone downgrade had created.
+#[test]
+fn a_failed_append_rolls_back_a_downgrade_and_the_next_upgrade() {
+    let mut party = Party::new(2);
+    party.classic(&[&[0], &[1]]);
+    party.send(&joining("new", "a")).expect("joins");
+    let from = party.host.group.partition().log().end_offset();
+    let now = Timestamp::from_millis(party.host.now);
+    let before = party.host.value().clone();
+    for heartbeat in [beating("new", -1), joining("new", "a")] {
+        let result = party
+            .host
+            .group
+            .consumer_heartbeat(&heartbeat, &begins_with, now);
+        result.expect("a valid heartbeat");
+    }
+    party.host.step(Input::AppendFailed { from });
+    assert_eq!(party.host.value(), &before);
+    assert_eq!(party.host.group.group(&group()), None);
+}
+
+/// The group's first record survives the loss of its second, so the upgrade must still write a tombstone.
+#[test]
+fn an_upgrade_after_a_failed_append_deletes_the_classic_record() {
+    let mut party = Party::new(1);
+    let old = party.classic(&[&[0]]);
+    let from = party.host.group.partition().log().end_offset();
+    party
+        .host
+        .step(Input::JoinGroup(old[0].join("a", RequestId(98))));
+    party.host.step(Input::SyncGroup(SyncGroup {
+        request: RequestId(99),
+        group: group(),
+        member_id: MemberId::new(&old[0].id),
+        instance_id: None,
+        generation: GenerationId::new(old[0].generation + 1),
+        assignments: Vec::new(),
+    }));
+    assert!(party.host.group.partition().log().end_offset() > from);
+    party.host.step(Input::AppendFailed { from });
+    party.send(&joining("new", "a")).expect("joins");
+    assert_eq!(read_again(&party).group(&group()), None);
 }
