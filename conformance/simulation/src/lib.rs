@@ -13,6 +13,7 @@
 mod broker;
 mod client;
 pub mod cluster;
+mod component;
 mod corruption;
 mod coverage;
 mod data_directory;

@@ -24,7 +24,7 @@ use crate::shrink::{self, describe, minimise};
 use crate::swarm::{Guarantee, Role, Swarm, pick};
 use crate::workload::{Brokers, Workload};
 use crate::world::World;
-use crate::{client, panics, plan};
+use crate::{client, component, panics, plan};
 
 /// The most runs spent on minimising one violation.
 const TRIES: usize = 400;
@@ -132,6 +132,10 @@ pub fn simulate(plan: &Plan, observer: Option<SharedObserver>) -> Outcome {
             evidence,
         }),
     }
+    if outcome.violations.is_empty() {
+        let result = component::check(plan.workload.seed, &mut outcome.coverage);
+        outcome.violations.extend(result.err());
+    }
     outcome
 }
 
@@ -164,6 +168,10 @@ fn conclude(plan: &Plan, workload: &mut Workload, world: &mut World) -> bool {
 /// plan as the run that found the violation did.
 #[must_use]
 pub fn explain(plan: &Plan, property: &str, simulate: impl Fn(&Plan) -> Outcome) -> Vec<String> {
+    // A component check depends on the seed alone, so there is nothing to remove.
+    if property == component::PROPERTY {
+        return Vec::from_iter(simulate(plan).violations.iter().map(ToString::to_string));
+    }
     let fails = |plan: &Plan| {
         simulate(plan)
             .violations

@@ -7,7 +7,7 @@ mod membership;
 mod processor;
 mod producer;
 mod reader;
-mod records;
+pub(crate) mod records;
 pub(crate) mod scratch;
 mod session;
 mod setup;

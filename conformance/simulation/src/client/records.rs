@@ -87,7 +87,7 @@ pub(super) fn compress(request: &mut ProduceRequest, choice: u64) {
 
 /// # Panics
 /// If the batch cannot be decoded.
-pub(super) fn convert(batch: &RecordBatch, codec: Compression) -> RecordBatch {
+pub(crate) fn convert(batch: &RecordBatch, codec: Compression) -> RecordBatch {
     let converted = Rewrite::of(batch)
         .codec(codec)
         .write(&KafkaCodecs::for_request());

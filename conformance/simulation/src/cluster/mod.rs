@@ -15,7 +15,7 @@ mod operator;
 mod outcome;
 mod peers;
 mod plan;
-mod process;
+pub(crate) mod process;
 mod run;
 
 pub use outcome::{Outcome, ReplicationCounts, Violation};

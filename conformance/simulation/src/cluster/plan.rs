@@ -12,7 +12,7 @@ use crate::{plan, shrink};
 /// The choices of one run.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    pub(super) workload: plan::Plan,
+    pub(crate) workload: plan::Plan,
     pub(super) swarm: Swarm,
     /// A lasting condition under which a transaction must still commit.
     pub(super) degradation: Option<Degradation>,
@@ -21,9 +21,9 @@ pub struct Plan {
     pub(super) migrates_after: Option<Duration>,
     /// Interrupts `cluster init`, the first start or the first election of node 1 after this many disk operations.
     pub(super) founding_crash: Option<(Ending, u64)>,
-    pub(super) engine: fencepost_cluster::Config,
+    pub(crate) engine: fencepost_cluster::Config,
     /// The speed of each node's Raft timers, in percent.
-    pub(super) clock_rates: Vec<u32>,
+    pub(crate) clock_rates: Vec<u32>,
     pub(super) faults: Vec<Fault>,
 }
 

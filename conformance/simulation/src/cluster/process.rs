@@ -17,11 +17,11 @@ use super::plan::Plan;
 use crate::broker::{Settings, soon};
 
 /// An error on which the real process would exit.
-pub(super) type Fatal = Box<dyn Error>;
+pub(crate) type Fatal = Box<dyn Error>;
 
 /// One call that a thread of the server would make.
 #[derive(Debug)]
-pub(super) enum Turn {
+pub(crate) enum Turn {
     Engine(engine::Input),
     Member(member::Input),
     Job(NodeTag, Job),
@@ -36,7 +36,7 @@ impl Turn {
     }
 }
 
-pub(super) enum Effect {
+pub(crate) enum Effect {
     Schedule(Duration, Turn),
     Send(i32, Lane, Bytes),
     Reply(ConnectionId, Reply),
@@ -66,7 +66,7 @@ impl Thread {
     }
 }
 
-pub(super) struct Process {
+pub(crate) struct Process {
     /// Distinguishes it from all other processes of the run.
     pub number: u64,
     pub id: ReplicaId,
@@ -84,7 +84,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub(super) fn start(
+    pub(crate) fn start(
         plan: &Plan,
         node: i32,
         disk: Arc<dyn Disk>,
@@ -117,7 +117,7 @@ impl Process {
         })
     }
 
-    pub(super) fn turn(&mut self, turn: Turn, clock: Clock) -> Result<Vec<Effect>, Fatal> {
+    pub(crate) fn turn(&mut self, turn: Turn, clock: Clock) -> Result<Vec<Effect>, Fatal> {
         let now = clock.elapsed;
         Ok(match turn {
             Turn::Engine(input) => self.step_engine(input, now)?,

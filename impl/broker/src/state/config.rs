@@ -171,6 +171,13 @@ impl NodeConfig {
         self.producer_expiry_interval = interval;
     }
 
+    /// For the simulator: `max.partitions` and `max.client.state.bytes`.
+    #[doc(hidden)]
+    pub fn set_limits(&mut self, partitions: usize, client_state_bytes: usize) {
+        self.max_partitions = partitions;
+        self.max_client_state_bytes = client_state_bytes;
+    }
+
     /// The endpoints that this node advertises to the other members of its cluster.
     pub(crate) fn endpoints(&self) -> Vec<Endpoint> {
         if !self.listeners.is_empty() {

@@ -1,0 +1,16 @@
+//! Checks of a node through the Kafka protocol.
+
+pub(super) mod admin;
+pub(super) mod authorization;
+pub(super) mod classic_group;
+mod classic_model;
+pub(super) mod clock;
+pub(super) mod configs;
+pub(super) mod consumer_group;
+pub(super) mod fetch;
+mod fixture;
+pub(super) mod limits;
+pub(super) mod migration;
+pub(super) mod offset_expiry;
+mod permissions;
+pub(super) mod records;

@@ -1,0 +1,351 @@
+//! Valid requests for one resource each. Unless a partition is given, it is partition 0.
+
+use std::fmt::Debug;
+
+use bytes::Bytes;
+use fencepost::batch::{BatchProducer, NewRecord, RecordBatch};
+use fencepost::types::{self, ProducerEpoch, Sequence};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::*;
+use kafka_protocol::protocol::StrBytes;
+
+use crate::component::batches::new_batch;
+use crate::event_queue::BEGIN;
+
+/// A message with defaults for the omitted fields. The codec's structs are non-exhaustive, so they have no literals.
+macro_rules! message {
+    ($($type:ident)::+ { $($field:ident: $value:expr),+ $(,)? }) => {{
+        let mut message = $($type)::+::default();
+        $(message.$field = $value;)+
+        message
+    }};
+}
+pub(super) use message;
+
+/// The type and name of a config resource.
+pub(super) type ConfigResource<'a> = (i8, &'a str);
+pub(super) const TOPIC_CONFIG: i8 = 2;
+pub(super) const BROKER_CONFIG: i8 = 4;
+pub(super) const GROUP_CONFIG: i8 = 32;
+
+pub(super) fn name<T: From<StrBytes>>(text: &str) -> T {
+    StrBytes::from_string(text.to_owned()).into()
+}
+
+/// The first error at any level of a response. Responses have no common trait for their error codes.
+pub(super) fn first_error(response: &impl Debug) -> Option<ResponseError> {
+    let text = format!("{response:?}").replace("config_error_code", "");
+    let mut fields = text.split("error_code: ").skip(1);
+    fields.find_map(|it| ResponseError::try_from_code(it.split_once([',', ' '])?.0.parse().ok()?))
+}
+
+/// A producer's first batch.
+pub(super) fn first_batch(producer_id: Option<i64>, is_transactional: bool) -> RecordBatch {
+    let mut batch = new_batch(0, vec![NewRecord::new(BEGIN, None, None)]);
+    batch.producer = producer_id.map(|it| BatchProducer {
+        producer_id: types::ProducerId::new(it),
+        producer_epoch: ProducerEpoch::ZERO,
+        base_sequence: Some(Sequence::ZERO),
+    });
+    batch.is_transactional = is_transactional;
+    batch.write().expect("the record fits")
+}
+
+pub(super) fn create_topic(topic: &str, partitions: i32) -> CreateTopicsRequest {
+    let topic = message!(create_topics_request::CreatableTopic {
+        name: name(topic),
+        num_partitions: partitions,
+        replication_factor: -1
+    });
+    CreateTopicsRequest::default().with_topics(vec![topic])
+}
+
+pub(super) fn create_partitions(topic: &str, count: i32) -> CreatePartitionsRequest {
+    let topic = message!(create_partitions_request::CreatePartitionsTopic {
+        name: name(topic),
+        count: count,
+        assignments: None
+    });
+    CreatePartitionsRequest::default().with_topics(vec![topic])
+}
+
+pub(super) fn delete_topic(topic: &str) -> DeleteTopicsRequest {
+    DeleteTopicsRequest::default().with_topic_names(vec![name(topic)])
+}
+
+pub(super) fn metadata(topic: &str) -> MetadataRequest {
+    let topic = metadata_request::MetadataRequestTopic::default().with_name(Some(name(topic)));
+    MetadataRequest::default().with_topics(Some(vec![topic]))
+}
+
+pub(super) fn produce(topic: &str, partition: i32, batch: &RecordBatch) -> ProduceRequest {
+    let data = message!(produce_request::PartitionProduceData {
+        index: partition,
+        records: Some(batch.bytes().clone())
+    });
+    let topic = message!(produce_request::TopicProduceData {
+        name: name(topic),
+        partition_data: vec![data]
+    });
+    message!(ProduceRequest {
+        acks: -1,
+        topic_data: vec![topic]
+    })
+}
+
+pub(super) fn fetch(topic: &str, partitions: std::ops::Range<i32>, offset: i64) -> FetchRequest {
+    let partition = message!(fetch_request::FetchPartition {
+        fetch_offset: offset,
+        partition_max_bytes: i32::MAX
+    });
+    let partitions = partitions.map(|it| partition.clone().with_partition(it));
+    let topic = message!(fetch_request::FetchTopic {
+        topic: name(topic),
+        partitions: partitions.collect()
+    });
+    FetchRequest::default().with_topics(vec![topic])
+}
+
+pub(super) fn list_offsets(topic: &str, timestamp: i64) -> ListOffsetsRequest {
+    let partition = list_offsets_request::ListOffsetsPartition::default().with_timestamp(timestamp);
+    let topic = message!(list_offsets_request::ListOffsetsTopic {
+        name: name(topic),
+        partitions: vec![partition]
+    });
+    ListOffsetsRequest::default().with_topics(vec![topic])
+}
+
+pub(super) fn delete_records(topic: &str, offset: i64) -> DeleteRecordsRequest {
+    let partition = delete_records_request::DeleteRecordsPartition::default().with_offset(offset);
+    let topic = message!(delete_records_request::DeleteRecordsTopic {
+        name: name(topic),
+        partitions: vec![partition]
+    });
+    DeleteRecordsRequest::default().with_topics(vec![topic])
+}
+
+pub(super) fn describe_producers(topic: &str) -> DescribeProducersRequest {
+    let topic = message!(describe_producers_request::TopicRequest {
+        name: name(topic),
+        partition_indexes: vec![0]
+    });
+    DescribeProducersRequest::default().with_topics(vec![topic])
+}
+
+pub(super) fn set_config(
+    resource: ConfigResource<'_>,
+    key: &str,
+    value: &str,
+) -> IncrementalAlterConfigsRequest {
+    let config = message!(incremental_alter_configs_request::AlterableConfig {
+        name: name(key),
+        value: Some(name(value))
+    });
+    let resource = message!(incremental_alter_configs_request::AlterConfigsResource {
+        resource_type: resource.0,
+        resource_name: name(resource.1),
+        configs: vec![config]
+    });
+    IncrementalAlterConfigsRequest::default().with_resources(vec![resource])
+}
+
+pub(super) fn describe_config(resource: ConfigResource<'_>, key: &str) -> DescribeConfigsRequest {
+    let resource = message!(describe_configs_request::DescribeConfigsResource {
+        resource_type: resource.0,
+        resource_name: name(resource.1),
+        configuration_keys: Some(vec![name(key)])
+    });
+    DescribeConfigsRequest::default().with_resources(vec![resource])
+}
+
+pub(super) fn commit_offset(group: &str, topic: &str, partition: i32) -> OffsetCommitRequest {
+    let partition = offset_commit_request::OffsetCommitRequestPartition::default()
+        .with_partition_index(partition);
+    let topic = message!(offset_commit_request::OffsetCommitRequestTopic {
+        name: name(topic),
+        partitions: vec![partition]
+    });
+    message!(OffsetCommitRequest {
+        group_id: name(group),
+        topics: vec![topic]
+    })
+}
+
+pub(super) fn fetch_offset(group: &str, topic: &str) -> OffsetFetchRequest {
+    let topic = message!(offset_fetch_request::OffsetFetchRequestTopic {
+        name: name(topic),
+        partition_indexes: vec![0]
+    });
+    message!(OffsetFetchRequest {
+        group_id: name(group),
+        topics: Some(vec![topic])
+    })
+}
+
+pub(super) fn delete_offset(group: &str, topic: &str) -> OffsetDeleteRequest {
+    let topic = message!(offset_delete_request::OffsetDeleteRequestTopic {
+        name: name(topic),
+        partitions: vec![Default::default()]
+    });
+    message!(OffsetDeleteRequest {
+        group_id: name(group),
+        topics: vec![topic]
+    })
+}
+
+pub(super) fn join_classic(group: &str, protocols: &[&str], metadata: &Bytes) -> JoinGroupRequest {
+    let protocol =
+        join_group_request::JoinGroupRequestProtocol::default().with_metadata(metadata.clone());
+    let protocols = protocols
+        .iter()
+        .map(|it| protocol.clone().with_name(name(it)));
+    message!(JoinGroupRequest {
+        group_id: name(group),
+        session_timeout_ms: 60_000,
+        rebalance_timeout_ms: 60_000,
+        protocol_type: name("consumer"),
+        protocols: protocols.collect()
+    })
+}
+
+pub(super) fn join_consumer(
+    group: &str,
+    member: &str,
+    topic: &str,
+) -> ConsumerGroupHeartbeatRequest {
+    message!(ConsumerGroupHeartbeatRequest {
+        group_id: name(group),
+        member_id: name(member),
+        rebalance_timeout_ms: 60_000,
+        subscribed_topic_names: Some(vec![name(topic)]),
+        topic_partitions: Some(Vec::new())
+    })
+}
+
+pub(super) fn leave_group(
+    group: &str,
+    member: &str,
+    instance: Option<StrBytes>,
+) -> LeaveGroupRequest {
+    let member = message!(leave_group_request::MemberIdentity {
+        member_id: name(member),
+        group_instance_id: instance
+    });
+    message!(LeaveGroupRequest {
+        group_id: name(group),
+        members: vec![member]
+    })
+}
+
+pub(super) fn describe_classic(group: &str) -> DescribeGroupsRequest {
+    DescribeGroupsRequest::default().with_groups(vec![name(group)])
+}
+
+pub(super) fn describe_consumer(group: &str) -> ConsumerGroupDescribeRequest {
+    ConsumerGroupDescribeRequest::default().with_group_ids(vec![name(group)])
+}
+
+pub(super) fn delete_group(group: &str) -> DeleteGroupsRequest {
+    DeleteGroupsRequest::default().with_groups_names(vec![name(group)])
+}
+
+pub(super) fn init_producer(id: &str) -> InitProducerIdRequest {
+    message!(InitProducerIdRequest {
+        transactional_id: Some(name(id)),
+        transaction_timeout_ms: 900_000
+    })
+}
+
+pub(super) fn add_partition(
+    id: &str,
+    producer: ProducerId,
+    topic: &str,
+    partition: i32,
+) -> AddPartitionsToTxnRequest {
+    let topic = message!(add_partitions_to_txn_request::AddPartitionsToTxnTopic {
+        name: name(topic),
+        partitions: vec![partition]
+    });
+    message!(AddPartitionsToTxnRequest {
+        v3_and_below_transactional_id: name(id),
+        v3_and_below_producer_id: producer,
+        v3_and_below_topics: vec![topic]
+    })
+}
+
+pub(super) fn add_offsets(id: &str, producer: ProducerId, group: &str) -> AddOffsetsToTxnRequest {
+    message!(AddOffsetsToTxnRequest {
+        transactional_id: name(id),
+        producer_id: producer,
+        group_id: name(group)
+    })
+}
+
+pub(super) fn commit_txn_offset(
+    id: &str,
+    producer: ProducerId,
+    group: &str,
+    topic: &str,
+) -> TxnOffsetCommitRequest {
+    let topic = message!(txn_offset_commit_request::TxnOffsetCommitRequestTopic {
+        name: name(topic),
+        partitions: vec![Default::default()]
+    });
+    message!(TxnOffsetCommitRequest {
+        transactional_id: name(id),
+        producer_id: producer,
+        group_id: name(group),
+        topics: vec![topic]
+    })
+}
+
+pub(super) fn abort(id: &str, producer: ProducerId) -> EndTxnRequest {
+    message!(EndTxnRequest {
+        transactional_id: name(id),
+        producer_id: producer
+    })
+}
+
+pub(super) fn abort_marker(producer: i64, topic: &str) -> WriteTxnMarkersRequest {
+    let topic = message!(write_txn_markers_request::WritableTxnMarkerTopic {
+        name: name(topic),
+        partition_indexes: vec![0]
+    });
+    let marker = message!(write_txn_markers_request::WritableTxnMarker {
+        producer_id: producer.into(),
+        topics: vec![topic]
+    });
+    WriteTxnMarkersRequest::default().with_markers(vec![marker])
+}
+
+pub(super) fn describe_transaction(id: &str) -> DescribeTransactionsRequest {
+    DescribeTransactionsRequest::default().with_transactional_ids(vec![name(id)])
+}
+
+pub(super) fn allow(resource_type: i8, resource: &str, operation: i8) -> CreateAclsRequest {
+    const LITERAL: i8 = 3;
+    const ALLOW: i8 = 3;
+    let acl = message!(create_acls_request::AclCreation {
+        resource_type: resource_type,
+        resource_name: name(resource),
+        resource_pattern_type: LITERAL,
+        principal: name("User:ANONYMOUS"),
+        host: name("*"),
+        operation: operation,
+        permission_type: ALLOW
+    });
+    CreateAclsRequest::default().with_creations(vec![acl])
+}
+
+pub(super) fn upsert_credential(user: &str) -> AlterUserScramCredentialsRequest {
+    let credential = message!(
+        alter_user_scram_credentials_request::ScramCredentialUpsertion {
+            name: name(user),
+            mechanism: 1,
+            iterations: 4096,
+            salt: "salt".into(),
+            salted_password: "password".into()
+        }
+    );
+    AlterUserScramCredentialsRequest::default().with_upsertions(vec![credential])
+}
