@@ -12,7 +12,7 @@ pub(super) const OFFSETS: Entry = Entry {
     name: "offsets",
     says: "Two transactions each send a record and an offset, and TxnOffsetCommit is retried.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[S2, S3, S4]), (Tv2, &[])],
+    runs: &[(Tv1, &[S1, S2, S3, S4]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2).with_offset()], 1)
             .fault(Fault::ResendRequest, 1)

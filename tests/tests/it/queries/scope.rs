@@ -212,3 +212,20 @@ fn find_says_what_it_cannot_see() {
         assert!(text.contains(expected), "{text}");
     }
 }
+
+#[test]
+fn aborting_a_late_copy_of_a_committed_offset_loses_no_commit() {
+    let find = |condition| {
+        code(&fencepost(&[
+            "find", condition, "offsets", "--rules", "tv1",
+        ]))
+    };
+    assert_eq!(
+        find("P0's commit is acknowledged and p1 has an abort marker and S4 is violated"),
+        0
+    );
+    assert_eq!(
+        find("P0's commit is acknowledged and p1 has an abort marker and S1 is violated"),
+        1
+    );
+}
