@@ -65,7 +65,7 @@ impl Fault {
     fn withholds_responses(&self) -> bool {
         matches!(
             self,
-            Self::FaultCommand(FaultCommand::HoldLog | FaultCommand::ProducerIds(Blocks::Late))
+            Self::Command(FaultCommand::HoldLog | FaultCommand::ProducerIds(Blocks::Late))
         )
     }
 }
