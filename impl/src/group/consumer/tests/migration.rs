@@ -416,7 +416,7 @@ fn a_failed_append_rolls_back_the_migration() {
 /// Undoing the upgrade must not bring back the classic group that the undone downgrade had created.
 #[test]
 fn a_failed_append_rolls_back_a_downgrade_and_the_next_upgrade() {
-    let mut party = Party::new(2);
+    let mut party = MultiMember::new(2);
     party.classic(&[&[0], &[1]]);
     party.send(&joining("new", "a")).expect("joins");
     let from = party.host.group.partition().log().end_offset();
@@ -437,7 +437,7 @@ fn a_failed_append_rolls_back_a_downgrade_and_the_next_upgrade() {
 /// The group's first record survives the loss of its second, so the upgrade must still write a tombstone.
 #[test]
 fn an_upgrade_after_a_failed_append_deletes_the_classic_record() {
-    let mut party = Party::new(1);
+    let mut party = MultiMember::new(1);
     let old = party.classic(&[&[0]]);
     let from = party.host.group.partition().log().end_offset();
     party
