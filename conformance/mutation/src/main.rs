@@ -11,8 +11,7 @@ mod report;
 mod sample;
 mod search;
 mod site;
-#[allow(dead_code, unreachable_pub, reason = "called by the instrumented copy")]
-mod switch;
+pub mod switch;
 #[cfg(test)]
 mod tests;
 

@@ -5,7 +5,6 @@
 //! check under that limit, and prints the failure.
 
 #[path = "../../../../checker/src/commands/simulate/validation.rs"]
-#[allow(dead_code, reason = "only `simulate` prints recordings and statistics")]
 mod validation;
 
 use std::cell::{Cell, RefCell};
@@ -16,7 +15,7 @@ use std::rc::Rc;
 use fencepost_conformance::journal_replay::{replay, replay_cluster};
 use fencepost_conformance::suite::{self, InProcessRun, loopback::Tamper};
 use fencepost_lockstep::{self as lockstep, GroupCase};
-use fencepost_simulation::{SharedObserver, cluster, single};
+use fencepost_simulation::{Observer, SharedObserver, cluster, single};
 use fencepost_spec::scenario::{self, Profile};
 use rustix::process::{Resource, Rlimit, setrlimit};
 
@@ -57,11 +56,17 @@ fn simulation(nodes: u8, seed: u64) -> Check {
     check(name, 2 * u64::from(nodes), move || {
         let outcome = if nodes == 1 {
             let plan = single::Plan::new(seed);
-            let model = seed.is_multiple_of(10).then(|| -> SharedObserver {
-                let model = validation::ModelValidation::new(plan.transaction_version());
+            let model = seed.is_multiple_of(10).then(|| {
+                let model = validation::ModelValidation::keeping(plan.transaction_version());
                 Rc::new(RefCell::new(model))
             });
-            single::simulate(&plan, model)
+            let outcome = single::simulate(&plan, model.clone().map(|it| -> SharedObserver { it }));
+            // `fencepost simulate` has no mutants, so only the check's log can show what the model rejected.
+            if let Some(model) = model.filter(|it| it.borrow().refused().is_some()) {
+                let model = model.borrow();
+                eprintln!("{:?}\n{}", model.judged(), model.recording());
+            }
+            outcome
         } else {
             cluster::simulate(&cluster::Plan::new(seed, nodes))
         };
