@@ -72,7 +72,7 @@ mod tests {
             "P: no id, send p0, send p0, send p0, 2 in flight;faults: given-up-produce 1";
         let acknowledged = "P produce_answer partition=p0 identity=1/0 sequence=1 error=NONE";
         let expiry = format!(
-            "P give_up at=0\n{}\n{}\n{acknowledged}",
+            "{}\nP give_up at=0\n{}\n{acknowledged}",
             produce(0, 0, 1),
             produce(0, 1, 2)
         );
