@@ -382,6 +382,18 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        case: "TxnOffsetCommit of a KIP-848 member behind the group epoch, for a partition that it does not hold",
+        kafka: "accepts it",
+        fencepost: "ILLEGAL_GENERATION, or from v6 STALE_MEMBER_EPOCH",
+        reason: "Another member may have processed the same records (fix F8). Kafka returns this error after the member's next epoch change.",
+        covers: |it| {
+            // The workloads' KIP-848 members have such IDs. Lockstep checks exactly when this rule applies.
+            let member = it.request.body["MemberId"].as_str();
+            it.errors("TxnOffsetCommit", &[0], &[22, 113])
+                && member.is_some_and(|it| it.starts_with('~'))
+        },
+    },
+    Allowed {
         case: "DescribeQuorum: offsets and the voter's port",
         kafka: "those of the metadata log and the controller",
         fencepost: "those of the replicated journal and the peer listener",
