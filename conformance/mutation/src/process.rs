@@ -83,7 +83,8 @@ impl Program {
             let number = |prefix| line.split_once(prefix)?.1.parse::<usize>().ok();
             run.reached.extend(number(REACHED).or(number(DIFFERED)));
             run.differed.extend(number(DIFFERED));
-            if !line.contains(REACHED) && !line.contains(DIFFERED) {
+            // The JSON lines of a recording are too long for the report.
+            if !line.contains(REACHED) && !line.contains(DIFFERED) && !line.starts_with('{') {
                 words.extend(line.split_whitespace());
             }
         }
