@@ -147,6 +147,7 @@ impl<'a> SegmentWriter<'a> {
     /// Closes the last segment and begins the next one.
     pub(super) fn roll(&mut self, base: Offset) -> io::Result<()> {
         self.close()?;
+        self.discard_interrupted_write()?;
         let mut segment = Segment::new(base);
         segment.is_swapping = self.is_swapping;
         self.flushed = Some(segment.clone());
@@ -160,6 +161,27 @@ impl<'a> SegmentWriter<'a> {
             && self.files.disk.available()?.saturating_sub(bytes) > PREALLOCATION_HEADROOM
         {
             self.output(Kind::Log)?.file.preallocate(bytes);
+        }
+        Ok(())
+    }
+
+    /// Cuts the last segment's files to their valid lengths. An interrupted checkpoint may have appended the batches that now
+    /// begin a new segment, and tools that read the files would find those twice.
+    fn discard_interrupted_write(&mut self) -> io::Result<()> {
+        let Some(segment) = self.segments.last().filter(|_| !self.is_swapping) else {
+            return Ok(());
+        };
+        for kind in Kind::OF_SEGMENT {
+            let path = self.files.path(&kind.name(segment.base));
+            let file = match self.files.disk.open(&path) {
+                // A lost index does not stop writes.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                file => file?,
+            };
+            if file.len()? > segment.bytes(kind) {
+                file.set_len(segment.bytes(kind))?;
+                self.written.push(file);
+            }
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use fencepost::types::{Offset, Timestamp};
 
 use super::support::{TOPIC, at, create_topic, open, records, small, write};
-use crate::{Entry, Fsync, Metadata, PartitionId, SimDisk, Storage};
+use crate::{Disk, Entry, Fsync, Metadata, PartitionId, SimDisk, Storage};
 
 const NOW: Timestamp = Timestamp::from_millis(0);
 
@@ -25,6 +25,26 @@ fn the_next_checkpoint_reports_batches_stored_during_compaction() {
     assert_eq!(stored.below, [(at(0), Offset::new(1))].into());
     let stored = storage.background.checkpoint(NOW).unwrap();
     assert!(stored.below.is_empty(), "reported once");
+}
+
+#[test]
+fn a_roll_removes_what_an_interrupted_checkpoint_has_appended() {
+    let disk = SimDisk::new(1);
+    let mut storage = one_batch(&disk);
+    storage.background.checkpoint(NOW).unwrap();
+    let (path, _) = disk
+        .files()
+        .into_iter()
+        .find(|it| it.0.ends_with(".log"))
+        .unwrap();
+    let file = disk.open(&path).unwrap();
+    let length = file.len().unwrap();
+    let (at, batch) = (at(0), records(1, &[60_000], 1));
+    file.write_at(batch.bytes(), length).unwrap();
+    storage.journal.append(Entry::Batch { at, batch });
+    write(&mut storage).unwrap();
+    storage.background.checkpoint(NOW).unwrap();
+    assert_eq!(file.len().unwrap(), length);
 }
 
 #[test]
