@@ -90,3 +90,16 @@ fn an_empty_or_malformed_history_exits_with_2() {
         assert!(message.contains(expected), "{text}: {message}");
     }
 }
+
+/// A roll after an interrupted checkpoint, a member whose empty assignment is delayed, and a completion by a new leader.
+#[test]
+fn seeds_with_rare_timing_have_no_violation() {
+    for (nodes, seed) in [
+        ("1", "91227004193"),
+        ("1", "91227011296"),
+        ("3", "91227000459"),
+    ] {
+        let output = fencepost(&["simulate", "--nodes", nodes, "--seed", seed]);
+        assert_eq!(code(&output), 0, "{seed}");
+    }
+}

@@ -3,18 +3,36 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencepost::records::transaction_log::TransactionLogValue;
 use kafka_protocol::messages::{
     DescribeTransactionsResponse, EndTxnRequest, EndTxnResponse, InitProducerIdRequest,
     InitProducerIdResponse,
 };
 
 use super::request::{Body, Request};
-use super::view::{EARLY, LATE, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure};
+use super::view::{
+    EARLY, LATE, SLACK, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure,
+};
 use crate::reference::{Appended, Batch, Log, Producer, transactional_id};
 
 const WRONG_OUTCOME: &str = "wrong-outcome";
 /// No simulated client requests more.
 const LONGEST_TIMEOUT_MS: i64 = 4000;
+
+/// When a transactional ID becomes idle with a record that is appended at `time`. As in Kafka, a completion has the time at which
+/// its markers were sent, and a new leader may append it only at its next tick.
+fn idle_since(value: &[u8], time: i64) -> i64 {
+    /// CompleteCommit and CompleteAbort.
+    const COMPLETE: [i8; 2] = [4, 5];
+    let value = TransactionLogValue::decode(value).expect("a value can be decoded");
+    match COMPLETE.contains(&value.transaction_status) {
+        true => value
+            .last_update_timestamp
+            .as_millis()
+            .clamp(time - SLACK, time),
+        false => time,
+    }
+}
 
 /// What InitProducerId requested.
 #[derive(Clone, Debug)]
@@ -252,8 +270,8 @@ impl Transactions {
         );
         for record in batch.records() {
             let id = transactional_id(record);
-            if record.value.is_some() {
-                self.logged.insert(id, time);
+            if let Some(value) = &record.value {
+                self.logged.insert(id, idle_since(value, time));
             } else if let Some(last) = self.logged.remove(&id) {
                 let idle = time - last;
                 ensure!(

@@ -91,6 +91,8 @@ pub(super) struct Slot {
     pub wanted: Option<Settings>,
     pub running: Option<Settings>,
     pub is_closed: bool,
+    /// Whether a classic member awaits its assignment, which may be as empty as what it owns meanwhile.
+    pub is_joining: bool,
     pub id: String,
     pub former_ids: Vec<String>,
     pub owned: Partitions,
@@ -326,6 +328,7 @@ impl Member<'_> {
             }
         }
         self.joined_with = None;
+        self.slots.borrow_mut()[self.slot].is_joining = true;
         self.own(Partitions::new());
         let joined = self.join().await?;
         self.epoch = joined.generation_id;
@@ -342,6 +345,7 @@ impl Member<'_> {
         if synced.error_code == 0 {
             self.own(assigned(synced.assignment));
             self.joined_with = Some(wanted);
+            self.slots.borrow_mut()[self.slot].is_joining = false;
         }
         Some(())
     }

@@ -115,6 +115,9 @@ impl Group {
         if slots.iter().any(|it| it.running != it.wanted) || description.members != expected {
             return Err(format!("the description lacks the members {expected:?}"));
         }
+        if members.iter().any(|it| it.1.is_classic && it.0.is_joining) {
+            return Err("a member awaits its assignment".to_owned());
+        }
         let state = if members.is_empty() {
             "Empty"
         } else {
