@@ -215,7 +215,7 @@ fn only_argument_handling_imports_clap() {
         let name = path.strip_prefix(root()).expect("a source");
         let is_allowed = name.iter().any(|part| allowed.iter().any(|it| part == *it));
         assert!(
-            is_allowed || !text(&path).contains("clap::"),
+            is_allowed || !imports::without_tests(&text(&path)).contains("clap::"),
             "{}",
             name.display()
         );

@@ -52,7 +52,11 @@ fn check_names_faults_and_actors_that_never_acted() {
             );
         }
         let text = stdout(&check(&[]));
-        let warnings = Vec::from_iter(text.lines().filter(|it| it.starts_with("Warning")));
+        // Warnings about the scenario's text name no rule set.
+        let warnings = Vec::from_iter(
+            text.lines()
+                .filter(|it| it.starts_with("Warning: in written (tv2)")),
+        );
         assert_eq!(warnings.len(), expected.len(), "{text}");
         for (warning, name) in warnings.iter().zip(expected) {
             assert!(warning.contains(&format!(" {name} ")), "{text}");
