@@ -16,8 +16,6 @@ use crate::server::message::{Inbox, Message};
 
 /// A slower fsync is logged.
 const SLOW: Duration = Duration::from_millis(500);
-/// Inputs that have already arrived share one fsync and one turn of the sockets. The limit keeps them from delaying heartbeats.
-const MAX_DRAINED: usize = 32;
 
 pub(super) struct EngineThread {
     pub(super) started: Instant,
@@ -39,12 +37,6 @@ impl EngineThread {
         // The engine steps outside `block_on`, where tokio's task budget does not apply to its channels.
         while let Some(input) = sockets.block_on(self.next_input(&mut peers, engine.wakes())) {
             self.deliver(engine.step(input, self.started.elapsed())?, &mut peers);
-            for _ in 0..MAX_DRAINED {
-                let Some(input) = self.ready_input(&mut peers) else {
-                    break;
-                };
-                self.deliver(engine.step(input, self.started.elapsed())?, &mut peers);
-            }
             while engine.needs_flush() {
                 // Sends first, so that followers fsync at the same time as the leader.
                 sockets.block_on(yield_now());
@@ -63,11 +55,6 @@ impl EngineThread {
             input = self.inputs.recv() => input,
             () = sleep_until((self.started + wakes).into()) => Some(Input::Wake),
         }
-    }
-
-    fn ready_input(&mut self, peers: &mut Peers) -> Option<Input> {
-        let message = peers.try_receive().map(Input::Message);
-        message.or_else(|| self.inputs.try_recv().ok())
     }
 
     fn flush(&self, engine: &mut Engine) -> io::Result<Vec<Output>> {

@@ -147,10 +147,6 @@ impl Peers {
         self.inbound.recv().await
     }
 
-    pub(super) fn try_receive(&mut self) -> Option<Bytes> {
-        self.inbound.try_recv().ok()
-    }
-
     pub(super) fn send(&mut self, address: String, lane: Lane, message: Bytes) {
         self.outbound.retain(|_, (queue, _)| !queue.is_closed());
         let (queue, capacity) =
