@@ -5,7 +5,7 @@
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, IoSlice};
+use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -134,14 +134,6 @@ pub trait DiskFile: Debug + Send + Sync {
     /// # Errors
     /// Those of the operating system; some of it may have been written.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
-
-    /// Writes the concatenation of `parts` at `offset`.
-    ///
-    /// # Errors
-    /// As [`Self::write_at`].
-    fn write_vectored_at(&self, parts: &[&[u8]], offset: u64) -> io::Result<()> {
-        self.write_at(&parts.concat(), offset)
-    }
 
     /// Writes zeros to a range that small writes will overwrite.
     ///
@@ -353,23 +345,6 @@ impl DiskFile for RealFile {
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.file.write_all_at(bytes, offset)
-    }
-
-    fn write_vectored_at(&self, parts: &[&[u8]], mut offset: u64) -> io::Result<()> {
-        let mut slices = Vec::from_iter(parts.iter().map(|it| IoSlice::new(it)));
-        let mut rest = &mut slices[..];
-        // Skips empty parts, for which writing nothing is no error.
-        IoSlice::advance_slices(&mut rest, 0);
-        while !rest.is_empty() {
-            let count =
-                rustix::io::retry_on_intr(|| rustix::io::pwritev(&self.file, rest, offset))?;
-            if count == 0 {
-                return Err(io::ErrorKind::WriteZero.into());
-            }
-            IoSlice::advance_slices(&mut rest, count);
-            offset += count as u64;
-        }
-        Ok(())
     }
 
     /// Linux sizes a page cache folio after the write that creates it, and ext4 visits all of its blocks at each later write and

@@ -97,7 +97,6 @@ mod random;
 mod reader;
 mod recovery;
 mod sync_failure;
-mod write_buffer;
 // Public for `fencepost-cluster` only, and not covered by the compatibility promise.
 #[doc(hidden)]
 pub mod replica;

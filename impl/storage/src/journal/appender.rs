@@ -12,8 +12,6 @@ use crate::reserve;
 
 /// A new file grows by this many zeros at a time, because an fsync is faster if the length does not change.
 const FILL_BYTES: u64 = 1 << 20;
-/// Without fsync, frames of this size extend the file themselves: zeros would only double what is written.
-const UNFILLED_BYTES: u64 = 64 << 10;
 /// A frame that will be fsynced is padded to the kernel's unit of writing.
 const PAGE: usize = 4096;
 
@@ -104,9 +102,7 @@ impl Appender {
             (self.name, self.offset, self.filled) = (name, 0, filled);
         }
         let end = self.offset + length;
-        if self.options.fsync == Fsync::Never && length >= UNFILLED_BYTES {
-            self.filled = self.filled.max(end);
-        } else if end > self.filled {
+        if end > self.filled {
             let room = self.disk.available()?;
             // The remaining space of a full disk must last for many restarts.
             let full = match room < 2 * FILL_BYTES {
@@ -118,7 +114,7 @@ impl Appender {
                 self.file.write_zeros(end..self.filled)?;
             }
         }
-        bytes.write_to(self.file.as_ref(), self.offset)?;
+        self.file.write_at(bytes, self.offset)?;
         let location = self.location();
         self.offset = end;
         self.written = Position(self.written.0 + u64::from(count));

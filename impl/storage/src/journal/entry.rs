@@ -43,28 +43,17 @@ pub enum Entry {
 
 impl Entry {
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
-        if let Some(batch) = self.put_head(out) {
-            out.put_slice(batch);
-        }
-    }
-
-    /// Encodes all but a record batch's own bytes, which must follow, and returns those.
-    pub(super) fn put_head(&self, out: &mut Vec<u8>) -> Option<&Bytes> {
         match self {
             Self::Batch { at, batch } => {
                 out.put_u8(BATCH);
                 put_partition(out, *at);
-                out.put_u32(
-                    u32::try_from(batch.bytes().len()).expect("a batch has less than 4 GiB"),
-                );
-                Some(batch.bytes())
+                put_bytes(out, batch.bytes());
             }
             Self::Metadata(change) => {
                 let mut record = Vec::new();
                 change.put(&mut record);
                 out.put_u8(METADATA);
                 put_bytes(out, &record);
-                None
             }
         }
     }

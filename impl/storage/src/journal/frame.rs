@@ -19,7 +19,6 @@ use bytes::{Buf, BufMut, Bytes};
 
 use super::entry::{Entry, Position};
 use crate::codec::{FormatError, put_bytes, take_bytes};
-use crate::write_buffer::WriteBuffer;
 
 /// Frames begin at multiples of this.
 pub(super) const SECTOR: usize = 512;
@@ -84,7 +83,7 @@ impl Header {
 #[derive(Debug)]
 pub(super) struct Frame {
     salt: u64,
-    bytes: WriteBuffer,
+    bytes: Vec<u8>,
     count: u32,
 }
 
@@ -92,14 +91,14 @@ impl Frame {
     pub(super) fn new(salt: u64) -> Self {
         Self {
             salt,
-            bytes: WriteBuffer::default(),
+            bytes: Vec::new(),
             count: 0,
         }
     }
 
     pub(super) fn begin(&mut self) {
         self.bytes.clear();
-        self.bytes.copied().resize(HEADER_LEN, 0);
+        self.bytes.resize(HEADER_LEN, 0);
         self.count = 0;
     }
 
@@ -112,15 +111,13 @@ impl Frame {
     }
 
     pub(super) fn push(&mut self, entry: &Entry) {
-        if let Some(batch) = entry.put_head(self.bytes.copied()) {
-            self.bytes.push(batch);
-        }
+        entry.put(&mut self.bytes);
         self.count += 1;
     }
 
     /// Adds an opaque record, in a replica's journal.
     pub(super) fn push_record(&mut self, record: &[u8]) {
-        put_bytes(self.bytes.copied(), record);
+        put_bytes(&mut self.bytes, record);
         self.count += 1;
     }
 
@@ -131,11 +128,10 @@ impl Frame {
         first: Position,
         synced: Position,
         align: usize,
-    ) -> &WriteBuffer {
+    ) -> &[u8] {
         let length = self.bytes.len().next_multiple_of(align);
-        let padding = length - self.bytes.len();
-        self.bytes.copied().put_bytes(0, padding);
-        let mut header = &mut self.bytes.copied()[..HEADER_LEN];
+        self.bytes.resize(length, 0);
+        let mut header = Vec::with_capacity(HEADER_LEN);
         header.put_u32(MAGIC);
         header.put_u32(u32::try_from(length).expect("a frame has less than 4 GiB"));
         header.put_u32(0);
@@ -144,11 +140,9 @@ impl Frame {
         header.put_u64(first.0);
         header.put_u64(synced.0);
         header.put_u32(self.count);
-        let crc = self
-            .bytes
-            .parts(CRC_COVERS_FROM)
-            .fold(0, crc32c::crc32c_append);
-        self.bytes.copied()[CRC_AT..CRC_COVERS_FROM].copy_from_slice(&crc.to_be_bytes());
+        self.bytes[..HEADER_LEN].copy_from_slice(&header);
+        let crc = crc32c::crc32c(&self.bytes[CRC_COVERS_FROM..]);
+        self.bytes[CRC_AT..CRC_COVERS_FROM].copy_from_slice(&crc.to_be_bytes());
         &self.bytes
     }
 }
@@ -176,7 +170,7 @@ mod tests {
         let mut frame = Frame::new(1);
         frame.begin();
         frame.push(&Entry::Metadata(Metadata::NextProducerId(7)));
-        Vec::from_iter(frame.finish(3, Position(5), Position(4), SECTOR).parts(0)).concat()
+        frame.finish(3, Position(5), Position(4), SECTOR).to_vec()
     }
 
     #[test]

@@ -13,7 +13,6 @@ use super::limits::SegmentLimits;
 use super::segment::Segment;
 use crate::disk::DiskFile;
 use crate::random::Random;
-use crate::write_buffer::WriteBuffer;
 
 /// Bytes that are collected before they are written.
 const BUFFER_BYTES: usize = 1 << 20;
@@ -25,22 +24,13 @@ const PREALLOCATION_HEADROOM: u64 = 512 << 20;
 struct Output {
     file: Arc<dyn DiskFile>,
     offset: u64,
-    bytes: WriteBuffer,
+    bytes: Vec<u8>,
     has_written: bool,
 }
 
 impl Output {
     fn push(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.bytes.copied().extend_from_slice(bytes);
-        self.write_if_full()
-    }
-
-    fn push_batch(&mut self, batch: &RecordBatch) -> io::Result<()> {
-        self.bytes.push(batch.bytes());
-        self.write_if_full()
-    }
-
-    fn write_if_full(&mut self) -> io::Result<()> {
+        self.bytes.extend_from_slice(bytes);
         if self.bytes.len() >= BUFFER_BYTES {
             self.write()?;
         }
@@ -49,7 +39,7 @@ impl Output {
 
     fn write(&mut self) -> io::Result<()> {
         if !self.bytes.is_empty() {
-            self.bytes.write_to(self.file.as_ref(), self.offset)?;
+            self.file.write_at(&self.bytes, self.offset)?;
             self.offset += self.bytes.len() as u64;
             self.bytes.clear();
             self.has_written = true;
@@ -202,11 +192,7 @@ impl<'a> SegmentWriter<'a> {
     pub(super) fn push(&mut self, batch: &RecordBatch) -> io::Result<()> {
         let interval = self.limits.index_interval;
         let entries = self.last().push(batch, interval);
-        match self.is_swapping {
-            // The few batches that survive compaction would each keep a whole read buffer in memory.
-            true => self.output(Kind::Log)?.push(batch.bytes())?,
-            false => self.output(Kind::Log)?.push_batch(batch)?,
-        }
+        self.output(Kind::Log)?.push(batch.bytes())?;
         if let Some(entry) = entries.offset {
             self.output(Kind::OffsetIndex)?.push(&entry)?;
         }
@@ -244,7 +230,7 @@ impl<'a> SegmentWriter<'a> {
                 Ok(output.insert(Output {
                     file: self.files.open_end(&name, offset)?,
                     offset,
-                    bytes: WriteBuffer::default(),
+                    bytes: Vec::new(),
                     has_written: false,
                 }))
             }
