@@ -1,7 +1,7 @@
 //! `tv2-fixed`: Kafka's TV2 with the changes that remove its known violations. No request or response changes its format.
 
 use super::Scenario;
-use crate::client::{Workload, misuse_of_offsets};
+use crate::client::{Item, Workload, misuse_of_offsets};
 use crate::fault::Fault;
 use crate::property_id::Id::{self, *};
 use crate::rules::Rules;
@@ -57,16 +57,40 @@ impl Scenario {
         if let Some(why) = misuse_of_offsets(&self.workloads).filter(|_| property == S6) {
             return Some(why);
         }
+        let has = |fault| self.budgets.left(fault) > 0;
+        if property == S7 && has(Fault::OperatorMarker) && has(Fault::ResendBatch) {
+            return Some(
+                "after an operator's marker, a delayed copy of a batch is verified again, and the next batch is rejected as out of order",
+            );
+        }
+        // A delayed copy of a takeover's InitProducerId gives the transaction to no instance.
+        let may_lose_owner = has(Fault::ProducerCrash) || has(Fault::ResendRequest);
+        if property == L4 && may_lose_owner && self.may_await_two_phase_offsets() {
+            return Some(
+                "a two-phase transaction never times out, so OffsetFetch waits until an instance or an operator ends it (KIP-939)",
+            );
+        }
         let pipelines = |it: &Workload| it.transactional_id.is_none() && it.max_in_flight > 1;
-        let may_lose_batch = self.pace.replica_behind && self.budgets.left(Fault::FailOver) > 0;
+        let may_lose_batch = self.pace.replica_behind && has(Fault::FailOver);
         if matches!(property, S6 | S7) && may_lose_batch && self.workloads.iter().any(pipelines) {
             return Some(
                 "a new leader without state for an idempotent producer accepts its second batch before its first (KAFKA-14359)",
             );
         }
         let mut waivers = WAIVERS.into_iter();
-        let waiver = waivers
-            .find(|(fault, ids, _)| self.budgets.left(*fault) > 0 && ids.contains(&property));
+        let waiver = waivers.find(|(fault, ids, _)| has(*fault) && ids.contains(&property));
         waiver.map(|(.., why)| why)
+    }
+
+    fn may_await_two_phase_offsets(&self) -> bool {
+        let scripts = || self.workloads.iter();
+        let is_two_phase = |id| {
+            scripts()
+                .any(|it| it.transactional_id == id && (it.two_phase || it.takes_over.is_some()))
+        };
+        let holds_offsets = |it: &Workload| {
+            it.items.contains(&Item::CommitOffset) && is_two_phase(it.transactional_id)
+        };
+        scripts().any(holds_offsets) && scripts().any(|it| it.items.contains(&Item::FetchOffset))
     }
 }

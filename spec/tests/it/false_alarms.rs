@@ -127,6 +127,32 @@ fn an_overtaken_first_batch_is_a_waived_violation() {
 }
 
 #[test]
+fn a_violation_that_needs_two_faults_is_waived_only_with_both() {
+    for (id, clients, faults) in [
+        (
+            Id::S7,
+            "P: send p0, send p0",
+            ["operator-marker", "resent-batch"],
+        ),
+        (
+            Id::L4,
+            "P: id 0, commit offset, two-phase;Q: id 1, fetch offset",
+            ["member-expiry", "producer-crash"],
+        ),
+    ] {
+        for count in [1, 2] {
+            let text = format!(
+                "{clients};rules: tv2-fixed;faults: {}",
+                faults[..count].join(", ")
+            );
+            let is_violated = violated(&text, Tv2).contains(&id.name().to_owned());
+            let is_waived = world(&text, Tv2).scenario.waiver(id).is_some();
+            assert_eq!([is_violated, is_waived], [count == 2; 2], "{text}");
+        }
+    }
+}
+
+#[test]
 fn a_script_that_no_client_could_run_is_rejected() {
     for (scenario, cause) in [
         ("P: no id, commit offset", "without a transactional ID"),
