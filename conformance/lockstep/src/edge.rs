@@ -7,8 +7,8 @@ use super::keep_prepared::{self, Rejection};
 use super::known_differences::{known_difference, stale_member};
 use super::{Counters, Exclusion, Mismatch, Tamper};
 use crate::actors::{
-    ClientOutput, Difference, Frame, Outbox, Production, StepOutput, THIRD_COPY, adaptation,
-    read_step,
+    ClientOutput, Difference, Frame, LAST_PRODUCER_ID, Outbox, Production, StepOutput, THIRD_COPY,
+    adaptation, read_step,
 };
 use crate::map::without_ghost;
 use fencepost_spec::coordinator::Stage;
@@ -122,6 +122,11 @@ impl Lockstep {
         tally: &mut Counters,
     ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
+        let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
+        if coordinators.any(|(old, new)| new.next_producer_id < old.next_producer_id) {
+            tally.exclusions.meet(Exclusion::Action(LAST_PRODUCER_ID));
+            return Ok(Edge::Excluded);
+        }
         if let Some(rejection) = Rejection::of(&self.world, before, action) {
             if self.successor(before, action).as_ref() != Some(after) {
                 tally.exclusions.meet(rejection.exclusion());

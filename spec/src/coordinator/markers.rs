@@ -98,6 +98,11 @@ impl Coordinator {
         let error = if ctx.rules.markers.drop_leaderless {
             ErrorCode::UnknownTopicOrPartition
         } else {
+            // Another copy may have been acknowledged meanwhile.
+            let markers = writing(self.slot(marker.transactional_id));
+            if markers.is_some_and(|(_, awaiting)| !awaiting.contains(marker.partition)) {
+                return Step::Handled;
+            }
             ErrorCode::NotLeaderOrFollower
         };
         let answer = MarkerAnswer {

@@ -1,6 +1,7 @@
 //! Model steps that production cannot take, or takes in another form.
 
 use super::{Excluded, Frame};
+use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::group::GroupState;
 use fencepost_spec::message::Message;
 use fencepost_spec::rules::StorageRules;
@@ -15,6 +16,12 @@ pub(super) const MAX_COPIES: u8 = 64;
 pub const THIRD_COPY: Excluded = Excluded {
     what: "more than 64 copies of a request",
     reason: "the harness's correlation IDs distinguish no more",
+};
+
+/// The model's producer IDs have 8 bits.
+pub(crate) const LAST_PRODUCER_ID: Excluded = Excluded {
+    what: "allocation of producer ID 255",
+    reason: "the model's next ID is 0 and production's is 256; start the scenario with a lower `next producer id`",
 };
 
 /// Why production cannot take this step. The first two are deviations, which only a run under Kafka's own rules reaches.
@@ -32,10 +39,33 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
             "expiry between a marker's append and its application",
             "only a mutant enables it, and production applies a marker in the step that appends it",
         ),
+        Action::Deliver {
+            message: Message::InitProducerId(request),
+            broker: Some(broker),
+        }
+        | Action::Stranger {
+            message: Message::InitProducerId(request),
+            broker: Some(broker),
+        } if !request.keep_prepared_txn
+            && is_kept_under_tv1(frame, broker, request.transactional_id) =>
+        {
+            (
+                "fencing of a kept transaction under TV1",
+                "production keeps a prepared transaction only under TV2, and aborts it under TV2 even after a downgrade",
+            )
+        }
         Action::SkipTest(_) => ("skipped completion check", "only a mutant enables it"),
         _ => return None,
     };
     Some(Excluded { what, reason })
+}
+
+/// Only a scenario's `start` leads here, because production rejects keepPreparedTxn under TV1.
+fn is_kept_under_tv1(frame: &Frame<'_>, broker: BrokerId, id: Option<TransactionalId>) -> bool {
+    let slots = &frame.before.coordinators[usize::from(broker.0)].slots;
+    let metadata = id.and_then(|id| slots[usize::from(id.0)].metadata);
+    frame.before.version == TransactionVersion::Tv1
+        && metadata.is_some_and(|it| it.state == TransactionState::Ongoing && it.next.is_some())
 }
 
 fn awaits_application(frame: &Frame<'_>) -> bool {

@@ -24,7 +24,7 @@ pub use broker::{Broker, Sending};
 pub(crate) use cleaner_pass::clean;
 pub use client::{Client, ClientInput, ClientOutput, Gap};
 pub use limits::THIRD_COPY;
-pub(crate) use limits::adaptation;
+pub(crate) use limits::{LAST_PRODUCER_ID, adaptation};
 pub use offsets::Offsets;
 pub use outbox::{Outbox, Write};
 pub use production::{Excluded, Frame, Production, StepOutput};

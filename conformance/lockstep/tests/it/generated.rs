@@ -90,6 +90,41 @@ fn a_pipelined_batch_that_can_only_expire_agrees() {
 }
 
 #[test]
+fn a_late_failure_of_a_copy_agrees() {
+    for scenario in [
+        "P: send p0, send p0, 2 in flight;retriable: sent;faults: id-expiry 1",
+        "P: send p0, send p1;faults: resent-marker 1, leaderless-partition 1",
+    ] {
+        if let Some(divergence) = divergence(scenario, RuleSet::Tv2) {
+            panic!("{scenario}: {divergence}");
+        }
+    }
+}
+
+#[test]
+fn a_start_that_production_cannot_follow_is_excluded_and_no_divergence() {
+    for (start, excluded) in [
+        (
+            "id 0 at 17/32766, next producer id 255",
+            "allocation of producer ID 255",
+        ),
+        (
+            "id 0 ongoing at 42/5, client 42/6, next producer id 73",
+            "fencing of a kept transaction under TV1",
+        ),
+    ] {
+        let entry =
+            named(&format!("P: send p0;Q: send p0;rules: tv1;start: {start}")).expect("a scenario");
+        let report = run_case(entry, RuleSet::Tv1, Options::default());
+        assert!(report.divergence.is_none(), "{report:?}");
+        assert!(
+            report.exclusions.iter().any(|it| it.what == excluded),
+            "{report:?}"
+        );
+    }
+}
+
+#[test]
 fn every_fault_of_a_partition_agrees_after_its_topic_is_deleted() {
     for fault in [
         "partition-fail-over 1",

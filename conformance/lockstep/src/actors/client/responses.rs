@@ -278,7 +278,14 @@ impl Running {
                 };
                 self.drive(context, expired, output)
             }
-            Class::Success | Class::AbortableWithBump | Class::Fatal => {
+            // The error concerns the producer, not the batch, so the client gets it for the batch that it does await.
+            Class::Fatal => {
+                let awaited = self.sent.iter().find(|it| it.early == Early::None);
+                let awaited =
+                    *awaited.ok_or_else(|| Difference::effect("client", (error, sent)))?;
+                self.batch_answered(context, awaited, error, output)
+            }
+            Class::Success | Class::AbortableWithBump => {
                 Err(Difference::effect("client", (error, sent)))
             }
         }
