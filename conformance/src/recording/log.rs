@@ -25,6 +25,10 @@ pub(super) struct Log {
     first_acknowledged: Option<i64>,
     /// A high watermark below an acknowledged batch, and that batch's end, until a later Fetch reaches it.
     shortfall: Option<(i64, i64)>,
+    /// A high watermark below an earlier one, and that one, until a later Fetch reaches it.
+    regression: Option<(i64, i64)>,
+    /// The number of batches that were acknowledged without an offset.
+    pub(super) without_offset: u64,
     /// The last stable offset of the latest Fetch, if it was below the high watermark.
     blocked_at: Option<i64>,
     /// The first offset that a Fetch skipped, if compaction may have removed it.
@@ -43,6 +47,7 @@ pub(super) struct Log {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Floor {
     last_stable_offset: i64,
+    high_watermark: i64,
     /// The end of the last acknowledged batch with a producer ID. Other batches may have been sent with `acks=1`.
     acknowledged: i64,
 }
@@ -103,6 +108,22 @@ impl Log {
         ))
     }
 
+    /// Describes a high watermark that went back and stayed there, unless [`Self::shortfall`] does.
+    pub(super) fn regression(&self) -> Option<String> {
+        let (now, earlier) = self.regression.filter(|_| self.shortfall.is_none())?;
+        Some(format!(
+            "the high watermark went back from {earlier} to {now}: replicated records are lost, or the leader had just changed"
+        ))
+    }
+
+    /// Describes acknowledged batches that cannot be looked for in the log.
+    pub(super) fn unknown_offsets(&self) -> Option<String> {
+        let count = Some(self.without_offset).filter(|it| *it > 0)?;
+        Some(format!(
+            "Produce succeeded without an offset for {count} of the batches, so their loss would go unnoticed"
+        ))
+    }
+
     /// Describes an ended transaction that still blocked consumers at the last Fetch.
     pub(super) fn awaited_marker(&self, is_superseded: impl Fn(Pair) -> bool) -> Option<String> {
         let batch = self.batches.get(&self.blocked_at?)?;
@@ -154,6 +175,7 @@ impl Log {
 
     /// Adds a batch. Returns the newly known deciding markers, in order.
     pub(super) fn insert(&mut self, batch: &Stored) -> Result<Vec<Stored>, String> {
+        check_header(batch)?;
         if let Some(known) = self.batches.get(&batch.offset) {
             return if known == batch {
                 Ok(Vec::new())
@@ -289,6 +311,12 @@ impl Log {
             self.shortfall = Some((high_watermark, floor.acknowledged));
         }
         self.shortfall.take_if(|(_, end)| high_watermark >= *end);
+        if (0..floor.high_watermark).contains(&high_watermark) {
+            self.regression = Some((high_watermark, floor.high_watermark));
+        }
+        self.regression
+            .take_if(|(_, earlier)| high_watermark >= *earlier);
+        self.floor.high_watermark = self.floor.high_watermark.max(high_watermark);
         self.blocked_at = (stable < high_watermark).then_some(stable);
     }
 
@@ -357,6 +385,18 @@ impl Log {
             None => Ok(()),
         }
     }
+}
+
+/// Rejects a batch that no log can hold.
+fn check_header(batch: &Stored) -> Result<(), String> {
+    let (first, last, is_marker) = (batch.offset, batch.last, batch.marker.is_some());
+    if first < 0 || !(first..i64::MAX).contains(&last) || is_marker && last != first {
+        return Err(format!("{} has offsets {first} to {last}", text(batch)));
+    }
+    if is_marker && !batch.transactional {
+        return Err(format!("{} is not transactional", text(batch)));
+    }
+    Ok(())
 }
 
 fn text(batch: &Stored) -> String {

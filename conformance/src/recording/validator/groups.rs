@@ -1,5 +1,6 @@
 //! Validates OffsetFetch responses.
 
+use super::stateless::check_read_errors;
 use super::{Open, Validator};
 use crate::recording::event::{OffsetsOf, PartitionId};
 
@@ -37,6 +38,21 @@ impl Validator {
                 [(group, _)] => group,
                 _ => &answer.group,
             };
+            let errors = answer.offsets.iter().map(|(.., error)| *error);
+            check_read_errors("OffsetFetch", errors.chain([answer.error]))?;
+            // If a request names a group twice, either entry may be the one answered.
+            let mut entries = asked.iter().filter(|(it, _)| it == group);
+            let requested = entries
+                .next()
+                .filter(|_| answer.error == 0 && entries.next().is_none());
+            let mut requested = requested
+                .into_iter()
+                .flat_map(|(_, it)| it.iter().flatten());
+            if let Some((topic, index)) =
+                requested.find(|it| answer.offsets.iter().all(|(at, ..)| at != *it))
+            {
+                return Err(format!("OffsetFetch of {group} omits {topic}-{index}"));
+            }
             let of_group = open.offsets.iter().filter(|(_, of, _)| of == group);
             for (id, _, question) in of_group {
                 let Some(track) = self.ids.get_mut(id) else {

@@ -1,5 +1,6 @@
 //! Validates partition logs and Fetch responses.
 
+use super::stateless::check_read_errors;
 use super::transactions::Ended;
 use super::{Limitation, Open, Validator};
 use crate::recording::event::{
@@ -22,6 +23,8 @@ impl Validator {
             let unfetched = log.unfetched().filter(|_| !is_noted);
             let kinds = [
                 ("unreached-records", log.shortfall(), true),
+                ("lower-high-watermark", log.regression(), false),
+                ("unknown-offset", log.unknown_offsets(), false),
                 ("awaited-marker", awaited, false),
                 ("unknown-transaction", log.unexplained_block(), false),
                 ("assumed-compaction", log.assumed_compaction(), false),
@@ -83,6 +86,12 @@ impl Validator {
                 return Err(format!("the response omits {}-{}", batch.at.0, batch.at.1));
             };
             errors.push(written.error);
+            if written.error == 0 && written.offset < 0 {
+                self.logs
+                    .entry(batch.at.clone())
+                    .or_default()
+                    .without_offset += 1;
+            }
             if written.error != 0 || written.offset < 0 {
                 if let Some(log) = self.logs.get_mut(&batch.at) {
                     let checked = log.attempts.failed(batch, Some(written.error));
@@ -92,7 +101,7 @@ impl Validator {
             }
             let stored = Stored {
                 offset: written.offset,
-                last: written.offset + i64::from(batch.count) - 1,
+                last: written.offset.saturating_add(i64::from(batch.count) - 1),
                 producer: batch.producer,
                 sequence: batch.sequence,
                 transactional: batch.transactional,
@@ -125,6 +134,7 @@ impl Validator {
         floors: &[Floor],
         answers: &[Fetched],
     ) -> Result<(), String> {
+        check_read_errors("Fetch", answers.iter().map(|it| it.error))?;
         for answer in answers.iter().filter(|it| it.error == 0) {
             let at = asked.iter().position(|(place, _)| *place == answer.at);
             let floor = at.and_then(|at| floors.get(at));

@@ -1,6 +1,7 @@
 //! Names and stateless checks of requests and responses.
 
 use fencepost_wire::ErrorCode;
+use kafka_protocol::ResponseError;
 
 use super::Part;
 use crate::recording::event::{RecordedRequest, Verdict};
@@ -14,6 +15,31 @@ pub(super) fn is_malformed(asked: &RecordedRequest) -> bool {
             id.as_deref() == Some("") || half
         }
         _ => false,
+    }
+}
+
+/// Rejects an error about a producer in response to a request that names none.
+pub(super) fn check_read_errors(
+    api: &str,
+    errors: impl Iterator<Item = i16>,
+) -> Result<(), String> {
+    const OF_PRODUCERS: [ResponseError; 7] = [
+        ResponseError::OutOfOrderSequenceNumber,
+        ResponseError::InvalidProducerEpoch,
+        ResponseError::InvalidTxnState,
+        ResponseError::InvalidProducerIdMapping,
+        ResponseError::ConcurrentTransactions,
+        ResponseError::ProducerFenced,
+        ResponseError::TransactionAbortable,
+    ];
+    match errors
+        .map(ErrorCode)
+        .find(|it| OF_PRODUCERS.iter().any(|error| error.code() == it.0))
+    {
+        Some(error) => Err(format!(
+            "{api} returned {error}, which only a producer can get"
+        )),
+        None => Ok(()),
     }
 }
 

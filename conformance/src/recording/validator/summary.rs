@@ -38,7 +38,8 @@ pub struct Abandoned {
 pub struct Limitation {
     /// `TOPIC-N`.
     pub partition: String,
-    /// `unreached-records`, `awaited-marker`, `unknown-transaction`, `assumed-compaction` or `unfetched-records`.
+    /// `unreached-records`, `lower-high-watermark`, `unknown-offset`, `awaited-marker`,
+    /// `unknown-transaction`, `assumed-compaction` or `unfetched-records`.
     pub kind: &'static str,
     /// The description.
     pub why: String,

@@ -185,3 +185,20 @@ fn an_operators_marker_abandons_validation_of_its_id() {
     assert_eq!(validator.summary().given_up, 1);
     assert!(matches!(run.events[0], Event::Asked { .. }));
 }
+
+#[test]
+fn a_producers_error_or_a_missing_partition_is_rejected() {
+    let mut run = honest();
+    let event = run.offset(false, -1, 48);
+    refused_at(&run, event, "INVALID_TXN_STATE");
+
+    let Some(Event::Answered {
+        answer: RecordedResponse::Offsets { groups },
+        ..
+    }) = run.events.last_mut()
+    else {
+        panic!("the last event is the response");
+    };
+    groups[0].offsets = vec![(place(1), -1, 0)];
+    refused_at(&run, event, "omits");
+}

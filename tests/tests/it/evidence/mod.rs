@@ -75,6 +75,7 @@ generated! {
     validate::a_recording_of_a_corrupt_log_is_not_accepted: 120,
     validate::a_corrupt_fetch_response_is_not_accepted: 100,
     validate::a_damaged_recording_is_not_blamed_on_the_broker: 40,
+    validate::a_recording_with_a_wrong_number_gets_a_verdict: 150,
     wide::a_valid_run_over_many_partitions_is_accepted: 40,
     wide::a_violation_on_any_partition_is_found: 40,
     wide::a_written_batch_needs_an_attempt_that_was_not_rejected: 20,

@@ -1,5 +1,7 @@
 //! The smallest evidence of each kind that a tool once misjudged.
 
+use serde_json::{Value, json};
+
 use crate::evidence::history::{Batch, History, Step};
 use crate::evidence::pasted::session;
 use crate::evidence::recording::{Recording, Response};
@@ -22,6 +24,10 @@ fn log(batches: &[(i16, Option<bool>)]) -> Vec<Batch> {
 
 /// One record is committed, and a consumer then fetches these batches of the log from offset 0.
 fn commit_then_fetch(served: std::ops::Range<usize>) -> Report {
+    validate(&commit_then_fetches(&[served]).join("\n"), true, false)
+}
+
+fn commit_then_fetches(served: &[std::ops::Range<usize>]) -> Vec<String> {
     let log = log(&[(0, None), (1, Some(true))]);
     let history = History {
         is_tv2: true,
@@ -33,8 +39,54 @@ fn commit_then_fetch(served: std::ops::Range<usize>) -> Report {
         log,
     };
     let mut recording = Recording::of(&history, &history.log, None);
-    recording.fetch(0, &Response::of(&history.log[served], 0, 2));
-    validate(&recording.lines.join("\n"), true, false)
+    for batches in served {
+        recording.fetch(0, &Response::of(&history.log[batches.clone()], 0, 2));
+    }
+    recording.lines
+}
+
+#[test]
+fn an_impossible_field_of_a_response_is_reported() {
+    for (field, value, code, text) in [
+        (
+            "partitions/0/batches/1/last",
+            json!(0),
+            1,
+            "has offsets 1 to 0",
+        ),
+        (
+            "partitions/0/batches/1/transactional",
+            json!(false),
+            1,
+            "is not transactional",
+        ),
+        ("partitions/0/error", json!(48), 1, "INVALID_TXN_STATE"),
+        (
+            "partitions/0/high_watermark",
+            json!(999),
+            0,
+            "lower-high-watermark",
+        ),
+        ("written/0/offset", json!(-1), 0, "unknown-offset"),
+    ] {
+        let lines = commit_then_fetches(&[0..2, 0..2]);
+        let mut events = Vec::from_iter(lines.iter().map(|it| it.parse::<Value>().expect("JSON")));
+        let pointer = format!("/answer/{field}");
+        *events
+            .iter_mut()
+            .find_map(|it| it.pointer_mut(&pointer))
+            .expect(field) = value;
+        let report = validate(
+            &String::from_iter(events.iter().map(|it| format!("{it}\n"))),
+            true,
+            false,
+        );
+        assert_eq!(
+            (report.code, report.mentions(text)),
+            (code, true),
+            "{field}"
+        );
+    }
 }
 
 #[test]

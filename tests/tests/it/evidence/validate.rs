@@ -1,6 +1,7 @@
 //! The cases for `validate`.
 
 use fastrand::Rng;
+use serde_json::Value;
 
 use crate::evidence::corruption::{corrupt, corrupt_log};
 use crate::evidence::history::{Batch, History};
@@ -123,4 +124,45 @@ pub(crate) fn a_damaged_recording_is_not_blamed_on_the_broker(
         &text,
     )?;
     Ok(true)
+}
+
+/// One number of a request or response is off by one, or at a limit of its type. The command must neither hang nor panic.
+pub(crate) fn a_recording_with_a_wrong_number_gets_a_verdict(
+    rng: &mut Rng,
+) -> Result<bool, String> {
+    let history = History::random(rng);
+    let mut recording = Recording::of(&history, &history.log, None);
+    recording.consume(rng, &history.log, 0, |_, _| {});
+    let events = recording
+        .lines
+        .iter()
+        .map(|it| it.parse::<Value>().expect("JSON"));
+    let mut events = Vec::from_iter(events);
+    let all = Vec::from_iter(events.iter_mut().flat_map(numbers));
+    let number = rng.choice(all).expect("a number");
+    let old = number.as_i64().expect("an integer");
+    let new = [
+        old - 1,
+        old + 1,
+        -1,
+        0,
+        i16::MAX.into(),
+        i32::MAX.into(),
+        i64::MAX,
+        i64::MIN,
+    ];
+    *number = rng.choice(new).into();
+    let text = String::from_iter(events.iter().map(|it| format!("{it}\n")));
+    let report = validate(&text, history.is_tv2, false);
+    report.require(!report.mentions("panicked"), "a verdict", &text)?;
+    Ok(report.code == 1)
+}
+
+fn numbers(value: &mut Value) -> Vec<&mut Value> {
+    match value {
+        Value::Number(_) => vec![value],
+        Value::Array(items) => items.iter_mut().flat_map(numbers).collect(),
+        Value::Object(fields) => fields.values_mut().flat_map(numbers).collect(),
+        Value::Null | Value::Bool(_) | Value::String(_) => Vec::new(),
+    }
 }
