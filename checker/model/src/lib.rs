@@ -20,6 +20,7 @@ pub mod file_kind;
 mod grid;
 pub mod idle;
 pub mod input;
+mod memory;
 pub mod model;
 mod modes;
 mod mutation;

@@ -33,7 +33,7 @@ pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool)
     Options {
         threads,
         max_states: limits.max_states,
-        max_memory: limits.max_memory,
+        max_memory: limits.max_memory.or_else(crate::memory::default_limit),
         time_limit: limits.time_limit,
         progress: Some(progress(name, show_progress)),
         ..Options::default()

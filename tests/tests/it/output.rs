@@ -201,3 +201,16 @@ fn an_incomplete_search_does_not_claim_every_state() {
     );
     assert!(!text.contains("every reachable state"), "{text}");
 }
+
+#[test]
+fn a_rule_change_that_passes_names_the_assumption_that_hides_its_violation() {
+    let scenario = "P: send p0;rules: tv2;faults: partition-fail-over";
+    let check = |it: &str| fencepost(&["check", it, "--rule", "produce.ack_after_replication=off"]);
+    let passed = check(scenario);
+    assert_eq!(code(&passed), 0);
+    assert!(String::from_utf8_lossy(&passed.stdout).contains("`replication: in steps` lifts this"));
+    assert_eq!(
+        code(&check(&format!("{scenario};replication: in steps"))),
+        1
+    );
+}

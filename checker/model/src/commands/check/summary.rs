@@ -4,7 +4,7 @@ use super::report::{Report, RunReport, Violation};
 use super::{fault_coverage, fault_sampling, repair, text};
 use crate::args::{Check, CheckProfile, Mode, RulesArg};
 use crate::exit::Failure;
-use crate::model::Mutant;
+use crate::model::{Model, Mutant, with_model};
 use crate::numbers::{count, seconds, several};
 use crate::output::bold;
 use crate::traces::Cause;
@@ -71,6 +71,10 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     let modification = mutant
         .map(|it| it.id.to_owned())
         .or_else(|| args.inputs.title());
+    let is_modified = |run: &RunReport| run.target.modification().is_some();
+    if !args.is_of_all() && report.is_ok() && report.runs.iter().any(is_modified) {
+        out += &assumptions(report);
+    }
     let verdict = verdict(modification, report, &shown);
     let (states, time) = (count(report.distinct), seconds(report.seconds));
     out += &format!(
@@ -120,6 +124,17 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         ""
     };
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
+}
+
+/// A changed rule may pass only because the scenario assumes away what the rule is for.
+fn assumptions(report: &Report) -> String {
+    let of = |run: &RunReport| with_model!(run.target, |model| Model::assumptions(&model));
+    let all = BTreeSet::from_iter(report.runs.iter().flat_map(of));
+    let lines = String::from_iter(all.iter().map(|it| format!("  {it}\n")));
+    match lines.is_empty() {
+        true => lines,
+        false => format!("\nThe change was tested under these assumptions:\n{lines}"),
+    }
 }
 
 fn idle_warnings(report: &Report) -> String {
