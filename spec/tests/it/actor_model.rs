@@ -15,7 +15,7 @@ use std::hash::Hash;
 /// A run is compared by default if it has at most this many states without reductions.
 const SMALL: u64 = 25_000;
 
-/// The states that the ignored test generates for each larger run.
+/// The states that the ignored test generates for each larger run, unless `FENCEPOST_STATES` is set.
 const LARGE_LIMIT: usize = 3_000_000;
 
 fn safety_properties() -> BTreeSet<Id> {
@@ -103,9 +103,11 @@ fn small_default_runs_have_the_same_verdicts() {
 #[test]
 #[ignore = "searches millions of states for each large run"]
 fn large_default_runs_have_the_same_verdicts_up_to_a_limit() {
+    let limit =
+        std::env::var("FENCEPOST_STATES").map_or(LARGE_LIMIT, |it| it.parse().expect("a number"));
     let mut different = Vec::new();
     for (name, system, expected) in default_runs(false) {
-        let report = check(&system, Some(LARGE_LIMIT));
+        let report = check(&system, Some(limit));
         let found = report.violated();
         println!(
             "{name}: {} states, complete: {}, {found:?}",
