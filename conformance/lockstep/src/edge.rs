@@ -12,6 +12,7 @@ use crate::actors::{
 };
 use crate::map::without_ghost;
 use fencepost_spec::coordinator::Stage;
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{Granularity, Scenario};
 use fencepost_spec::types::TransactionalId;
@@ -457,6 +458,17 @@ pub(super) fn new_messages(before: &State, action: &Action, after: &State) -> Ve
 pub(super) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Result<(), Mismatch> {
     let sorted = |messages: Vec<Message>| {
         let mut messages: Vec<Message> = messages.into_iter().map(without_ghost).collect();
+        for message in &mut messages {
+            // A client ignores the offset beside an error.
+            if let Message::OffsetFetchAnswer {
+                error: ErrorCode::UnstableOffsetCommit,
+                offset,
+                ..
+            } = message
+            {
+                offset.0 = 0;
+            }
+        }
         messages.sort_unstable();
         messages
     };

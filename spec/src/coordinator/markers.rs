@@ -98,11 +98,6 @@ impl Coordinator {
         let error = if ctx.rules.markers.drop_leaderless {
             ErrorCode::UnknownTopicOrPartition
         } else {
-            // Another copy may have been acknowledged meanwhile.
-            let markers = writing(self.slot(marker.transactional_id));
-            if markers.is_some_and(|(_, awaiting)| !awaiting.contains(marker.partition)) {
-                return Step::Handled;
-            }
             ErrorCode::NotLeaderOrFollower
         };
         let answer = MarkerAnswer {
@@ -172,7 +167,10 @@ impl Coordinator {
             | ErrorCode::UnstableOffsetCommit
             | ErrorCode::ProducerFenced
             | ErrorCode::TransactionAbortable => {
-                set_writing(self.slot(id), queued.with(own), awaiting.without(own));
+                // Otherwise another copy has been acknowledged, or has failed too.
+                if awaiting.contains(own) {
+                    set_writing(self.slot(id), queued.with(own), awaiting.without(own));
+                }
             }
         }
         if test {

@@ -102,6 +102,24 @@ fn a_late_failure_of_a_copy_agrees() {
 }
 
 #[test]
+fn an_unstable_offset_after_a_commit_and_a_takeover_during_an_upgrade_agree() {
+    for (scenario, rules) in [
+        (
+            "P: fetch offset, commit offset, 3 transactions, 2 inputs;retriable: sent",
+            RuleSet::Tv2,
+        ),
+        (
+            "P: send p0, two-phase;Q: send p0, takes over P;rules: upgrade",
+            RuleSet::Upgrade,
+        ),
+    ] {
+        if let Some(divergence) = divergence(scenario, rules) {
+            panic!("{scenario}: {divergence}");
+        }
+    }
+}
+
+#[test]
 fn a_start_that_production_cannot_follow_is_excluded_and_no_divergence() {
     for (start, excluded) in [
         (

@@ -9,7 +9,7 @@ pub enum Gap {
     Idempotent,
     /// Everything after an abandoned TxnOffsetCommit.
     GivenUpOffsets,
-    /// Everything after an upgrade that the client learns of during an epoch bump or an empty transaction.
+    /// Everything after an upgrade that the client learns of during an epoch bump, a takeover or an empty transaction.
     LateUpgrade,
     /// Coordinator lookup.
     Lookup,
@@ -54,7 +54,7 @@ impl Gap {
             Self::Idempotent => "client without a transactional ID",
             Self::GivenUpOffsets => "client after an abandoned TxnOffsetCommit",
             Self::LateUpgrade => {
-                "client after an upgrade during an epoch bump or an empty transaction"
+                "client after an upgrade during an epoch bump, a takeover or an empty transaction"
             }
             Self::Lookup => "client's FindCoordinator",
             Self::EarlyCopy => "client's out-of-order batch retry",

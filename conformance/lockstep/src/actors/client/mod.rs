@@ -224,9 +224,10 @@ impl Client {
         };
         let is_empty = workload.transactional_id.is_some()
             && workload.items.iter().all(|it| *it == Item::FetchOffset);
-        if let Some(upgraded) = client.upgraded.take() {
+        let may_take_over = workload.takes_over.is_some() && client.core.producer().is_none();
+        if let Some(upgraded) = client.upgraded.take().filter(|_| !may_take_over) {
             client.core = *upgraded;
-        } else if is_empty || client.has_chosen_next_version(workload) {
+        } else if is_empty || may_take_over || client.has_chosen_next_version(workload) {
             *self = Self::LeftOut(Gap::LateUpgrade);
             return Ok(());
         }
