@@ -18,10 +18,8 @@ pub(crate) fn a_valid_recording_is_accepted(rng: &mut Rng) -> Result<bool, Strin
         true => history.compacted(rng),
         false => history.log.clone(),
     };
-    let mut first_fetched = i64::MAX;
     for _ in 0..rng.u8(1..3) {
         let start = history.log_start(rng);
-        first_fetched = first_fetched.min(start);
         recording.consume(rng, &log, start, |_, _| {});
     }
     let all = recording.lines.len();
@@ -41,13 +39,21 @@ pub(crate) fn a_valid_recording_is_accepted(rng: &mut Rng) -> Result<bool, Strin
     let is_whole = lines.len() == all && !is_compacted;
     let has_unfetched = log
         .iter()
-        .any(|it| it.marker.is_none() && it.offset < first_fetched);
+        .any(|it| it.marker.is_none() && it.producer.0 >= 0 && !is_fetched(lines, it.offset));
     report.require(
         !is_whole || is_checked && report.has("/limitations") == has_unfetched,
         "a limitation exactly if records were not fetched",
         &text,
     )?;
     Ok(is_checked)
+}
+
+fn is_fetched(lines: &[String], offset: i64) -> bool {
+    lines.iter().any(|line| {
+        let event: Value = line.parse().expect("JSON");
+        let batches = event["answer"]["partitions"][0]["batches"].as_array();
+        batches.is_some_and(|all| all.iter().any(|it| it["offset"] == offset))
+    })
 }
 
 /// The broker acknowledges everything, and serves a corrupt log faithfully.
