@@ -21,6 +21,7 @@
 //! |---|---|
 //! | [`journal`] | The protocol's actors on one broker whose journal can lose unflushed records |
 //! | [`cluster`] | That journal, replicated by one Raft group |
+//! | [`shards`] | A design for transactions across two such groups |
 //! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
 //! | [`offsets`] | One group's committed offsets, in more detail than [`group`] |
 //! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |
@@ -54,6 +55,7 @@ pub mod query;
 pub mod replicas;
 pub mod rules;
 pub mod scenario;
+pub mod shards;
 pub mod spelling;
 pub mod step;
 mod syntax;

@@ -7,6 +7,7 @@ use fencepost_spec::journal::{self, Fsync};
 use fencepost_spec::offsets;
 use fencepost_spec::replicas::{self, Topic};
 use fencepost_spec::scenario::{Granularity, Scenario};
+use fencepost_spec::shards;
 use fencepost_spec::types::ProducerIndex;
 use fencepost_spec::world::Seed;
 use serde::Serialize;
@@ -154,6 +155,19 @@ impl Bounds {
         };
         let last = format!(
             "the broker leads a Raft group that applies records {apply} commit; replication faults: {}",
+            faults.join(", ")
+        );
+        let mut bounds = Self::with(&scenario.actors, &last);
+        bounds.faults.extend(scenario.faults.iter());
+        bounds
+    }
+
+    /// The bounds of a scenario of the shards model.
+    pub fn of_shards(scenario: &shards::Scenario) -> Self {
+        let faults = Vec::from_iter(scenario.faults.iter().map(|(f, n)| format!("{f} {n}")));
+        let last = format!(
+            "{}; faults of the shards: {}",
+            scenario.describe_placement(),
             faults.join(", ")
         );
         let mut bounds = Self::with(&scenario.actors, &last);

@@ -11,6 +11,7 @@ use fencepost_spec::offsets;
 use fencepost_spec::properties::{Id, PROPERTIES};
 use fencepost_spec::replicas;
 use fencepost_spec::scenario::{self, CATALOGUE, Entry, RuleSet, pairs};
+use fencepost_spec::shards;
 use std::path::Path;
 
 /// One run: a scenario under rules.
@@ -25,6 +26,7 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
         || offsets::catalogue::find(name).is_some()
         || cluster::Entry::find(name).is_some()
         || replicas::Entry::find(name).is_some()
+        || shards::Entry::find(name).is_some()
         || consumer_group::Entry::find(name).is_some()
     {
         return Err(Failure::Usage(format!(

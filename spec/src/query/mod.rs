@@ -22,6 +22,7 @@ mod replicas;
 mod responses;
 #[cfg(test)]
 mod round_trip_tests;
+mod shards;
 mod term;
 #[cfg(test)]
 mod tests;

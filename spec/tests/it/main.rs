@@ -23,6 +23,7 @@ mod readme;
 mod repaired;
 mod replicas;
 mod search;
+mod shards;
 mod spilled;
 mod stepping;
 mod symmetry;

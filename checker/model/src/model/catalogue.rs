@@ -2,7 +2,7 @@
 
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
-use fencepost_spec::{cluster, consumer_group, journal, offsets, replicas};
+use fencepost_spec::{cluster, consumer_group, journal, offsets, replicas, shards};
 
 /// The models, in the order in which reports list them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -13,6 +13,7 @@ pub enum Kind {
     Cluster,
     Replicas,
     ConsumerGroup,
+    Shards,
 }
 
 impl Kind {
@@ -24,6 +25,7 @@ impl Kind {
             Self::Cluster => "cluster",
             Self::Replicas => "replicas",
             Self::ConsumerGroup => "consumer group",
+            Self::Shards => "shards",
         }
     }
 }
@@ -37,6 +39,7 @@ pub enum Source {
     Cluster(&'static cluster::Entry),
     Replicas(&'static replicas::Entry),
     ConsumerGroup(&'static consumer_group::Entry),
+    Shards(&'static shards::Entry),
 }
 
 /// A bounded configuration of a model.
@@ -50,6 +53,8 @@ pub struct Scenario {
     pub kind: Kind,
     pub source: Source,
 }
+
+const HOLDS: &[(RuleSet, &[Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::Tv2, &[])];
 
 impl From<Source> for Scenario {
     fn from(source: Source) -> Self {
@@ -65,6 +70,14 @@ impl From<Source> for Scenario {
                 it.description,
                 Profile::Default,
                 it.runs,
+            ),
+            // The default profile describes Kafka and the broker, and neither has shards.
+            Source::Shards(it) => (
+                Kind::Shards,
+                it.name,
+                it.description,
+                Profile::Nightly,
+                HOLDS,
             ),
         };
         Self {
@@ -87,7 +100,8 @@ impl Scenario {
             | Source::Offsets(_)
             | Source::Cluster(_)
             | Source::Replicas(_)
-            | Source::ConsumerGroup(_) => None,
+            | Source::ConsumerGroup(_)
+            | Source::Shards(_) => None,
         }
     }
 

@@ -11,6 +11,7 @@ mod offsets;
 mod protocol;
 mod registry;
 mod replicas;
+mod shards;
 mod target;
 
 pub use catalogue::{Expected, Kind, Mutant, MutantPlan, Scenario, Source};

@@ -12,6 +12,7 @@ use fencepost_spec::journal::Node;
 use fencepost_spec::offsets::Group;
 use fencepost_spec::replicas::Replicas;
 use fencepost_spec::scenario::Entry;
+use fencepost_spec::shards::Shards;
 use fencepost_spec::world::World;
 use std::sync::LazyLock;
 
@@ -43,6 +44,10 @@ macro_rules! with_model {
                 let $model = fencepost_spec::consumer_group::ConsumerGroup::build($entry, $target);
                 $body
             }
+            $crate::model::Source::Shards($entry) => {
+                let $model = fencepost_spec::shards::Shards::build($entry, $target);
+                $body
+            }
             $crate::model::Source::Offsets($entry) => {
                 let $model = fencepost_spec::offsets::Group::build($entry, $target);
                 $body
@@ -66,13 +71,14 @@ const fn catalogue<M: Model>() -> Catalogue {
     }
 }
 
-const MODELS: [Catalogue; 6] = [
+const MODELS: [Catalogue; 7] = [
     catalogue::<World>(),
     catalogue::<Node>(),
     catalogue::<Group>(),
     catalogue::<Cluster>(),
     catalogue::<Replicas>(),
     catalogue::<ConsumerGroup>(),
+    catalogue::<Shards>(),
 ];
 
 pub static SCENARIOS: LazyLock<Vec<Scenario>> = LazyLock::new(|| {

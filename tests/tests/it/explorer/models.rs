@@ -67,6 +67,16 @@ fn each_known_tv2_violation_shows_its_cause() {
 }
 
 #[test]
+fn a_mutant_of_the_shards_shows_the_election_that_loses_its_decision() {
+    let cause = view(
+        &Explorer::start(&[]),
+        "/at/shards-elections/tv2/H01/S3",
+        "cause",
+    );
+    assert!(cause.contains("Fault: elects a leader"), "{cause}");
+}
+
+#[test]
 fn a_lasso_opens_and_downloads_as_a_lasso() {
     let trace = view(
         &Explorer::start(&[]),

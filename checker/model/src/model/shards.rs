@@ -1,0 +1,92 @@
+//! The shards model: a design for transactions across two Raft groups.
+
+use super::catalogue::{Kind, Mutant, MutantPlan, Source};
+use super::interface::{Model, split_line};
+use super::target::Target;
+use crate::bounds::Bounds;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
+use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::world::{self, World};
+
+impl Model for Shards {
+    type Entry = Entry;
+
+    fn scenarios() -> Vec<Source> {
+        CATALOGUE.iter().map(Source::Shards).collect()
+    }
+
+    fn mutants() -> Vec<Mutant> {
+        let describe = |it: &shards::Mutant| {
+            let plans = MutantPlan::killing(it.scenario, it.rules.iter().copied(), it.violates);
+            Mutant::new(Kind::Shards, it.id, it.description, plans)
+        };
+        MUTANTS.iter().map(describe).collect()
+    }
+
+    fn build(entry: &Entry, target: Target) -> Self {
+        let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
+        Self::new(entry, target.rules, mutant)
+    }
+
+    fn assumptions(&self) -> Vec<&'static str> {
+        vec![
+            "A request waits instead of getting a retriable error, and no request of a client outlives its retry.",
+            "A leader handles an input and its local consequences in one step, whose records commit together.",
+            "A former leader stops at once, and conditions refer to the leaders, whose state may be uncommitted.",
+            "Properties and conditions do not see the log of a deleted topic.",
+        ]
+    }
+
+    fn bounds(&self) -> Bounds {
+        Bounds::of_shards(&self.scenario)
+    }
+
+    fn violations(&self, state: &State) -> u32 {
+        self.violated(state)
+    }
+
+    fn terminal_violations(&self, state: &State) -> u32 {
+        self.violated_terminally(state)
+    }
+
+    fn line(action: &Action) -> Line {
+        split_line(&action.to_string())
+    }
+
+    fn sentence(action: &Action, brief: bool) -> String {
+        action.sentence(|step| World::sentence(step, brief))
+    }
+
+    fn facts(state: &State) -> Vec<Fact> {
+        state.facts()
+    }
+
+    fn faults_left(state: &State) -> u32 {
+        let budgets = state.faults.iter().map(|(_, budget)| u32::from(budget));
+        World::faults_left(&state.world) + budgets.sum::<u32>()
+    }
+
+    fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
+        let mut first = None;
+        self.take(state, action, &mut |before, step, _| {
+            first.get_or_insert_with(|| self.world.result(before, step));
+        });
+        first?.filter(|_| !matches!(action, Action::Shard(..)))
+    }
+
+    fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
+        let mut responses = Vec::new();
+        self.take(state, action, &mut |_, step, _| {
+            if matches!(step, world::Action::Deliver { message, .. } if message.is_answer_to_producer()) {
+                responses.push(Line::from(step));
+            }
+        });
+        responses
+    }
+
+    fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
+        self.world.blamed(&state.world, id)
+    }
+}

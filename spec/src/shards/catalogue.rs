@@ -1,0 +1,157 @@
+//! The scenarios of the shards model.
+
+use super::faults::Faults;
+use super::placement::{COORDINATOR, Placement, REMOTE};
+use crate::scenario::{self, RuleSet};
+use itertools::Itertools;
+
+/// The bounds of a search.
+#[derive(Clone, Debug)]
+pub struct Scenario {
+    /// The clients, the partitions and the protocol's faults.
+    pub actors: scenario::Scenario,
+    /// The faults of the shards.
+    pub faults: Faults,
+    pub(super) placement: Placement,
+}
+
+impl Scenario {
+    /// Where the coordinator and each partition are, in prose.
+    pub fn describe_placement(&self) -> String {
+        let Placement { shards, recreated } = self.placement;
+        let first = shards
+            .iter()
+            .enumerate()
+            .map(|(at, it)| format!("p{at} on shard {it}"));
+        let mut all = first.chain(recreated.map(|it| format!("the recreated p0 on shard {it}")));
+        format!("the coordinator on shard {COORDINATOR}, {}", all.join(", "))
+    }
+}
+
+/// A named scenario. Every property holds in it, under TV1 and TV2.
+#[derive(Clone, Copy, Debug)]
+pub struct Entry {
+    /// Its name.
+    pub name: &'static str,
+    /// What happens in it.
+    pub description: &'static str,
+    /// The clients and their faults, as in a scenario file.
+    actors: &'static str,
+    placement: Placement,
+    faults: Faults,
+}
+
+impl Entry {
+    /// The scenario with this name, in either letter case.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        CATALOGUE
+            .iter()
+            .find(|it| it.name.eq_ignore_ascii_case(name))
+    }
+
+    pub(super) fn scenario(&self) -> Scenario {
+        let actors = scenario::named(self.actors).expect("a valid scenario");
+        Scenario {
+            // The shards decide which responses are still awaited.
+            actors: scenario::Scenario {
+                prune: false,
+                ..actors.scenario(RuleSet::Tv2)
+            },
+            faults: self.faults,
+            placement: self.placement,
+        }
+    }
+}
+
+const fn on(shards: &'static [usize]) -> Placement {
+    Placement {
+        shards,
+        recreated: None,
+    }
+}
+
+/// One on each shard.
+const ELECTIONS: Faults = Faults {
+    elections: [1, 1],
+    lost_messages: 0,
+    early_timeouts: 0,
+};
+
+const fn recreation(
+    name: &'static str,
+    description: &'static str,
+    shards: &'static [usize],
+    recreated: usize,
+) -> Entry {
+    Entry {
+        name,
+        description,
+        actors: "P: send p0, 2 transactions;faults: topic-deletion 1",
+        placement: Placement {
+            shards,
+            recreated: Some(recreated),
+        },
+        faults: ELECTIONS,
+    }
+}
+
+/// Every scenario.
+pub const CATALOGUE: &[Entry] = &[
+    Entry {
+        name: "shards-elections",
+        description: "A transaction writes to both shards and may time out, and each shard elects a new leader.",
+        actors: "P: send p0, send p1;faults: timer 1",
+        placement: on(&[COORDINATOR, REMOTE]),
+        faults: ELECTIONS,
+    },
+    Entry {
+        name: "shards-network",
+        description: "Two transactions write to another shard, with a lost message, a premature retry and an election on each shard.",
+        actors: "P: send p0, 2 transactions",
+        placement: on(&[REMOTE]),
+        faults: Faults {
+            lost_messages: 1,
+            early_timeouts: 1,
+            ..ELECTIONS
+        },
+    },
+    Entry {
+        name: "shards-pipeline",
+        description: "Two partitions of one shard verify their batches at once, and each shard elects a new leader.",
+        actors: "P: send p0, send p1, 2 in flight",
+        placement: on(&[REMOTE, REMOTE]),
+        faults: ELECTIONS,
+    },
+    Entry {
+        name: "shards-zombie",
+        description: "A new instance fences one that is writing to another shard, and each shard elects a new leader.",
+        actors: "P: id 0, send p0;Q: id 0, send p0",
+        placement: on(&[REMOTE]),
+        faults: ELECTIONS,
+    },
+    Entry {
+        name: "shards-offsets",
+        description: "A group's offsets are on another shard than its output, and each shard elects a new leader.",
+        actors: "P: fetch offset, send p0, commit offset, 2 transactions, 2 inputs",
+        placement: on(&[COORDINATOR, REMOTE]),
+        faults: ELECTIONS,
+    },
+    recreation(
+        "shards-topic-recreated",
+        "A topic is deleted and recreated on the same shard, while both shards' metadata lags.",
+        &[REMOTE],
+        REMOTE,
+    ),
+    recreation(
+        "shards-topic-leaves",
+        "A topic of the coordinator's shard is recreated on the other, while both shards' metadata lags.",
+        &[COORDINATOR],
+        REMOTE,
+    ),
+    recreation(
+        "shards-topic-arrives",
+        "A topic is recreated on the coordinator's shard, while both shards' metadata lags.",
+        &[REMOTE],
+        COORDINATOR,
+    ),
+];

@@ -1,0 +1,97 @@
+//! A design for shards, which the broker does not implement: transactions across two Raft groups with independent elections.
+//!
+//! The actors are those of the [protocol model](crate::world). Shard 0 has the transaction coordinator, and either shard may
+//! have partitions. A leader handles an input and all its local consequences in one step, ahead of its journal, and an
+//! election can undo the steps that are not committed. Each shard copies the controller's metadata into its journal at its
+//! own pace.
+//!
+//! `rules.rs` states the design, and `leader.rs` applies it. The [cluster model](crate::cluster) covers what happens inside one
+//! group: deposed leaders, and the loss of part of a step's records.
+
+mod action;
+mod catalogue;
+mod faults;
+mod leader;
+mod mutants;
+mod placement;
+mod rules;
+mod shard;
+mod state;
+mod step;
+
+pub use action::{Action, Event};
+pub use catalogue::{CATALOGUE, Entry, Scenario};
+pub use faults::Faults;
+pub use mutants::{MUTANTS, Mutant};
+pub use state::State;
+
+use crate::properties;
+use crate::scenario::RuleSet;
+use crate::types::TransactionVersion;
+use crate::world::World;
+use placement::Position;
+use rules::Rules;
+use stateright::Model;
+
+/// A scenario on two shards under a rule set, as a stateright [`Model`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Shards {
+    /// The clients, and the state machines of both leaders.
+    pub world: World,
+    /// The bounds.
+    pub scenario: Scenario,
+    rules: Rules,
+}
+
+impl Shards {
+    /// The model of a built-in scenario, optionally with an injected bug.
+    pub fn new(entry: &Entry, rules: RuleSet, mutant: Option<&Mutant>) -> Self {
+        let mut rules = Rules::design(match rules {
+            RuleSet::Tv1 | RuleSet::Upgrade => TransactionVersion::Tv1,
+            RuleSet::Tv2 => TransactionVersion::Tv2,
+        });
+        if let Some(mutant) = mutant {
+            (mutant.edit)(&mut rules);
+        }
+        let scenario = entry.scenario();
+        Self {
+            world: World::new(scenario.actors.clone(), rules.protocol.clone()),
+            scenario,
+            rules,
+        }
+    }
+
+    /// The safety properties that `state` violates, as a mask of bits.
+    pub fn violated(&self, state: &State) -> u32 {
+        if state.controller == Position::Created {
+            return properties::violated(&self.world, &state.world);
+        }
+        // Records may have gone with the deleted topic. Those of the new one must still have the right outcome.
+        let mut world = state.world.clone();
+        world.partitions[0].deleted = true;
+        properties::violated(&self.world, &world)
+    }
+
+    /// The properties that `state` violates if it is terminal.
+    pub fn violated_terminally(&self, state: &State) -> u32 {
+        properties::violated_terminally(&self.world, &state.world)
+    }
+}
+
+impl Model for Shards {
+    type State = State;
+    type Action = Action;
+
+    fn init_states(&self) -> Vec<State> {
+        vec![State::new(self.world.initial(), &self.scenario)]
+    }
+
+    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
+        self.candidates(state, actions);
+    }
+
+    fn next_state(&self, state: &State, action: Action) -> Option<State> {
+        self.take(state, &action, &mut |_, _, _| ())
+    }
+}

@@ -1,0 +1,105 @@
+//! For each rule of the design, the bug that breaks it.
+
+use super::rules::Rules;
+use crate::property_id::Id::{self, *};
+use crate::scenario::RuleSet::{self, *};
+
+/// A bug injected into the rules of the shards.
+#[derive(Clone, Copy, Debug)]
+pub struct Mutant {
+    /// Its ID.
+    pub id: &'static str,
+    /// The bug, in one sentence.
+    pub description: &'static str,
+    /// The scenario that kills it.
+    pub scenario: &'static str,
+    /// The rule sets under which it does.
+    pub rules: &'static [RuleSet],
+    /// A property that it violates there.
+    pub violates: Id,
+    pub(super) edit: fn(&mut Rules),
+}
+
+/// Every mutant.
+pub const MUTANTS: &[Mutant] = &[
+    Mutant {
+        id: "H01",
+        description: "A marker leaves before its prepare record is committed.",
+        scenario: "shards-elections",
+        rules: &[Tv1, Tv2],
+        violates: S3,
+        edit: |r| r.gate_markers = false,
+    },
+    Mutant {
+        id: "H02",
+        description: "A marker is acknowledged before it is committed.",
+        scenario: "shards-elections",
+        rules: &[Tv1, Tv2],
+        violates: L1,
+        edit: |r| r.gate_marker_responses = false,
+    },
+    Mutant {
+        id: "H03",
+        description: "A verification succeeds before the record that adds the partition is committed.",
+        scenario: "shards-elections",
+        rules: &[Tv2],
+        violates: L1,
+        edit: |r| r.gate_verifications = false,
+    },
+    Mutant {
+        id: "H04",
+        description: "A verification is rejected because of a record that is not committed.",
+        scenario: "shards-elections",
+        rules: &[Tv1, Tv2],
+        violates: S7,
+        edit: |r| r.gate_rejections = false,
+    },
+    Mutant {
+        id: "H05",
+        description: "A shard handles the other's messages in any order.",
+        scenario: "shards-network",
+        rules: &[Tv1],
+        violates: S4,
+        edit: |r| r.ordered_streams = false,
+    },
+    Mutant {
+        id: "H06",
+        description: "A leader accepts a verification response that was meant for its predecessor.",
+        scenario: "shards-pipeline",
+        rules: &[Tv2],
+        violates: L1,
+        edit: |r| r.check_term = false,
+    },
+    Mutant {
+        id: "H07",
+        description: "A verification that waits for a marker's acknowledgement blocks the stream that carries it.",
+        scenario: "shards-network",
+        rules: &[Tv2],
+        violates: L2,
+        edit: |r| r.hold_verifications = false,
+    },
+    Mutant {
+        id: "H08",
+        description: "The coordinator verifies a partition that its metadata does not have yet.",
+        scenario: "shards-topic-leaves",
+        rules: &[Tv1, Tv2],
+        violates: S2,
+        edit: |r| r.verification_awaits_metadata = false,
+    },
+    Mutant {
+        id: "H09",
+        description: "A marker that times out is dropped, as if its topic were deleted.",
+        scenario: "shards-elections",
+        rules: &[Tv1, Tv2],
+        violates: L1,
+        edit: |r| r.resend_markers = false,
+    },
+    Mutant {
+        id: "H10",
+        description: "A partition keeps Kafka's verification guard, which a resent marker clears.",
+        scenario: "shards-network",
+        rules: &[Tv1],
+        violates: S7,
+        edit: |r| r.protocol.produce.compare_guard = true,
+    },
+];
