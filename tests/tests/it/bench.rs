@@ -197,6 +197,7 @@ fn a_baseline_is_measured_in_turn_with_light_record_clients_and_neighbours() {
         "consume_10000b_none",
         "commit_p99_beside_stalled_consumer",
         "commit_p99_beside_large_fetches",
+        "commit_p99_beside_large_fetches_from_another_broker",
     ] {
         let of_brokers = figures.iter().filter(|it| it["name"] == name);
         let measured = of_brokers.filter(|it| it["value"].as_f64() > Some(0.0));

@@ -65,8 +65,8 @@ pub(crate) fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
         bench.single_nodes(fsync)?;
         if wants(LoadArg::Neighbours) {
             for binary in bench.binaries.clone() {
-                for figure in neighbours::measure(&security::with_tls(&binary, fsync, &[])?, args)?
-                {
+                let start = || security::with_tls(&binary, fsync, &[]);
+                for figure in neighbours::measure(&[start()?, start()?], args)? {
                     bench.add_figure(figure)?;
                 }
             }

@@ -29,10 +29,16 @@ const COMMITS: Workload = Workload {
 /// Runs until the flag is set.
 type Neighbour = fn(&Broker, &AtomicBool) -> Attempt<()>;
 
-const NEIGHBOURS: [(&str, Neighbour); 3] = [
-    ("commit_p99_alone", |_, _| Ok(())),
-    ("commit_p99_beside_stalled_consumer", stall),
-    ("commit_p99_beside_large_fetches", fetch),
+/// With the index of the broker that each uses. The producer uses broker 0, so the last one shares only the machine with it.
+const NEIGHBOURS: [(&str, Neighbour, usize); 4] = [
+    ("commit_p99_alone", |_, _| Ok(()), 0),
+    ("commit_p99_beside_stalled_consumer", stall, 0),
+    ("commit_p99_beside_large_fetches", fetch, 0),
+    (
+        "commit_p99_beside_large_fetches_from_another_broker",
+        fetch,
+        1,
+    ),
 ];
 
 fn stall(broker: &Broker, is_done: &AtomicBool) -> Attempt<()> {
@@ -52,11 +58,15 @@ fn fetch(broker: &Broker, is_done: &AtomicBool) -> Attempt<()> {
     Ok(())
 }
 
-pub(super) fn measure(broker: &Broker, args: &BrokerLoad) -> Result<Vec<Figure>, Failure> {
+pub(super) fn measure(brokers: &[Broker; 2], args: &BrokerLoad) -> Result<Vec<Figure>, Failure> {
+    let broker = &brokers[0];
     let failed = |error| Failure::Internal(format!("{}: {error}", broker.name()));
-    let (mut producer, mut written) = (Producer::connect(broker, TOPIC, RECORD_BYTES, false)?, 0);
-    while written < FILL_RECORDS {
-        written += producer.run(POLL).map_err(|it| failed(it.to_string()))?;
+    for broker in brokers {
+        let (mut producer, mut written) =
+            (Producer::connect(broker, TOPIC, RECORD_BYTES, false)?, 0);
+        while written < FILL_RECORDS {
+            written += producer.run(POLL).map_err(|it| failed(it.to_string()))?;
+        }
     }
     let (topic, partitions) = COMMITS.topic();
     admin::create_topic(broker, &topic, partitions)?;
@@ -65,13 +75,13 @@ pub(super) fn measure(broker: &Broker, args: &BrokerLoad) -> Result<Vec<Figure>,
         ramp_up: measured / 4,
         measured,
     };
-    let mut figures = NEIGHBOURS.map(|(name, _)| Figure::sampled(broker, name, Vec::new(), "ms"));
+    let mut figures = NEIGHBOURS.map(|(name, ..)| Figure::sampled(broker, name, Vec::new(), "ms"));
     for _ in 0..args.samples() {
-        for ((_, neighbour), figure) in NEIGHBOURS.into_iter().zip(&mut figures) {
+        for ((_, neighbour, at), figure) in NEIGHBOURS.into_iter().zip(&mut figures) {
             let is_done = AtomicBool::new(false);
             let (commits, neighbour) = thread::scope(|scope| {
                 let other =
-                    scope.spawn(|| neighbour(broker, &is_done).map_err(|it| it.to_string()));
+                    scope.spawn(|| neighbour(&brokers[at], &is_done).map_err(|it| it.to_string()));
                 let commits = light::run(broker, &COMMITS, timing);
                 is_done.store(true, Ordering::Relaxed);
                 (commits, other.join().expect("a consumer does not panic"))

@@ -177,7 +177,7 @@ async fn accept(
     permits: Arc<Semaphore>,
     inbox: Inbox,
 ) {
-    let injected_errors = RateLimit::new(1, Duration::from_secs(10));
+    let warnings = RateLimit::new(1, Duration::from_secs(10));
     let endings = Arc::new(RateLimit::new(10, Duration::from_secs(1)));
     for number in 0.. {
         if let Some(resume) = quotas.paused_until() {
@@ -186,7 +186,7 @@ async fn accept(
         let (stream, peer, index) = match next(&mut listeners).await {
             Ok(accepted) => accepted,
             Err(error) => {
-                if let Some(suppressed) = injected_errors.now(Instant::now()) {
+                if let Some(suppressed) = warnings.now(Instant::now()) {
                     warn!(%error, suppressed, "failed to accept a connection");
                 }
                 // Usually the process is out of file descriptors, until connections close.
@@ -197,13 +197,13 @@ async fn accept(
         let (_, listener, quota) = &mut listeners[index];
         let permit = Arc::clone(&permits).try_acquire_owned().ok();
         let Some(permit) = permit.filter(|_| !quota.is_full()) else {
-            if let Some(suppressed) = injected_errors.now(Instant::now()) {
+            if let Some(suppressed) = warnings.now(Instant::now()) {
                 warn!(%peer, suppressed, "connection rejected: max.connections reached");
             }
             continue;
         };
         let Some(slot) = quotas.admit(peer.ip(), Instant::now()) else {
-            if let Some(suppressed) = injected_errors.now(Instant::now()) {
+            if let Some(suppressed) = warnings.now(Instant::now()) {
                 warn!(%peer, suppressed, "connection rejected: max.connections.per.ip reached");
             }
             continue;

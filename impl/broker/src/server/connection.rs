@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{
     UnboundedReceiver, UnboundedSender, WeakUnboundedSender, unbounded_channel,
@@ -22,7 +23,7 @@ use super::exchange::Exchange;
 use super::incoming::{Frame, FrameLimits, Incoming};
 use super::login::{ListenerContext, Login, Verdict};
 use super::message::{Inbox, Message};
-use super::sending::send;
+use super::sending::Sender;
 use super::transport::{self, WriteHalf};
 use super::unsent::{Response, Unsent};
 use crate::metrics::Metrics;
@@ -38,7 +39,7 @@ pub(super) struct Limits {
     frames: FrameLimits,
     /// `queued.max.requests`.
     queue: Arc<Semaphore>,
-    max_stall: Duration,
+    sender: Sender,
     checking: Checking,
     pub(super) metrics: Option<Arc<Metrics>>,
 }
@@ -47,12 +48,16 @@ impl Limits {
     pub(super) fn new(
         config: &ServerConfig,
         checking: Checking,
+        bulk: Handle,
         metrics: Option<Arc<Metrics>>,
     ) -> Self {
         Self {
             frames: FrameLimits::new(config),
             queue: Arc::new(Semaphore::new(config.max_queued_requests)),
-            max_stall: config.max_stall,
+            sender: Sender {
+                bulk,
+                max_stall: config.max_stall,
+            },
             checking,
             metrics,
         }
@@ -90,7 +95,7 @@ pub(super) async fn serve(
         peer,
         exchanges,
         permits: Arc::clone(&permits),
-        max_stall: limits.max_stall,
+        sender: &limits.sender,
         metrics: limits.metrics.as_deref(),
     };
     let mut reader = RequestReader {
@@ -244,7 +249,7 @@ struct ResponseWriter<'a> {
     peer: SocketAddr,
     exchanges: UnboundedReceiver<Exchange>,
     permits: Arc<Semaphore>,
-    max_stall: Duration,
+    sender: &'a Sender,
     metrics: Option<&'a Metrics>,
 }
 
@@ -265,7 +270,7 @@ impl ResponseWriter<'_> {
                 }
             };
             if let Some(frame) = frame
-                && let Err(ending) = send(stream, frame.parts(), self.max_stall).await
+                && let Err(ending) = self.sender.send(stream, frame.parts()).await
             {
                 return ending;
             }

@@ -15,6 +15,8 @@ const MAX_CORES_TO_SHARE: usize = 4;
 #[derive(Debug)]
 pub(super) struct Runtimes {
     pub(super) network: Runtime,
+    /// Writes large responses.
+    pub(super) bulk: Runtime,
     /// `None` if the node shares the network thread, which saves two thread switches per request but uses only one core.
     node: Option<Runtime>,
 }
@@ -23,13 +25,16 @@ impl Runtimes {
     pub(super) fn start(threads: usize) -> io::Result<Self> {
         const NODE: &str = "fencepost-node";
         let cores = thread::available_parallelism().map_or(1, usize::from);
+        let bulk = Runtime::start("fencepost-bulk", threads)?;
         Ok(match threads <= 1 && cores <= MAX_CORES_TO_SHARE {
             true => Self {
                 network: Runtime::start(NODE, 1)?,
+                bulk,
                 node: None,
             },
             false => Self {
                 network: Runtime::start("fencepost-io", threads)?,
+                bulk,
                 node: Some(Runtime::start(NODE, 1)?),
             },
         })

@@ -1,14 +1,17 @@
 //! Writes a response to a socket, within a limit on how slowly the client may read it.
 
 use std::io::IoSlice;
+use std::mem;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::io::{AsyncWrite, AsyncWriteExt};
-use tokio::task::yield_now;
+use tokio::io::{AsyncWrite, AsyncWriteExt, sink};
+use tokio::runtime::Handle;
+use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
 use super::ending::Ending;
+use super::transport::WriteHalf;
 
 /// The client must read this many bytes in each `max_stall`.
 const PROGRESS: usize = 64 * 1024;
@@ -17,7 +20,33 @@ const WRITE_BYTES: usize = 60_000;
 /// Other connections get the thread after this many bytes. Tokio's own budget would first let one encrypt and write megabytes.
 const TURN_BYTES: usize = 256 << 10;
 
-pub(super) async fn send(
+/// Writes responses. Those that need several turns are encrypted and written on other threads than the connections'.
+#[derive(Clone, Debug)]
+pub(super) struct Sender {
+    pub(super) bulk: Handle,
+    pub(super) max_stall: Duration,
+}
+
+impl Sender {
+    pub(super) async fn send(&self, stream: &mut WriteHalf, parts: &[Bytes]) -> Result<(), Ending> {
+        let max_stall = self.max_stall;
+        if parts.iter().map(Bytes::len).sum::<usize>() <= TURN_BYTES {
+            return send(stream, parts, max_stall).await;
+        }
+        let (mut lent, parts) = (mem::replace(stream, Box::new(sink())), parts.to_vec());
+        // If the connection ends first, dropping the set cancels the write and releases the socket.
+        let mut task = JoinSet::new();
+        let sending = async move { (send(&mut lent, &parts, max_stall).await, lent) };
+        task.spawn_on(sending, &self.bulk);
+        let Some(Ok((sent, lent))) = task.join_next().await else {
+            return Err(Ending::Stopping);
+        };
+        *stream = lent;
+        sent
+    }
+}
+
+async fn send(
     stream: &mut (impl AsyncWrite + Unpin),
     parts: &[Bytes],
     max_stall: Duration,
@@ -63,6 +92,50 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
+    use crate::server::runtime::Runtime;
+
+    fn sender(bulk: &Runtime) -> Sender {
+        Sender {
+            bulk: bulk.handle().clone(),
+            max_stall: Duration::from_secs(600),
+        }
+    }
+
+    #[tokio::test]
+    async fn a_large_response_is_written_without_its_connections_thread() {
+        let bulk = Runtime::start("bulk", 1).unwrap();
+        let (server, mut client) = duplex(1_000);
+        let (sender, mut server): (_, WriteHalf) = (sender(&bulk), Box::new(server));
+        let parts = [vec![7; TURN_BYTES + 1].into()];
+        let mut sending = Box::pin(sender.send(&mut server, &parts));
+        assert!(timeout(Duration::ZERO, &mut sending).await.is_err());
+        let mut received = vec![0; TURN_BYTES + 1];
+        let read = timeout(Duration::from_secs(60), client.read_exact(&mut received));
+        read.await.expect("progress without being polled").unwrap();
+        assert!(sending.await.is_ok() && received == parts[0]);
+
+        assert!(sender.send(&mut server, &[vec![8].into()]).await.is_ok());
+        assert_eq!(client.read_u8().await.unwrap(), 8);
+    }
+
+    #[tokio::test]
+    async fn a_connection_that_ends_releases_its_unread_response() {
+        let bulk = Runtime::start("bulk", 1).unwrap();
+        let (server, _client) = duplex(1_000);
+        let (sender, mut server): (_, WriteHalf) = (sender(&bulk), Box::new(server));
+        let parts = [Bytes::from(vec![0; TURN_BYTES + 1])];
+        assert!(
+            timeout(Duration::ZERO, sender.send(&mut server, &parts))
+                .await
+                .is_err()
+        );
+        let released = async {
+            while !parts[0].is_unique() {
+                sleep(Duration::from_millis(1)).await;
+            }
+        };
+        assert!(timeout(Duration::from_secs(60), released).await.is_ok());
+    }
 
     #[tokio::test]
     async fn partial_writes_deliver_every_part_in_order() {
