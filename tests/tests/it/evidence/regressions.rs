@@ -39,8 +39,9 @@ fn commit_then_fetches(served: &[std::ops::Range<usize>]) -> Vec<String> {
         log,
     };
     let mut recording = Recording::of(&history, &history.log, None);
-    for batches in served {
-        recording.fetch(0, &Response::of(&history.log[batches.clone()], 0, 2));
+    // A request lists its partition only if the fetch offset has changed.
+    for (from, batches) in (0..).zip(served) {
+        recording.fetch(from, &Response::of(&history.log[batches.clone()], from, 2));
     }
     recording.lines
 }
