@@ -331,6 +331,8 @@ impl Compaction {
         }
         let mut new = log.clone();
         new.segments.splice(group, segments);
+        // A segment that began below the log start offset may have been split there, and no later deletion need follow.
+        new.delete_below(log.start);
         new.compacted_to = new.compacted_to.max(end.min(self.filter.end()));
         Ok(Step::Written(new, output.emptied))
     }

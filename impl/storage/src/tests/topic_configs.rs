@@ -317,3 +317,26 @@ fn preallocate_reserves_the_active_segment_and_trims_a_closed_one() {
     });
     assert_eq!(reserved_mib, [0, 1]);
 }
+
+#[test]
+fn compaction_leaves_no_segment_below_the_log_start_offset() {
+    let pairs = |bytes| [COMPACT, ("segment.bytes", bytes)];
+    for start in 1..4 {
+        let mut topic = Topic::new(Fsync::Group, &pairs("10000"));
+        for records in ["a=1", "b=1", "c=1", "d=1"] {
+            topic.append(batch(0, records));
+        }
+        topic.checkpoint(0);
+        topic.configure(&pairs("1"));
+        topic.append(batch(0, "e=1"));
+        topic.change(Metadata::LogStart {
+            at: at(0),
+            offset: Offset::new(start),
+        });
+        let expected = &"a=1 b=1 c=1 d=1 e=1"[4 * start as usize..];
+        assert_eq!(topic.compact(1), expected);
+        assert_eq!(topic.file_sizes(".log").len() as i64, 5 - start);
+        topic.restart();
+        assert_eq!(topic.records(), expected);
+    }
+}
