@@ -9,6 +9,7 @@ use fencepost_storage::replica::FollowerState;
 use tracing::{info, warn};
 
 use super::clients::{Client, Clients};
+use super::forwarded::ForwardedRequests;
 use super::lag::Lag;
 use super::leader::{Leader, Recipient};
 use super::peer::{Announcement, Announcements, PeerMessage};
@@ -81,6 +82,7 @@ pub struct Member {
     /// Whether requests go to `leader`.
     is_leading: bool,
     clients: Clients,
+    forwarded: ForwardedRequests,
     commands: BTreeMap<u64, Purpose>,
     stop_by: Option<Duration>,
     outputs: Vec<Output>,
@@ -110,6 +112,7 @@ impl Member {
             leader: None,
             is_leading: false,
             clients: Clients::default(),
+            forwarded: ForwardedRequests::default(),
             commands: BTreeMap::new(),
             stop_by: None,
             outputs: Vec::new(),
@@ -376,6 +379,9 @@ impl Member {
                 self.refresh();
             }
             PeerMessage::Forward(id, envelope) => {
+                if !self.forwarded.insert((from, id)) {
+                    return;
+                }
                 match self.leader.as_mut().filter(|_| self.stop_by.is_none()) {
                     Some(leader) => leader.serve_forwarded(
                         Recipient::Follower(from, id),

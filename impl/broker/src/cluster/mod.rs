@@ -5,6 +5,7 @@
 //! redirects clients.
 
 mod clients;
+mod forwarded;
 mod lag;
 mod leader;
 mod member;
