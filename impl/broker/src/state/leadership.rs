@@ -29,7 +29,6 @@ pub(crate) fn lead_all(router: &mut Router<'_>) {
     );
     topics.start_epoch(TRANSACTIONS_TOPIC, txn_log.partitions());
     let (leader_epoch, partitions) = (topics.leader_epoch, groups.partition_count());
-    lead_transactions(router);
     for partition in 0..partitions {
         router.run_with(Work::Group(
             partition,
@@ -38,6 +37,8 @@ pub(crate) fn lead_all(router: &mut Router<'_>) {
         load_groups(router.state, partition, leader_epoch);
     }
     router.run();
+    // A recovered transaction sends its markers at once, and a group coordinator rejects them until it has loaded.
+    lead_transactions(router);
 }
 
 /// Makes this node the transaction coordinator.
