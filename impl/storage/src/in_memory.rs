@@ -38,7 +38,10 @@ pub fn compact_in_memory(
     let end = batches
         .last()
         .map_or(Offset::ZERO, RecordBatch::next_offset);
-    let (log_end, producers) = (partition.log().end_offset(), partition.producers().clone());
+    // Segments hold only replicated batches, so the cleaner never relies on a batch that may be truncated.
+    let stored = partition.checkpoint();
+    let producers = stored.snapshot.map(|it| it.producers).unwrap_or_default();
+    let log_end = stored.log_end_offset;
     let mut filter = Filter::new(end, log_end, partition.aborted(), producers, &limits);
     for batch in batches {
         filter.index(batch, Offset::ZERO)?;
