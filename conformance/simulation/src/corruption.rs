@@ -5,6 +5,7 @@ use fencepost::batch::scan;
 use fencepost_storage::{Disk, Random, SimDisk};
 use itertools::Itertools;
 
+use crate::reference::Reference;
 use crate::swarm::pick;
 
 /// The faults that [`corrupt`] injects: one for each kind of file, by the end of its name, and one for all other files.
@@ -33,7 +34,11 @@ fn fault_in(path: &str) -> &'static str {
 }
 
 /// Returns the fault and its location. Each kind of file is equally likely, however few bytes it has.
-pub(crate) fn corrupt(disk: &SimDisk, random: &mut Random) -> (&'static str, String) {
+pub(crate) fn corrupt(
+    disk: &SimDisk,
+    reference: &Reference,
+    random: &mut Random,
+) -> (&'static str, String) {
     let mut files = disk.files();
     let segments = Vec::from_iter(
         files
@@ -41,12 +46,21 @@ pub(crate) fn corrupt(disk: &SimDisk, random: &mut Random) -> (&'static str, Str
             .filter(|it| it.0.ends_with(".log"))
             .map(|it| it.0.clone()),
     );
+    // A log whose records are all deleted may still have segments, which recovery removes.
+    let emptied = Vec::from_iter(reference.live().flat_map(|topic| {
+        let bounds = topic.logs.iter().map(|it| it.bounds.latest());
+        let empty = bounds.positions(|it| it.start == it.end);
+        empty.map(|index| format!("topics/{}-{index}", topic.id))
+    }));
     // The snapshot of an empty log cannot be rebuilt. The broker reports the loss of its producers, and continues.
     let is_last_copy = |path: &str| {
         let dir = path
             .strip_suffix(".snapshot")
             .and_then(|it| it.rsplit_once('/'));
-        dir.is_some_and(|(dir, _)| !segments.iter().any(|it| it.starts_with(&format!("{dir}/"))))
+        dir.is_some_and(|(dir, _)| {
+            emptied.iter().any(|it| it == dir)
+                || !segments.iter().any(|it| it.starts_with(&format!("{dir}/")))
+        })
     };
     files.retain(|(path, length)| *length > 0 && !is_last_copy(path));
     let faults = files.iter().map(|(path, _)| fault_in(path)).unique();

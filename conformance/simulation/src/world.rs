@@ -150,8 +150,12 @@ impl World {
             .is_some_and(|it| it.shut_down().is_ok());
         if is_clean {
             self.end(Ending::Killed);
-            let (fault, location) = corrupt(&self.machine.disk, &mut self.random);
             let mut shared = self.shared.borrow_mut();
+            let (fault, location) = corrupt(
+                &self.machine.disk,
+                &shared.monitor.reference,
+                &mut self.random,
+            );
             shared.record(
                 None,
                 Kind::Info,

@@ -91,13 +91,24 @@ fn an_empty_or_malformed_history_exits_with_2() {
     }
 }
 
-/// A roll after an interrupted checkpoint, a member whose empty assignment is delayed, and a completion by a new leader.
 #[test]
 fn seeds_with_rare_timing_have_no_violation() {
     for (nodes, seed) in [
+        // A roll after an interrupted checkpoint.
         ("1", "91227004193"),
+        // A member whose empty assignment is delayed.
         ("1", "91227011296"),
+        // A compaction whose output lies below the log start offset.
+        ("1", "51227000831"),
+        // Corruption while a deletion of all records is only in the journal.
+        ("1", "51227001696"),
+        // A completion by a new leader, and a late offset commit before its marker.
         ("3", "91227000459"),
+        ("3", "51227001633"),
+        // A forwarded request that arrives twice.
+        ("3", "51227001229"),
+        // A large fetch on a slow link.
+        ("3", "51227000969"),
     ] {
         let output = fencepost(&["simulate", "--nodes", nodes, "--seed", seed]);
         assert_eq!(code(&output), 0, "{seed}");

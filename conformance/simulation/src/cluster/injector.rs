@@ -197,7 +197,11 @@ impl Injector {
             FaultKind::Corruption => {
                 if nodes.shut_down(node, duration) {
                     let machine = &mut nodes.machines[node as usize - 1];
-                    let location = machine.corrupt(&mut nodes.random, nodes.plan.swarm.is_enabled);
+                    let location = machine.corrupt(
+                        &nodes.shared.borrow().monitor.reference,
+                        &mut nodes.random,
+                        nodes.plan.swarm.is_enabled,
+                    );
                     nodes.monitor().conditions.is_corrupt = true;
                     nodes.record(node, &format!("corruption in {location}"));
                     nodes.outcome.replication.corruptions += 1;

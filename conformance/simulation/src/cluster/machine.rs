@@ -13,6 +13,7 @@ use super::plan::Plan;
 use super::process::{Fatal, Process, Turn};
 use crate::broker::Ending;
 use crate::event_queue::BEGIN;
+use crate::reference::Reference;
 use crate::swarm::pick;
 
 pub(super) struct Machine {
@@ -132,10 +133,15 @@ impl Machine {
     }
 
     /// Changes a random byte, and returns where. With `by_kind`, each kind of file is equally likely.
-    pub(super) fn corrupt(&mut self, random: &mut Random, by_kind: bool) -> String {
+    pub(super) fn corrupt(
+        &mut self,
+        reference: &Reference,
+        random: &mut Random,
+        by_kind: bool,
+    ) -> String {
         self.is_corrupt = true;
         if by_kind {
-            return crate::corruption::corrupt(&self.disk, random).1;
+            return crate::corruption::corrupt(&self.disk, reference, random).1;
         }
         let mut files = self.disk.files();
         files.retain(|(_, length)| *length > 0);

@@ -20,7 +20,7 @@ const WRONG_OUTCOME: &str = "wrong-outcome";
 const LONGEST_TIMEOUT_MS: i64 = 4000;
 
 /// When a transactional ID becomes idle with a record that is appended at `time`. As in Kafka, a completion has the time at which
-/// its markers were sent, and a new leader may append it only at its next tick.
+/// its markers were first sent, however much later it is appended.
 fn idle_since(value: &[u8], time: i64) -> i64 {
     /// CompleteCommit and CompleteAbort.
     const COMPLETE: [i8; 2] = [4, 5];

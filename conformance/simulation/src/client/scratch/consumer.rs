@@ -1,6 +1,7 @@
 //! A consumer that seeks, changes its assignment, and varies its limits and its use of fetch sessions (KIP-227).
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use fencepost::batch::scan;
 use fencepost::types::LeaderEpoch;
@@ -15,6 +16,7 @@ use crate::reference::Topic;
 
 const SESSION_VERSION: i16 = 7;
 const TOPIC_ID_VERSION: i16 = 13;
+const LONGEST_TRANSFER: Duration = Duration::from_millis(800);
 
 /// A topic by its name or by its ID, and a partition.
 type Key = (TopicName, Uuid, i32);
@@ -205,9 +207,15 @@ pub(super) async fn read_everything(caller: &mut Caller) {
             );
         }
     }
+    // A response that took longer than the request timeout to arrive would be requested for ever.
+    let time_per_byte = context.shared.borrow().swarm.link.1;
+    let max_bytes = LONGEST_TRANSFER
+        .as_nanos()
+        .checked_div(time_per_byte.as_nanos())
+        .map_or(50 << 20, |it| it as i32);
     let mut attempts = Attempts::default();
     while attempts.another(caller) {
-        let request = consumer.request().with_max_bytes(50 << 20);
+        let request = consumer.request().with_max_bytes(max_bytes);
         if consumer.fetch(caller, &request).await == Some(false) {
             return;
         }
