@@ -6,9 +6,13 @@
 //! A second record follows, which releases that did not compact compressed batches neither read nor overwrite. It repeats
 //! the term, so a start of such a release invalidates it.
 //!
+//! The third record is a journal position that was fsynced in the newest journal file. Nothing in the journal itself shows
+//! that this file has been deleted or emptied.
+//!
 //! ```text
 //! 0    "FPI1"   checksum (u32)   term (i32)   next producer ID (i64)
 //! 20   "FPI1"   checksum (u32)   term (i32)   the term since which compressed batches are compacted (i64)
+//! 40   "FPI1"   checksum (u32)   term (i32)   a durable journal position (i64)
 //! ```
 
 use std::io;
@@ -16,10 +20,11 @@ use std::io;
 use bytes::Buf;
 
 use crate::disk::Disk;
+use crate::error::OpenError;
 
 pub(crate) const NAME: &str = "issued";
 const MAGIC: u32 = 0x4650_4931;
-/// Magic, checksum, term and one number. Both records fit in a sector, so power loss cannot tear them.
+/// Magic, checksum, term and one number. All records fit in a sector, so power loss cannot tear them.
 const RECORD_LEN: usize = 20;
 
 /// The terms and producer IDs issued so far.
@@ -31,6 +36,8 @@ pub(crate) struct Issued {
     pub(crate) next_producer_id: i64,
     /// Every release from this term to `term` compacted compressed batches.
     pub(crate) compacts_compressed_since: Option<i32>,
+    /// The journal has been durable up to this position.
+    pub(crate) durable: u64,
 }
 
 impl Issued {
@@ -39,10 +46,37 @@ impl Issued {
     pub(crate) fn read(disk: &dyn Disk) -> Self {
         let (term, next_producer_id) = read_record(disk, 0).unwrap_or_default();
         let second = read_record(disk, RECORD_LEN).filter(|(written_in, _)| *written_in == term);
+        let third = read_record(disk, 2 * RECORD_LEN);
         Self {
             term,
             next_producer_id,
             compacts_compressed_since: second.and_then(|(_, since)| since.try_into().ok()),
+            durable: third.map_or(0, |(_, position)| position.cast_unsigned()),
+        }
+    }
+
+    /// Rejects a journal that ends at `last` although it has been durable beyond it.
+    pub(crate) fn check_journal_end(&self, disk: &dyn Disk, last: u64) -> Result<(), OpenError> {
+        if last >= self.durable {
+            return Ok(());
+        }
+        let says = format!(
+            "the journal ends at position {last}, but position {} was fsynced, so its newest file is missing or was \
+             overwritten. Restore the data directory from a backup. To start without the lost writes, run \
+             `truncate -s {} {}`",
+            self.durable,
+            2 * RECORD_LEN,
+            disk.display(NAME)
+        );
+        let source = io::Error::new(io::ErrorKind::InvalidData, says);
+        Err(OpenError::io(disk, NAME, source))
+    }
+
+    /// Lets the next start accept a shorter journal.
+    pub(crate) fn allow_truncation(mut self, disk: &dyn Disk) -> io::Result<()> {
+        match std::mem::take(&mut self.durable) {
+            0 => Ok(()),
+            _ => self.write(disk),
         }
     }
 
@@ -72,6 +106,7 @@ impl Issued {
         let mut bytes = record(self.term, self.next_producer_id);
         if let Some(since) = self.compacts_compressed_since {
             bytes.extend(record(self.term, since.into()));
+            bytes.extend(record(self.term, self.durable.cast_signed()));
         }
         let write = || {
             let found = disk.open(NAME);

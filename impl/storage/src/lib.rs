@@ -193,10 +193,16 @@ impl Storage {
             None => Default::default(),
         };
         let ends = stored.iter().map(|(at, log)| (*at, log.end)).collect();
-        let (replayed, entries) = journal::replay(disk.as_ref(), format.salt, saved, ends)?;
+        let issued = Issued::read(disk.as_ref());
+        let replayed = journal::replay(disk.as_ref(), format.salt, saved, ends);
+        if let Err(OpenError::Damaged { .. }) = replayed {
+            // The message offers to truncate the journal. If this write fails, the next start reports one more step.
+            let _ = issued.allow_truncation(disk.as_ref());
+        }
+        let (replayed, entries) = replayed?;
+        issued.check_journal_end(disk.as_ref(), replayed.last.0)?;
         let deleted = entries.iter().filter_map(Entry::deleted_topic);
         segments::claim_root(disk.as_ref(), &stored, &deleted.collect())?;
-        let issued = Issued::read(disk.as_ref());
         let term = replayed.term.max(issued.term) + 1;
         metadata.apply(&Metadata::NextProducerId(issued.next_producer_id));
         let issued = issued.begin(term);

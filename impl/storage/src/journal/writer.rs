@@ -198,6 +198,12 @@ impl Writer {
         self.appender.sync()?;
         self.flushes += 1;
         self.policy.flushed();
+        let (file, durable) = (self.location().file, self.appender.written());
+        // Once for each file, so that recovery notices its loss.
+        if self.issued.durable < file.first.0 && durable >= file.first {
+            self.issued.durable = durable.0;
+            self.issued.write(self.disk.as_ref())?;
+        }
         Ok(())
     }
 

@@ -43,6 +43,51 @@ fn corruption_of_fsynced_data_prevents_startup() {
     }
 }
 
+#[test]
+fn the_loss_of_the_newest_journal_file_prevents_startup() {
+    type Loss = fn(&SimDisk, &str);
+    let losses: [Loss; 3] = [
+        |disk, path| disk.remove(path).unwrap(),
+        |disk, path| disk.open(path).unwrap().set_len(0).unwrap(),
+        |disk, path| {
+            let file = disk.open(path).unwrap();
+            let zeros = vec![0; file.len().unwrap() as usize];
+            file.write_at(&zeros, 0).unwrap();
+        },
+    ];
+    let journal = |disk: &SimDisk| {
+        let paths = disk.files().into_iter().map(|(path, _)| path);
+        paths.filter(|it| it.ends_with(".wal")).max().unwrap()
+    };
+    // The newest file begins a term, or follows a full one.
+    for (lose, restarts) in itertools::iproduct!(losses, [true, false]) {
+        let disk = SimDisk::new(1);
+        three_batches(&disk, true);
+        disk.kill();
+        let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
+        let first_of_term = journal(&disk);
+        for base in 3.. {
+            let (at, batch) = (at(0), records(base, &[10], 1));
+            storage.journal.append(Entry::Batch { at, batch });
+            write(&mut storage).unwrap();
+            if restarts || journal(&disk) != first_of_term {
+                break;
+            }
+        }
+        drop(storage);
+        disk.kill();
+        lose(&disk, &journal(&disk));
+        for _ in 0..2 {
+            let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
+            assert!(error.contains("`truncate -s 40 issued`"), "{error}");
+            disk.kill();
+        }
+        disk.open("issued").unwrap().set_len(40).unwrap();
+        let (_, recovered) = open(&disk, small(Fsync::Group)).unwrap();
+        assert_eq!(recovered.leader_epoch.get(), 3);
+    }
+}
+
 /// Applies the repair that the message suggests: discards the journal from this offset on.
 fn cut(disk: &SimDisk, path: &str, offset: u64) {
     disk.open(path).unwrap().set_len(offset).unwrap();
