@@ -12,12 +12,13 @@ pub const BLIND_SPOTS: &str = "A log cannot show a lost tail, the loss of a tran
 pub struct Coverage {
     /// The number of batches audited.
     pub batches: u64,
-    /// The number of offsets without a batch, after the first batch.
+    /// The number of offsets without a batch, from the first segment's base offset or the first batch on.
     pub missing_offsets: u64,
     /// The bytes at the end of the last segment that are neither a whole batch nor preallocated zeros.
     pub unread_bytes: u64,
     /// The first batch that starts before the end of its predecessor. Such batches are not audited.
     pub out_of_order: Option<Offset>,
+    first_segment: Option<i64>,
     end: Option<i64>,
 }
 
@@ -40,9 +41,18 @@ impl Coverage {
         notes.into_iter().flatten().collect()
     }
 
+    /// The log starts at `offset`, unless an earlier part has been read.
+    pub(super) fn start_at(&mut self, offset: i64) {
+        self.first_segment.get_or_insert(offset);
+    }
+
     /// Returns whether the batch is in order.
     pub(super) fn advance(&mut self, first: Offset, last: Offset) -> bool {
-        let end = self.end.unwrap_or(first.get());
+        // A file that was renamed may start below the offset in its name.
+        let start = self
+            .first_segment
+            .map_or(first.get(), |it| it.min(first.get()));
+        let end = self.end.unwrap_or(start);
         if first.get() < end {
             self.out_of_order.get_or_insert(first);
             return false;

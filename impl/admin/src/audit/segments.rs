@@ -80,6 +80,9 @@ fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), Segme
     };
     let mut file = BufReader::with_capacity(1 << 20, File::open(path).map_err(refused)?);
     audit.may_skip();
+    if let Some(base) = path.file_stem().and_then(|it| it.to_str()?.parse().ok()) {
+        audit.coverage.start_at(base);
+    }
     let mut at = 0;
     loop {
         let batch = next_batch(&mut file).map_err(refused)?;

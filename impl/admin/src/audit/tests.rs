@@ -144,6 +144,24 @@ fn a_segment_that_ends_anywhere_inside_a_batch_has_unread_bytes() {
 }
 
 #[test]
+fn offsets_before_the_first_batch_count_from_the_name_of_its_segment() {
+    let log = Log::default().data(1, 0, 0).data(1, 0, 1);
+    for (name, missing) in [("0.log", 1), ("1.log", 0), ("2.log", 0), ("copy.log", 0)] {
+        let folder = tempfile::tempdir().expect("a folder");
+        std::fs::write(folder.path().join(name), log.0[1].bytes())
+            .expect("the directory is writable");
+        let mut audit = LogAudit::default();
+        read_partition(folder.path(), &mut audit).expect("a readable segment");
+        let coverage = audit.coverage();
+        assert_eq!(
+            (coverage.batches, coverage.missing_offsets),
+            (1, missing),
+            "{name}"
+        );
+    }
+}
+
+#[test]
 fn sequences_are_consecutive_and_wrap_around() {
     let log = Log::default().data(1, 0, i32::MAX).data(1, 0, 0);
     assert_eq!(log.found(), []);
