@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use super::attempts::Attempts;
 use super::event::{Fetched, Pair, Sent, Stored};
+use super::floors::{Floor, Floors};
 use super::outcomes::Outcomes;
 
 /// The number of batches retained on each side of `known_to`.
@@ -21,7 +22,7 @@ pub(super) struct Log {
     decided: VecDeque<Decided>,
     /// The offset of each sequence.
     sequences: HashMap<(Pair, i32), i64>,
-    floor: Floor,
+    floors: Floors,
     first_acknowledged: Option<i64>,
     /// A high watermark below an acknowledged batch, and that batch's end, until a later Fetch reaches it.
     shortfall: Option<(i64, i64)>,
@@ -43,22 +44,14 @@ pub(super) struct Log {
     pub(super) outcomes: Outcomes,
 }
 
-/// What a Fetch must reach, given the responses before its request.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Floor {
-    last_stable_offset: i64,
-    high_watermark: i64,
-    /// The end of the last acknowledged batch with a producer ID. Other batches may have been sent with `acks=1`.
-    acknowledged: i64,
-}
-
 /// One partition of a Fetch request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FetchRequest {
     pub committed: bool,
     /// The fetch offset, or an upper bound for it.
     pub from: Option<i64>,
-    pub floor: Floor,
+    /// The numbers of the events of the request and its response.
+    pub events: (u64, u64),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -69,16 +62,12 @@ struct Decided {
 }
 
 impl Log {
-    pub(super) const fn floor(&self) -> Floor {
-        self.floor
-    }
-
     pub(super) fn sent(&mut self, batch: &Sent) {
-        self.attempts.sent(batch, self.floor.acknowledged);
+        self.attempts.sent(batch, self.floors.latest().acknowledged);
     }
 
-    /// A Produce response has acknowledged this batch.
-    pub(super) fn acknowledged(&mut self, batch: &Stored) {
+    /// The Produce response with this event number has acknowledged the batch.
+    pub(super) fn acknowledged(&mut self, event: u64, batch: &Stored) {
         self.first_acknowledged.get_or_insert(batch.offset);
         if batch.transactional {
             self.last_transactional = self.last_transactional.max(Some(batch.offset));
@@ -87,7 +76,11 @@ impl Log {
             }
         }
         if batch.producer.0 >= 0 {
-            self.floor.acknowledged = self.floor.acknowledged.max(batch.last + 1);
+            let floor = Floor {
+                acknowledged: batch.last + 1,
+                ..Floor::default()
+            };
+            self.floors.raise(event, floor);
         }
     }
 
@@ -266,7 +259,7 @@ impl Log {
         may_be_compacted: bool,
         answer: &Fetched,
     ) -> Result<Vec<Stored>, String> {
-        let (committed, floor) = (request.committed, request.floor.last_stable_offset);
+        let (committed, floor) = (request.committed, self.floors.before(request.events.0));
         let stable = answer.last_stable_offset;
         let mut markers = Vec::new();
         for batch in &answer.batches {
@@ -293,15 +286,21 @@ impl Log {
                 answer.high_watermark
             ));
         }
-        if stable >= 0 && stable < floor {
+        if stable >= 0 && stable < floor.last_stable_offset {
             return Err(format!(
-                "the last stable offset went back from {floor} to {stable} (S10)"
+                "the last stable offset went back from {} to {stable} (S10)",
+                floor.last_stable_offset
             ));
         }
         self.stable(stable, answer.high_watermark)?;
         self.outcomes.fetched(committed, answer)?;
-        self.floor.last_stable_offset = self.floor.last_stable_offset.max(stable);
-        self.note_watermarks(request.floor, answer);
+        let reached = Floor {
+            last_stable_offset: stable,
+            high_watermark: answer.high_watermark,
+            ..Floor::default()
+        };
+        self.floors.raise(request.events.1, reached);
+        self.note_watermarks(floor, answer);
         Ok(markers)
     }
 
@@ -316,7 +315,6 @@ impl Log {
         }
         self.regression
             .take_if(|(_, earlier)| high_watermark >= *earlier);
-        self.floor.high_watermark = self.floor.high_watermark.max(high_watermark);
         self.blocked_at = (stable < high_watermark).then_some(stable);
     }
 

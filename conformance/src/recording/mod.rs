@@ -9,6 +9,7 @@ mod attempts;
 mod decisions;
 mod decode;
 mod event;
+mod floors;
 mod journal;
 mod log;
 mod offsets;

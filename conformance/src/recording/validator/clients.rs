@@ -6,14 +6,13 @@ use std::ops::Range;
 use fencepost_wire::ErrorCode;
 use serde::Serialize;
 
+use crate::recording::attempts::DUPLICATE_SEQUENCE_NUMBER;
 use crate::recording::event::{
     Pair, PartitionId, RecordedRequest, RecordedResponse, Sent, Written,
 };
 
 /// Retriable errors: NOT_LEADER_OR_FOLLOWER, the coordinator's three, NOT_ENOUGH_REPLICAS and CONCURRENT_TRANSACTIONS.
 const AGAIN: [i16; 6] = [6, 14, 15, 16, 19, 51];
-/// The batch is there already.
-const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 
 /// Whether an error code fails a transactional request for good. `validate` counts these, and `explain` lists them.
 #[doc(hidden)]

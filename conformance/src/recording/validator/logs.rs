@@ -3,10 +3,11 @@
 use super::stateless::check_read_errors;
 use super::transactions::Ended;
 use super::{Limitation, Open, Validator};
+use crate::recording::attempts::DUPLICATE_SEQUENCE_NUMBER;
 use crate::recording::event::{
     Fetched, InternalEventKind, PartitionId, RecordedMarker, Sent, Stored, Written,
 };
-use crate::recording::log::{FetchRequest, Floor};
+use crate::recording::log::FetchRequest;
 use crate::recording::track::{Cause, Operation, Said};
 
 impl Validator {
@@ -86,7 +87,9 @@ impl Validator {
                 return Err(format!("the response omits {}-{}", batch.at.0, batch.at.1));
             };
             errors.push(written.error);
-            if written.error == 0 && written.offset < 0 {
+            if written.error == DUPLICATE_SEQUENCE_NUMBER
+                || written.error == 0 && written.offset < 0
+            {
                 self.logs
                     .entry(batch.at.clone())
                     .or_default()
@@ -109,7 +112,7 @@ impl Validator {
             };
             let log = self.logs.entry(batch.at.clone()).or_default();
             let markers = log.insert(&stored)?;
-            log.acknowledged(&stored);
+            log.acknowledged(self.summary.events, &stored);
             log.attempts.acknowledged(batch);
             if let Some(number) = self.transactions.number(batch.producer)
                 && log.outcomes.assign(&stored, number)
@@ -129,21 +132,20 @@ impl Validator {
 
     pub(super) fn fetched(
         &mut self,
+        open: &Open,
         committed: bool,
         asked: &[(PartitionId, i64)],
-        floors: &[Floor],
         answers: &[Fetched],
     ) -> Result<(), String> {
         check_read_errors("Fetch", answers.iter().map(|it| it.error))?;
         for answer in answers.iter().filter(|it| it.error == 0) {
             let at = asked.iter().position(|(place, _)| *place == answer.at);
-            let floor = at.and_then(|at| floors.get(at));
             let log = self.logs.entry(answer.at.clone()).or_default();
             let in_session = || log.session_offset(*self.fetch_offsets.get(&answer.at)?);
             let request = FetchRequest {
                 committed,
                 from: at.map(|at| asked[at].1).or_else(in_session),
-                floor: floor.copied().unwrap_or_default(),
+                events: (open.event, self.summary.events),
             };
             let located = |why| format!("Fetch of {}-{}: {why}", answer.at.0, answer.at.1);
             let markers = log

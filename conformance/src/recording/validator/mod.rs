@@ -18,7 +18,7 @@ use super::decisions::Decisions;
 use super::event::{
     Event, InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, RecordedResponse,
 };
-use super::log::{Floor, Log};
+use super::log::Log;
 use super::offsets::Groups;
 use super::track::{
     DATA_PARTITIONS, Mismatch, Operation, OperationId, Options, Projections, Said, Track,
@@ -68,8 +68,6 @@ struct Open {
     asked: RecordedRequest,
     /// The request for each transactional ID, with its key in a batched response.
     messages: Vec<Part>,
-    /// For a Fetch: what each partition's response must reach.
-    floors: Vec<Floor>,
     /// For an OffsetFetch: the queries to the transactional IDs, by group.
     offsets: Vec<(String, String, OperationId)>,
 }
@@ -259,7 +257,6 @@ impl Validator {
             event: self.summary.events,
             asked: request.clone(),
             messages: Vec::new(),
-            floors: Vec::new(),
             offsets: Vec::new(),
         };
         if let RecordedRequest::Produce { batches, .. } = request {
@@ -286,10 +283,6 @@ impl Validator {
                     let highest = self.fetch_offsets.entry(place.clone()).or_default();
                     *highest = (*highest).max(*from);
                 }
-                let floors = partitions.iter();
-                open.floors = floors
-                    .map(|(place, _)| self.logs.get(place).map(Log::floor).unwrap_or_default())
-                    .collect();
             }
             RecordedRequest::OffsetCommit { group, offsets } => {
                 self.groups.commit(group, None, offsets)
@@ -462,7 +455,7 @@ impl Validator {
                 RecordedResponse::Fetch {
                     partitions: fetched,
                 },
-            ) => self.fetched(*committed, partitions, &open.floors, fetched),
+            ) => self.fetched(open, *committed, partitions, fetched),
             (
                 RecordedRequest::OffsetFetch {
                     require_stable,

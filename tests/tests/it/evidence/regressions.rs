@@ -39,9 +39,9 @@ fn commit_then_fetches(served: &[std::ops::Range<usize>]) -> Vec<String> {
         log,
     };
     let mut recording = Recording::of(&history, &history.log, None);
-    // A request lists its partition only if the fetch offset has changed.
-    for (from, batches) in (0..).zip(served) {
-        recording.fetch(from, &Response::of(&history.log[batches.clone()], from, 2));
+    // Every request but the first is incremental, and omits the partition.
+    for batches in served {
+        recording.fetch(0, &Response::of(&history.log[batches.clone()], 0, 2));
     }
     recording.lines
 }
@@ -86,6 +86,40 @@ fn an_impossible_field_of_a_response_is_reported() {
             (report.code, report.mentions(text)),
             (code, true),
             "{field}"
+        );
+    }
+}
+
+#[test]
+fn duplicate_sequence_number_needs_an_earlier_copy_of_the_batch() {
+    let history = History {
+        is_tv2: true,
+        steps: vec![Step::Init((7, 0))],
+        log: Vec::new(),
+    };
+    let batch = json!({"at": ["t", 0], "producer": [7, 0], "sequence": 0, "count": 1, "transactional": true});
+    let produce = json!({"kind": "produce", "version": 12, "id": null, "batches": [batch]});
+    let response = |error: i16| json!({"kind": "produce", "written": [{"at": ["t", 0], "error": error, "offset": -1}]});
+    for (earlier, is_violation) in [
+        (vec![], true),
+        (vec![Some(response(10))], true),
+        (vec![Some(response(7))], false),
+        (vec![None], false),
+    ] {
+        let mut recording = Recording::of(&history, &history.log, None);
+        for response in earlier.iter().chain([&Some(response(46))]) {
+            let exchange = recording.ask(&produce);
+            recording.answer(exchange, response.as_ref());
+        }
+        let report = validate(&recording.lines.join("\n"), true, false);
+        let expected = match is_violation {
+            true => "no copy of it",
+            false => "unknown-offset",
+        };
+        assert_eq!(
+            (report.code == 1, report.mentions(expected)),
+            (is_violation, true),
+            "{earlier:?}"
         );
     }
 }
