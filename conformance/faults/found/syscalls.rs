@@ -7,12 +7,13 @@ use fencepost::fault::Fault;
 
 use durability::{Check, has_strace};
 
-const CHECKS: [Check; 7] = [
+const CHECKS: [Check; 8] = [
     durability::default_settings,
     durability::fsync_setting,
     durability::failed_journal_fsync,
     durability::many_partitions,
     durability::compaction,
+    durability::large_responses,
     durability::restart,
     durability::rollover,
 ];

@@ -47,6 +47,11 @@ fn new_journal_files_and_segments_are_durable_before_use() {
 }
 
 #[test]
+fn a_large_response_arrives_whole_and_its_connection_continues() {
+    run(durability::large_responses);
+}
+
+#[test]
 fn compacted_segments_are_durable_before_they_replace_the_originals() {
     run(durability::compaction);
 }

@@ -146,6 +146,25 @@ pub(crate) fn rollover(command: &[&str]) -> Result<(), String> {
     invariants::checkpoints(&trace)
 }
 
+/// Another thread writes a large response. It arrives whole, and the connection continues after it.
+pub(crate) fn large_responses(command: &[&str]) -> Result<(), String> {
+    let broker = TracedBroker::start(command, &[], SLOW_FSYNC);
+    let mut client = Client::connect(broker.address);
+    let partition = client.create_topic(1, &[]);
+    for written in 1..=3 {
+        if !client.produce(&partition, 300_000) {
+            return Err(format!("Produce {written} failed"));
+        }
+        let read = client.count_batches(&partition)?;
+        if read != written {
+            return Err(format!("Fetch returned {read} of {written} batches"));
+        }
+    }
+    let trace = broker.stop();
+    assert!(invariants::reads(&trace)? >= 3);
+    Ok(())
+}
+
 /// Compaction replaces segments, twice.
 pub(crate) fn compaction(command: &[&str]) -> Result<(), String> {
     let broker = TracedBroker::start(command, &["log.cleaner.backoff.ms=1"], SLOW_FSYNC);

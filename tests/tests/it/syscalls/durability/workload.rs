@@ -124,7 +124,18 @@ impl Client {
         }
     }
 
+    /// The number of valid batches in one Fetch from the start of the log.
+    pub(super) fn count_batches(&mut self, partition: &TopicPartition) -> Result<usize, String> {
+        let records = self.try_fetch(partition, 0)?;
+        let batches = read_batches(&records.into()).map_err(|error| error.to_string())?;
+        Ok(batches.len())
+    }
+
     fn fetch(&mut self, partition: &TopicPartition, offset: i64) -> Vec<u8> {
+        self.try_fetch(partition, offset).expect("a response")
+    }
+
+    fn try_fetch(&mut self, partition: &TopicPartition, offset: i64) -> Result<Vec<u8>, String> {
         let from = FetchPartition::default()
             .with_fetch_offset(offset)
             .with_partition_max_bytes(1 << 20);
@@ -135,11 +146,9 @@ impl Client {
             .with_min_bytes(1)
             .with_max_wait_ms(1000)
             .with_topics(vec![topic]);
-        let response = self.0.call(12, &request).expect("a response");
-        response.responses[0].partitions[0]
-            .records
-            .clone()
-            .unwrap_or_default()
-            .into()
+        let response = self.0.call(12, &request);
+        let response = response.map_err(|error| format!("Fetch failed: {error}"))?;
+        let records = response.responses[0].partitions[0].records.clone();
+        Ok(records.unwrap_or_default().into())
     }
 }
