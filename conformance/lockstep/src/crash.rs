@@ -3,6 +3,7 @@
 
 use super::compacted::align;
 use super::compare::{forget_batches, refused, takes_snapshots};
+use super::snapshots::with_expired_producers;
 use super::{Lockstep, Mismatch};
 use crate::actors::{Difference, Frame, Moment, Production, RecoveredPartition, Write};
 use crate::map::{normal_coordinator, normal_group, normal_partition, spec_transactional_id};
@@ -274,7 +275,12 @@ fn recovered_partition(
     let mut recovered = state.partitions[usize::from(partition.0)].clone();
     let mut out = Out::default();
     recovered.restart(&mut out);
+    let snapshot = recovered.snapshot.clone();
+    if let Some(restored) = with_expired_producers(frame.rules, &recovered) {
+        *recovered = restored;
+    }
     recovered.recover(frame.rules);
+    recovered.snapshot = snapshot;
     let is_offsets = frame.scenario.offsets && partition.0 == frame.scenario.partitions;
     let ctx = Context {
         rules: frame.rules,

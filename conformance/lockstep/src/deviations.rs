@@ -1,6 +1,6 @@
 //! The rules in which Fencepost deliberately differs from Kafka. A run compares it with the model under its own rules.
 
-use crate::{Run, keep_prepared};
+use crate::{Run, keep_prepared, snapshots};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -54,6 +54,11 @@ const KEEP_PREPARED: Deviation = Deviation {
     reason: "the model accepts keepPreparedTxn with TV1, which KIP-939 does not specify, and Fencepost rejects it",
 };
 
+const SNAPSHOTS: Deviation = Deviation {
+    rule: "producer_snapshot=complete",
+    reason: "after a restart Kafka knows only the last batch of each producer in its snapshot, and Fencepost all that the log has",
+};
+
 impl Deviation {
     /// The journal model's `stepwise` scenarios separate steps that Fencepost's node takes together.
     #[doc(hidden)]
@@ -62,12 +67,17 @@ impl Deviation {
         reason: "Fencepost's node handles a request and its markers in one step; a crash still keeps any prefix of their records",
     };
 
-    /// The deviation that only a search reveals, if it has affected this run. The model has no rule for it.
+    /// The deviations that have affected this run and that only a search reveals. The model has no rule for them.
     #[doc(hidden)]
-    pub fn met_in(run: &Run) -> Option<Self> {
-        let mut rows = run.exclusions.iter();
-        rows.any(|it| it.what == keep_prepared::ADAPTED.what)
-            .then_some(KEEP_PREPARED)
+    pub fn met_in(run: &Run) -> Vec<Self> {
+        let all = [
+            (keep_prepared::ADAPTED, KEEP_PREPARED),
+            (snapshots::ADAPTED, SNAPSHOTS),
+        ];
+        let met = all
+            .into_iter()
+            .filter(|(step, _)| run.exclusions.iter().any(|it| it.what == step.what));
+        met.map(|(_, deviation)| deviation).collect()
     }
 
     fn setting(&self) -> Setting {

@@ -5,6 +5,7 @@ use super::crash::{Passed, Taken};
 use super::fail_over;
 use super::keep_prepared::{self, Rejection};
 use super::known_differences::{known_difference, stale_member};
+use super::snapshots;
 use super::{Counters, Exclusion, Mismatch, Tamper};
 use crate::actors::{
     ClientOutput, Difference, Frame, LAST_PRODUCER_ID, Outbox, Production, StepOutput, THIRD_COPY,
@@ -92,9 +93,9 @@ impl Lockstep {
         }
     }
 
-    /// The model's state after an action. Like Fencepost, it rejects keepPreparedTxn with TV1.
+    /// The model's state after an action. It follows Fencepost's rules for keepPreparedTxn and snapshots.
     pub(super) fn successor(&self, state: &State, action: &Action) -> Option<State> {
-        keep_prepared::take(&self.world, state, action)
+        snapshots::take(&self.world, state, action)
     }
 
     /// The initial states of both sides.
@@ -134,6 +135,13 @@ impl Lockstep {
                 return Ok(Edge::Excluded);
             }
             tally.exclusions.adapt(keep_prepared::ADAPTED);
+        }
+        if snapshots::restored(&self.world, before, action).is_some() {
+            if self.successor(before, action).as_ref() != Some(after) {
+                tally.exclusions.meet(Exclusion::Action(snapshots::ADAPTED));
+                return Ok(Edge::Excluded);
+            }
+            tally.exclusions.adapt(snapshots::ADAPTED);
         }
         if self.compares
             && let Some(read) = read_step(production, &frame, action).map_err(refused)?
@@ -204,7 +212,7 @@ impl Lockstep {
             Err(difference) => return Err(refused(difference)),
             Ok(StepOutput::Core(out)) => out,
         };
-        let Some(then) = keep_prepared::take(&self.single, before, action) else {
+        let Some(then) = snapshots::take(&self.single, before, action) else {
             return Err(Mismatch::Refused(
                 "the model's single step is not enabled".to_owned(),
             ));
@@ -242,7 +250,7 @@ impl Lockstep {
             // A client's messages carry the attempt number.
             StepOutput::Client(..) => self.successor(before, action)?,
             StepOutput::Core(_) | StepOutput::Own | StepOutput::Excluded(_) => {
-                keep_prepared::take(&self.single, before, action)?
+                snapshots::take(&self.single, before, action)?
             }
         };
         let frame = self.frame(before);

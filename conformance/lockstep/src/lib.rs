@@ -37,6 +37,7 @@ mod replay;
 mod replicas_model;
 mod report;
 mod sample;
+mod snapshots;
 mod tamper;
 mod waiting;
 mod walk;

@@ -7,6 +7,7 @@ use super::hidden;
 use super::keep_prepared::ADAPTED;
 use super::properties::{self, Disagree, PropertyVerdicts};
 use super::report::{Properties, crash_rows, rows};
+use super::snapshots;
 use super::{After, Case, Counters, Divergence, Edge, Lockstep, Mismatch, Report, Run, Tamper};
 use crate::actors::Production;
 use crate::parallel;
@@ -322,10 +323,12 @@ impl<'a> Product<'a> {
         }))
     }
 
-    /// Whether an exclusion, or a request that only Fencepost rejects, cut off part of the search.
+    /// Whether an exclusion, or a step that Fencepost takes differently, cut off part of the search.
     fn is_cut(&self) -> bool {
         let mut met = self.tally.exclusions.iter();
-        met.any(|(exclusion, _)| exclusion.cuts()) || self.rejects_keep_prepared()
+        let mut adapted = self.tally.exclusions.adaptations();
+        met.any(|(exclusion, _)| exclusion.cuts())
+            || adapted.any(|(it, _)| it == ADAPTED || it == snapshots::ADAPTED)
     }
 
     fn rejects_keep_prepared(&self) -> bool {

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::hash::Hash;
 
 use crate::deviations::implemented_world;
-use crate::keep_prepared;
+use crate::snapshots;
 use fencepost_search::Fingerprint;
 use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -15,7 +15,7 @@ use stateright::Model;
 pub fn reachable_states(entry: &Entry, rules: RuleSet) -> u64 {
     let world = implemented_world(entry, rules);
     count_by(&world, |state, action| {
-        keep_prepared::take(&world, state, &action)
+        snapshots::take(&world, state, &action)
     })
 }
 

@@ -2,8 +2,8 @@
 
 use super::compare::refused;
 use super::edge::{new_messages, same_messages};
-use super::keep_prepared;
 use super::known_differences::known_difference;
+use super::snapshots;
 use super::walk::without_strangers;
 use super::{Counters, Exclusion, Lockstep, Mismatch};
 use crate::actors::{Frame, Production, StepOutput};
@@ -50,7 +50,7 @@ impl Lockstep {
         production: &Production,
         tally: &mut Counters,
     ) -> Result<bool, Mismatch> {
-        let Some(answered) = keep_prepared::take(&self.answering, state, action) else {
+        let Some(answered) = snapshots::take(&self.answering, state, action) else {
             // The network disables this delivery, not the protocol.
             return Ok(false);
         };

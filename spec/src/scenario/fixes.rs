@@ -77,6 +77,17 @@ impl Scenario {
                 "a new leader without state for an idempotent producer accepts its second batch before its first (KAFKA-14359)",
             );
         }
+        let recovers = [Fault::Restart, Fault::FailOver, Fault::Promotion]
+            .into_iter()
+            .any(has);
+        let may_fail = |it: &Workload| {
+            it.max_in_flight > 1 && (property == S7 || property == S6 && pipelines(it))
+        };
+        if has(Fault::Snapshot) && recovers && self.workloads.iter().any(may_fail) {
+            return Some(
+                "a producer snapshot has only the last batch, so after recovery the retry of an earlier one is rejected as out of order",
+            );
+        }
         let mut waivers = WAIVERS.into_iter();
         let waiver = waivers.find(|(fault, ids, _)| has(*fault) && ids.contains(&property));
         waiver.map(|(.., why)| why)

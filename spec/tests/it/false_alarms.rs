@@ -135,6 +135,16 @@ fn a_violation_that_needs_two_faults_is_waived_only_with_both() {
             ["operator-marker", "resent-batch"],
         ),
         (
+            Id::S7,
+            "P: send p0, send p0, 2 in flight;replication: in steps",
+            ["snapshot", "broker-restart"],
+        ),
+        (
+            Id::S6,
+            "P: no id, send p0, send p0, 2 in flight;replication: in steps",
+            ["snapshot", "broker-restart"],
+        ),
+        (
             Id::L4,
             "P: id 0, commit offset, two-phase;Q: id 1, fetch offset",
             ["member-expiry", "producer-crash"],

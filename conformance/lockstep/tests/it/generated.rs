@@ -58,7 +58,7 @@ fn agree_breadth_first(seed: u64, cases: u64, max_pairs: usize) {
 }
 
 #[test]
-#[ignore = "searches 145 scenarios"]
+#[ignore = "searches 257 scenarios"]
 fn each_single_fault_agrees_on_each_kind_of_producer() {
     agree_breadth_first(98, 0, 5_000);
 }

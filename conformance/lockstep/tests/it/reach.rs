@@ -135,8 +135,25 @@ fn the_search_continues_after_an_adapted_step() {
 fn keep_prepared_txn_under_tv1_is_compared_as_a_rejection() {
     let entry = scenario("P: id 0, send p0;Q: id 0, send p0, takes over P;rules: tv1");
     let run = run_case(entry, RuleSet::Tv1, Options::default());
-    assert!(run.is_ok() && Deviation::met_in(&run).is_some(), "{run:?}");
+    assert!(run.is_ok() && Deviation::met_in(&run).len() == 1, "{run:?}");
     assert_eq!(run.model_states, reachable_states(entry, RuleSet::Tv1));
+}
+
+#[test]
+fn producer_state_that_kafkas_snapshot_omits_is_compared_as_recovered() {
+    for text in [
+        "P: send p0, send p0, 2 in flight;faults: snapshot, broker-restart",
+        "P: no id, send p0, send p0, 2 in flight;faults: snapshot, broker-restart",
+        "P: send p0;faults: snapshot, producer-eviction, broker-restart",
+    ] {
+        let entry = scenario(&format!("{text};replication: in steps"));
+        let run = run_case(entry, RuleSet::Tv2, Options::default());
+        assert!(run.is_ok() && run.properties.violated.is_empty(), "{run:?}");
+        assert_eq!(
+            Deviation::met_in(&run)[0].rule,
+            "producer_snapshot=complete"
+        );
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use fencepost_search::Random;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::scenario::{Entry, named};
+use itertools::Itertools;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -73,6 +74,10 @@ const OPTIONAL: &[(&str, usize, &[&str])] = &[
     ),
 ];
 
+fn line(key: &'static str, value: &str) -> (&'static str, Vec<String>) {
+    (key, value.split(", ").map(str::to_owned).collect())
+}
+
 pub(crate) fn pick<'a, T>(random: &mut Random, choices: &'a [T]) -> &'a T {
     &choices[random.below(choices.len()).expect("a choice")]
 }
@@ -114,7 +119,6 @@ impl ScenarioText {
             "send p0, commit offset",
             "send p0, two-phase",
         ];
-        let line = |key, value: &str| (key, Vec::from_iter(value.split(", ").map(str::to_owned)));
         // An arbitrary client has too many requests for a search to get deep.
         let faults = Fault::ALL.iter().filter(|it| **it != Fault::Stranger);
         faults.flat_map(move |fault| {
@@ -125,6 +129,36 @@ impl ScenarioText {
                     line("faults", fault.name()),
                 ];
                 lines.extend((*fault == Fault::Promotion).then(|| line("follower", "yes")));
+                Self(lines)
+            })
+        })
+    }
+
+    /// Two or three faults of one partition's log and producer state, with batches in flight and unreplicated.
+    fn partition_faults() -> impl Iterator<Item = Self> {
+        const FAULTS: [Fault; 7] = [
+            Fault::Snapshot,
+            Fault::Restart,
+            Fault::FailOver,
+            Fault::Eviction,
+            Fault::Compaction,
+            Fault::Promotion,
+            Fault::ResendBatch,
+        ];
+        let sets = (2..=3).flat_map(|count| FAULTS.into_iter().combinations(count));
+        sets.flat_map(|faults| {
+            ["send p0", "no id, send p0"].map(|start| {
+                let mut lines = vec![
+                    line("P", &format!("{start}, send p0, 2 in flight")),
+                    line("answers", "at once"),
+                    line("replication", "in steps"),
+                    line("faults", &faults.iter().map(|it| it.name()).join(", ")),
+                ];
+                lines.extend(
+                    faults
+                        .contains(&Fault::Promotion)
+                        .then(|| line("follower", "yes")),
+                );
                 Self(lines)
             })
         })
@@ -274,14 +308,15 @@ pub(crate) fn for_all(seed: u64, cases: u64, oracle: impl Fn(&ScenarioText) -> R
     for_each(seed, texts, oracle);
 }
 
-/// The same for scenarios that are small enough to search: every single fault, then `cases` random ones.
+/// The same for scenarios that are small enough to search: every single fault, combinations on one partition, then `cases` random ones.
 pub(crate) fn for_all_small(
     seed: u64,
     cases: u64,
     oracle: impl Fn(&ScenarioText) -> Result<(), String>,
 ) {
     let random = (0..cases).map(|case| ScenarioText::generate_small(&mut Random::new(seed, case)));
-    for_each(seed, ScenarioText::single_faults().chain(random), oracle);
+    let fixed = ScenarioText::single_faults().chain(ScenarioText::partition_faults());
+    for_each(seed, fixed.chain(random), oracle);
 }
 
 fn for_each(
