@@ -60,7 +60,7 @@ fn the_loss_of_the_newest_journal_file_prevents_startup() {
         paths.filter(|it| it.ends_with(".wal")).max().unwrap()
     };
     // The newest file begins a term, or follows a full one.
-    for (lose, restarts) in itertools::iproduct!(losses, [true, false]) {
+    for (lose, restarts) in losses.into_iter().flat_map(|it| [(it, true), (it, false)]) {
         let disk = SimDisk::new(1);
         three_batches(&disk, true);
         disk.kill();
