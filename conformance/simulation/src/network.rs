@@ -131,6 +131,13 @@ impl Network {
         link.is_some_and(|it| it.carries.0) && self.is_of(id, process)
     }
 
+    /// The broker's end of a connection sees it closed. What the client sends before it learns of a cut no longer arrives.
+    pub(crate) fn stop_reading(&mut self, id: ConnectionId) {
+        if let Some(link) = self.links.get_mut(&id) {
+            link.carries.0 = false;
+        }
+    }
+
     /// Sends a response.
     pub(crate) fn send_back(&mut self, id: ConnectionId, reply: Reply, queue: &mut EventQueue) {
         let way = self.way();

@@ -296,7 +296,8 @@ impl Brokers for World {
             }
             ScheduledEvent::ClosedByClient(connection) => {
                 let process = self.machine.process.as_ref();
-                let shared = self.shared.borrow();
+                let mut shared = self.shared.borrow_mut();
+                shared.network.stop_reading(connection);
                 if process.is_some_and(|it| shared.network.is_of(connection, it.number)) {
                     drop(shared);
                     self.step(Event::Closed { connection });

@@ -102,6 +102,10 @@ fn seeds_with_rare_timing_have_no_violation() {
         ("1", "51227000831"),
         // Corruption while a deletion of all records is only in the journal.
         ("1", "51227001696"),
+        // A request that is sent after a cut.
+        ("1", "61228003029"),
+        // A new member that lacks the protocol of a loaded group.
+        ("1", "61228015169"),
         // A completion by a new leader, and a late offset commit before its marker.
         ("3", "91227000459"),
         ("3", "51227001633"),

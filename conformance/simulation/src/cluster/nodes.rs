@@ -167,6 +167,7 @@ impl Nodes {
                 }
             }
             ScheduledEvent::ClosedByClient(connection) => {
+                self.shared.borrow_mut().network.stop_reading(connection);
                 self.client_event(connection, node::Event::Closed { connection })
             }
             ScheduledEvent::Cluster(number) => {

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf, Bytes};
 use itertools::Itertools;
-use kafka_protocol::ResponseError::{MemberIdRequired, RebalanceInProgress};
+use kafka_protocol::ResponseError::{
+    InconsistentGroupProtocol, MemberIdRequired, RebalanceInProgress,
+};
 use kafka_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use kafka_protocol::messages::consumer_protocol_assignment::TopicPartition;
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
@@ -93,6 +95,8 @@ pub(super) struct Slot {
     pub is_closed: bool,
     /// Whether a classic member awaits its assignment, which may be as empty as what it owns meanwhile.
     pub is_joining: bool,
+    /// The leader epoch in which a classic member last sent a JoinGroup that succeeded.
+    joined_in: i32,
     pub id: String,
     pub former_ids: Vec<String>,
     pub owned: Partitions,
@@ -173,6 +177,7 @@ pub(super) async fn run(mut caller: Caller, slots: &RefCell<[Slot]>, slot: usize
                 settings,
                 epoch: 0,
                 joined_with: None,
+                offers_every_protocol: false,
             };
             member.run().await;
         }
@@ -189,6 +194,7 @@ struct Member<'a> {
     epoch: i32,
     /// What the member last sent. A classic member rejoins when its topics or their partitions change.
     joined_with: Option<(Settings, Partitions)>,
+    offers_every_protocol: bool,
 }
 
 /// Methods that send requests return `None` if the connection is lost.
@@ -355,7 +361,11 @@ impl Member<'_> {
         let metadata = versioned(&ConsumerProtocolSubscription::default().with_topics(topics));
         // Only the last is common to all members.
         let names = [&["first", "common"][..], &["second", "common"], &["common"]];
-        let protocols = names[self.slot % names.len()].iter().map(|name| {
+        let names = match self.offers_every_protocol {
+            true => &["common", "first", "second"][..],
+            false => names[self.slot % names.len()],
+        };
+        let protocols = names.iter().map(|name| {
             let protocol = JoinGroupRequestProtocol::default().with_name(text(name));
             protocol.with_metadata(metadata.clone())
         });
@@ -368,13 +378,31 @@ impl Member<'_> {
             .with_protocol_type(text("consumer"))
             .with_protocols(protocols.collect());
         let version = self.caller.version::<JoinGroupRequest>(5..);
+        let leader_epoch = self.leader_epoch();
         let joined = self.caller.once(version, &request).await?;
+        if joined.error_code == 0 {
+            self.slots.borrow_mut()[self.slot].joined_in = leader_epoch;
+        }
+        self.offers_every_protocol |=
+            joined.error_code == InconsistentGroupProtocol.code() && self.has_loaded_member();
         match joined.error_code {
             code if code == 0 || code == MemberIdRequired.code() => self.set_id(&joined.member_id),
             code if code == RebalanceInProgress.code() => {}
             _ => self.set_id(""),
         }
         (joined.error_code == 0).then_some(joined)
+    }
+
+    fn leader_epoch(&self) -> i32 {
+        let shared = self.caller.context.shared.borrow();
+        shared.monitor.conditions.leader_epoch
+    }
+
+    /// As in Kafka, the log has only the selected protocol. A member that was loaded from it supports no other until it rejoins.
+    fn has_loaded_member(&self) -> bool {
+        let slots = self.slots.borrow();
+        let mut members = slots.iter().filter(|it| !it.id.is_empty());
+        members.any(|it| it.joined_in < self.leader_epoch())
     }
 
     /// Only the leader's response lists members.
