@@ -319,6 +319,24 @@ mod tests {
     }
 
     #[test]
+    fn a_group_model_rejects_a_property_that_it_does_not_check() {
+        let name = |it: &Target| it.scenario.name;
+        let is_group = |it: &Target| {
+            ["group-", "consumer-"]
+                .iter()
+                .any(|p| name(it).starts_with(p))
+        };
+        let targets = Vec::from_iter(other_models().filter(is_group));
+        assert!(!targets.is_empty());
+        for (text, is_checked) in [("S6 is violated", true), ("S2 is violated", false)] {
+            let condition: Query = text.parse().expect(text);
+            for target in &targets {
+                assert_eq!(applies(&condition, *target), is_checked, "{}", name(target));
+            }
+        }
+    }
+
+    #[test]
     fn every_model_states_assumptions_and_offers_only_lines_that_it_accepts() {
         let condition: Query = "S6 is violated".parse().expect("a condition");
         for target in other_models() {

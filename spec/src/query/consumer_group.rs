@@ -4,13 +4,14 @@ use super::condition::{Fact, Number, Txn};
 use super::observable::Observable;
 use crate::consumer_group::{Action, ConsumerGroup, Event, State};
 use crate::coverage::Cell;
+use crate::property_id::Id;
 use stateright::Model;
 
 impl Observable for ConsumerGroup {
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,
-            Fact::Broken(_)
+            Fact::Broken(Id::S6 | Id::S7)
                 | Fact::Happened("member-expiry" | "lost-heartbeat")
                 | Fact::Compare(Number::CommittedOffset, _, Number::Literal(_))
         )

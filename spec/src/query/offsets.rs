@@ -4,13 +4,14 @@ use super::condition::{Fact, Number, Txn};
 use super::observable::Observable;
 use crate::coverage::Cell;
 use crate::offsets::{Action, Group, State, violated};
+use crate::property_id::Id;
 use stateright::Model;
 
 impl Observable for Group {
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,
-            Fact::Broken(_)
+            Fact::Broken(Id::S1 | Id::S6 | Id::S7)
                 | Fact::Happened("plain-commit" | "refused-partition" | "topic-deletion")
                 | Fact::Compare(Number::CommittedOffset, _, Number::Literal(_))
         )

@@ -41,6 +41,18 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
     let check_clients = |ok: bool, keys, what: &str, expected: &str| {
         check(ok || purpose == Purpose::Replay, keys, what, expected)
     };
+    // First, because a producer's partition raises the number of partitions.
+    let mut items = workloads.iter().flat_map(|it| &it.items);
+    let exists = |item: &Item| match item {
+        Item::Send(p) => p.0 < 3 && p.0 < *partitions,
+        Item::FetchOffset | Item::CommitOffset => *offsets,
+    };
+    check(
+        items.all(exists),
+        PRODUCERS,
+        "a producer uses a partition that does not exist",
+        "p0 to p2, and a group for offsets",
+    )?;
     let all = u32::from(*partitions) + u32::from(*offsets);
     check(
         (1..=7).contains(partitions) && all <= 8,
@@ -61,16 +73,6 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
         "at most 8",
     )?;
     for workload in workloads {
-        let sends = workload.items.iter().all(|item| match item {
-            Item::Send(p) => p.0 < 3 && p.0 < *partitions,
-            Item::FetchOffset | Item::CommitOffset => *offsets,
-        });
-        check(
-            sends,
-            PRODUCERS,
-            "a producer uses a partition that does not exist",
-            "p0 to p2, and a group for offsets",
-        )?;
         let mut from_commit = workload
             .items
             .iter()
