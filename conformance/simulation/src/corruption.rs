@@ -83,40 +83,19 @@ pub(crate) fn corrupt(
     (fault, format!("{path} at bit {bit} of byte {offset}"))
 }
 
-/// A byte of a batch, often one outside its checksum. It is no base offset if compaction has left gaps in the segment, because a
-/// batch that moves within a gap cannot be detected.
+/// A byte of a batch, often one outside its checksum.
 fn in_segment(disk: &SimDisk, path: &str, random: &mut Random) -> Option<u64> {
-    const BASE_OFFSET: u64 = 8;
     const UNCHECKED: u64 = 17;
-    fn split(path: &str) -> Option<(&str, i64)> {
-        let (dir, name) = path.strip_suffix(".log")?.rsplit_once('/')?;
-        Some((dir, name.parse().ok()?))
-    }
     let file = disk.open(path).ok()?;
     let bytes = file.read_vec(file.len().ok()? as usize, 0).ok()?;
     let batches = scan(Bytes::from(bytes)).batches;
-    let (dir, base) = split(path)?;
-    let later = disk.files();
-    let later = later.iter().filter_map(|it| split(&it.0));
-    let end = later
-        .filter(|it| it.0 == dir && it.1 > base)
-        .map(|it| it.1)
-        .min();
-    let offsets: i64 = batches
-        .iter()
-        .map(|it| it.next_offset().get() - it.base_offset().get())
-        .sum();
-    let has_gaps = end.unwrap_or(batches.last()?.next_offset().get()) - base != offsets;
+    if batches.is_empty() {
+        return None;
+    }
     let number = random.below(batches.len() as u64) as usize;
     let start: usize = batches[..number].iter().map(|it| it.bytes().len()).sum();
-    let first = if has_gaps { BASE_OFFSET } else { 0 };
-    let (low, high) = pick(
-        random,
-        &[
-            (first, UNCHECKED),
-            (first.max(7), first.max(7) + 1),
-            (first, batches[number].bytes().len() as u64),
-        ],
-    );
+    let whole = batches[number].bytes().len() as u64;
+    // Byte 7 is the lowest of the base offset.
+    let (low, high) = pick(random, &[(0, UNCHECKED), (7, 8), (0, whole)]);
     Some(start as u64 + low + random.below(high - low))
 }

@@ -157,7 +157,8 @@ impl StoredLog<'_> {
         self.check_contents(is_intact)?;
         for (at, segment) in self.segments.iter().enumerate() {
             let interval = number(config, "index.interval.bytes").unwrap_or(4096);
-            check_index(segment, is_fixed.then_some(interval))?;
+            let is_compacted = !is_intact && segment.index.len() == 8 * segment.batches.len();
+            check_index(segment, (is_fixed && !is_compacted).then_some(interval))?;
             check_time_index(segment, at + 1 < self.segments.len())?;
         }
         if is_fixed && is_intact {
@@ -288,7 +289,8 @@ impl StoredLog<'_> {
     }
 }
 
-/// Each entry has the last offset and the position of a batch. One is due after more than `interval` bytes.
+/// Each entry has the last offset and the position of a batch. One is due after more than `interval` bytes, except that
+/// compaction indexes every batch.
 fn check_index(segment: &Segment, interval: Option<i64>) -> Verdict {
     let mut entries = segment.index.chunks(8).peekable();
     let (mut position, mut indexed) = (0, 0);

@@ -1,7 +1,9 @@
 //! The entries of Kafka's sparse indexes. Offsets are relative to the segment's base.
 //!
-//! An index is only a hint. An entry is used if it matches a batch in the log; otherwise the scan starts at the beginning.
+//! A lookup uses an entry only if it matches a batch in the log; otherwise the scan starts at the beginning. The offset index of
+//! a compacted segment has an entry for every batch, against which `placement.rs` verifies base offsets.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
@@ -96,7 +98,8 @@ impl LogFiles<'_> {
     ) -> io::Result<bool> {
         /// The header prefix from the base offset through the last offset delta.
         const LOOKED_AT: usize = 27;
-        if position + HEADER_LEN as u64 > segment.log_bytes {
+        // Only the first batch can end at the base offset. At offset 0, a header's many zeros would match elsewhere.
+        if position + HEADER_LEN as u64 > segment.log_bytes || last == 0 && position > 0 {
             return Ok(false);
         }
         let mut header = [0; LOOKED_AT];
@@ -155,6 +158,27 @@ impl LogFiles<'_> {
             self.first_that_stands(segment, &index, first..index.count, is_behind)
         };
         find().ok().flatten().unwrap_or(segment.log_bytes)
+    }
+
+    /// The last offsets of up to `count` batches from `position` on, by position. Empty unless compaction wrote the index: no
+    /// other has an entry for the first batch.
+    pub(super) fn compacted_offsets(
+        &self,
+        segment: &Segment,
+        position: u64,
+        count: usize,
+    ) -> io::Result<BTreeMap<u64, i64>> {
+        let index: Entries<OFFSET_ENTRY> = self.entries(segment, Kind::OffsetIndex)?;
+        if index.count == 0 || known(&index.get(0)?).1 != 0 {
+            return Ok(BTreeMap::new());
+        }
+        let first = index.count(|it| known(it).1 < position)?;
+        let length = count.min((index.count - first) as usize) * OFFSET_ENTRY;
+        let bytes = index.file.read_vec(length, first * OFFSET_ENTRY as u64)?;
+        let entries = bytes.as_chunks().0.iter().map(known);
+        Ok(entries
+            .map(|(last, position)| (position, segment.base.get() + last))
+            .collect())
     }
 
     /// The last entry of the time index that is older: a time, and the last offset of the batch that has it.

@@ -93,8 +93,11 @@ impl LogFiles<'_> {
     /// Rebuilds an index, padded or truncated to its checkpointed length in case the interval has changed.
     fn index_again(&self, segment: &Segment, kind: Kind, index_interval: u64) -> io::Result<()> {
         let mut again = Segment::new(segment.base);
-        let mut bytes = Vec::new();
+        let (mut bytes, mut compacted) = (Vec::new(), Segment::new(segment.base));
+        let mut every_batch = Vec::new();
         let scanned = self.scan(segment, |batch| {
+            let entry = compacted.push_indexed(&batch, index_interval).offset;
+            every_batch.extend(entry.iter().flatten());
             let entries = again.push(&batch, index_interval);
             match kind {
                 Kind::OffsetIndex => bytes.extend(entries.offset.iter().flatten()),
@@ -116,6 +119,10 @@ impl LogFiles<'_> {
             _ => super::segment::TIME_ENTRY,
         };
         let stored = segment.bytes(kind) as usize;
+        // Only compaction indexes every batch. An empty index would be padded with zeros, which contradict the first batch.
+        if kind == Kind::OffsetIndex && (every_batch.len() == stored || bytes.is_empty()) {
+            bytes = every_batch;
+        }
         while bytes.len() < stored {
             let last = bytes.len().checked_sub(size);
             let last = last.map_or_else(|| vec![0; size], |at| bytes[at..].to_vec());

@@ -1,7 +1,7 @@
 //! Verifies the two header fields that a batch's checksum does not cover: its base offset and its leader epoch.
 //!
-//! A batch whose base offset has changed overlaps one neighbour and leaves a gap to the other. Only a batch that has moved
-//! within a gap left by compaction cannot be detected.
+//! A batch whose base offset has changed overlaps one neighbour and leaves a gap to the other, unless it has moved within a gap
+//! left by compaction. There it differs from the offset index.
 
 use std::io;
 
@@ -71,6 +71,42 @@ impl LogFiles<'_> {
                 }
             }
             (position, previous_end) = (end, Some(next));
+        }
+        batches.len()
+    }
+
+    /// How many of these consecutive batches precede the first one that the index of a compacted segment contradicts. An entry
+    /// that would make its batch overlap a neighbour is itself corrupt. Otherwise either may be, so the batch is not served.
+    pub(super) fn count_as_indexed(
+        &self,
+        segment: &Segment,
+        file: &dyn DiskFile,
+        mut position: u64,
+        batches: &[RecordBatch],
+    ) -> usize {
+        // A lost index does not stop reads.
+        let indexed = self.compacted_offsets(segment, position, batches.len());
+        let indexed = indexed.unwrap_or_default();
+        for (number, batch) in batches.iter().enumerate() {
+            let end = position + batch.bytes().len() as u64;
+            let moved_by = indexed
+                .get(&position)
+                .map_or(0, |last| batch.last_offset().get() - last);
+            if moved_by != 0 {
+                let previous = match position {
+                    0 => None,
+                    _ => self.end_before(segment, file, position),
+                };
+                let following = (end < segment.log_bytes).then(|| Extent::read(segment, file, end));
+                let following = following.flatten().map(|it| it.base);
+                if previous.unwrap_or(segment.base.get()) <= batch.base_offset().get() - moved_by
+                    && batch.next_offset().get() - moved_by
+                        <= following.unwrap_or(segment.end.get())
+                {
+                    return number;
+                }
+            }
+            position = end;
         }
         batches.len()
     }

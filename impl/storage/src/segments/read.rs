@@ -128,6 +128,12 @@ impl LogFiles<'_> {
                         return Ok(Err("the batch's offsets overlap another batch's".to_owned()));
                     }
                     batches.truncate(count);
+                    let count = self.count_as_indexed(segment, file.as_ref(), position, &batches);
+                    if count == 0 && !batches.is_empty() {
+                        let why = "the batch's offsets differ from the offset index, which may be the corrupt file";
+                        return Ok(Err(why.to_owned()));
+                    }
+                    batches.truncate(count);
                     return Ok(Ok(batches));
                 }
             }

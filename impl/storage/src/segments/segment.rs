@@ -156,6 +156,16 @@ impl Segment {
         entries
     }
 
+    /// Like [`Self::push`], but the offset index gets an entry whatever the interval, which pins the batch within a gap.
+    pub(super) fn push_indexed(&mut self, batch: &RecordBatch, index_interval: u64) -> NewEntries {
+        let entry = offset_entry(self.base, batch.last_offset(), self.log_bytes);
+        let mut entries = self.push(batch, index_interval);
+        if entries.offset.replace(entry).is_none() {
+            self.offset_index_bytes += OFFSET_ENTRY as u64;
+        }
+        entries
+    }
+
     /// The next time index entry, if the maximum timestamp has grown.
     pub(super) fn index_time(&mut self) -> Option<[u8; TIME_ENTRY]> {
         if self.max_timestamp <= self.indexed_timestamp {

@@ -60,7 +60,7 @@ pub(super) struct SegmentWriter<'a> {
     outputs: [Option<Output>; 4],
     /// Files that are written and not flushed.
     written: Vec<Arc<dyn DiskFile>>,
-    /// Whether the files get the `.swap` suffix.
+    /// Whether this is compaction's output, whose files get the `.swap` suffix.
     is_swapping: bool,
 }
 
@@ -191,7 +191,10 @@ impl<'a> SegmentWriter<'a> {
 
     pub(super) fn push(&mut self, batch: &RecordBatch) -> io::Result<()> {
         let interval = self.limits.index_interval;
-        let entries = self.last().push(batch, interval);
+        let entries = match self.is_swapping {
+            true => self.last().push_indexed(batch, interval),
+            false => self.last().push(batch, interval),
+        };
         self.output(Kind::Log)?.push(batch.bytes())?;
         if let Some(entry) = entries.offset {
             self.output(Kind::OffsetIndex)?.push(&entry)?;

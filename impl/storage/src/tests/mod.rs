@@ -11,6 +11,7 @@ mod faults;
 mod flipped;
 mod formats;
 mod full_disk;
+mod gaps;
 mod journal;
 mod lagging;
 mod made_anew;
