@@ -106,6 +106,8 @@ fn seeds_with_rare_timing_have_no_violation() {
         ("1", "61228003029"),
         // A new member that lacks the protocol of a loaded group.
         ("1", "61228015169"),
+        // A component check whose first batches have no producer.
+        ("1", "61229014713"),
         // A completion by a new leader, and a late offset commit before its marker.
         ("3", "91227000459"),
         ("3", "51227001633"),

@@ -24,6 +24,15 @@ pub(in crate::component) fn check(random: &mut Random) {
         let configs = [("index.interval.bytes", pick(random, &["0", "600", "4096"]))];
         let fixture = &mut Fixture::new(random, Fsync::Group, &configs);
         fixture.produce(0, 20, random);
+        // A log without a producer has no snapshot.
+        while !fixture
+            .log(0)
+            .batches
+            .iter()
+            .any(|it| it.producer().is_some())
+        {
+            fixture.produce(0, 1, random);
+        }
         fixture.checkpoint(0);
         damage(fixture, random);
     }
