@@ -94,18 +94,22 @@ fn raw_differences(model: &State, production: &State) -> Vec<String> {
     let (left, right): (Vec<&str>, Vec<&str>) =
         (model.lines().collect(), production.lines().collect());
     let mut lines = Vec::new();
-    let mut context = "";
+    // The lines that open the enclosing values.
+    let mut open: Vec<&str> = Vec::new();
     for (a, b) in left.iter().zip(&right) {
         if a == b {
-            if a.ends_with('{') || a.ends_with('[') {
-                context = a;
+            if a.ends_with(['{', '[', '(']) {
+                open.push(a.trim());
+            } else if a.trim().starts_with(['}', ']', ')']) {
+                open.pop();
             }
         } else {
+            let fields = open.iter().filter_map(|it| Some(it.split_once(':')?.0));
             lines.push(format!(
-                "in {}: model {}; production {}",
-                context.trim(),
-                a.trim(),
-                b.trim()
+                "in `{}`: model {}; production {}",
+                Vec::from_iter(fields).join("."),
+                a.trim().trim_end_matches(','),
+                b.trim().trim_end_matches(',')
             ));
             if lines.len() == 8 {
                 break;

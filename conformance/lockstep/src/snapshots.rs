@@ -6,7 +6,7 @@
 use crate::actors::Excluded;
 use crate::keep_prepared;
 use fencepost_spec::message::{Message, Produce};
-use fencepost_spec::partition::Partition;
+use fencepost_spec::partition::{Partition, ProducerEntry};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::world::{Action, State, World};
 
@@ -89,24 +89,28 @@ fn with_older_batches(
     })
 }
 
-/// Adds the expired producers to a snapshot above the high watermark. Production replays the log instead, which restores them.
+/// Gives a snapshot above the high watermark the state that its producers had before they expired, also if they have written
+/// since. Production replays the log instead, which restores it.
 pub(crate) fn with_expired_producers(rules: &Rules, partition: &Partition) -> Option<Partition> {
     let snapshot = partition.snapshot.as_ref();
     let snapshot = snapshot.filter(|it| it.offset > partition.high_watermark)?;
     let mut covered = partition.clone();
     covered.log.retain(|it| it.offset < snapshot.offset);
     let mut replayed = Partition::replayed(rules, &covered).producers;
-    replayed.retain(|it| {
-        snapshot
-            .producers
-            .iter()
-            .all(|kept| kept.producer_id != it.producer_id)
-    });
+    let key = |it: &ProducerEntry| {
+        (
+            it.producer_id,
+            it.coordinator_epoch,
+            it.batches.last().copied(),
+        )
+    };
+    replayed.retain(|it| snapshot.producers.iter().all(|kept| key(kept) != key(it)));
     if replayed.is_empty() {
         return None;
     }
     let mut partition = partition.clone();
     let producers = &mut partition.snapshot.as_mut()?.producers;
+    producers.retain(|kept| replayed.iter().all(|it| it.producer_id != kept.producer_id));
     producers.extend(replayed);
     producers.sort_by_key(|it| it.producer_id);
     Some(partition)

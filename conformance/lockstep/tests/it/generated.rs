@@ -77,6 +77,19 @@ fn divergence(scenario: &str, rules: RuleSet) -> Option<Divergence> {
 }
 
 #[test]
+fn a_batch_keeps_its_payload_when_the_position_changes() {
+    let scenario = "P: send p1, fetch offset, commit offset, 2 transactions, 5 in flight, 2 inputs";
+    assert_eq!(divergence(scenario, RuleSet::Tv2), None);
+}
+
+#[test]
+fn a_producer_that_expires_between_two_markers_is_recovered_from_the_log() {
+    let scenario =
+        "P: send p0;replication: in steps;faults: snapshot, broker-restart, producer-eviction";
+    assert_eq!(divergence(scenario, RuleSet::Tv1), None);
+}
+
+#[test]
 fn a_pipelined_batch_that_can_only_expire_agrees() {
     for (rest, rules) in [
         (";faults: partition-fail-over 1", RuleSet::Tv1),

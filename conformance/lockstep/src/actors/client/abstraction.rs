@@ -93,7 +93,7 @@ impl Running {
                 partition: sent.partition,
                 sequence,
                 identity,
-                payload: self.payload_of(context, sent),
+                payload: sent.payload,
                 attempt: sent.attempt,
                 copies: sent.copies,
                 answered: sent.answered,

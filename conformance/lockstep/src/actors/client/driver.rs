@@ -17,6 +17,8 @@ use std::collections::VecDeque;
 pub(super) struct Sent {
     pub(super) batch: BatchId,
     pub(super) partition: PartitionIndex,
+    /// Fixed when it is first sent: the application's position may change while it is in flight.
+    pub(super) payload: Payload,
     pub(super) attempt: u8,
     /// The number of copies resent without a response, and whether one was resent after a response.
     pub(super) copies: u8,
@@ -147,11 +149,6 @@ impl Running {
         };
         // A mutant can end the transaction, which resets the item, while AddPartitionsToTxn is in flight.
         self.item.saturating_sub(held)
-    }
-
-    /// The payload of an in-flight batch.
-    pub(super) fn payload_of(&self, context: StepContext<'_>, sent: &Sent) -> Payload {
-        payload(context.workload, self.position, sent.batch)
     }
 }
 

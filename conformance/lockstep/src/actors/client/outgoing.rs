@@ -141,6 +141,7 @@ impl Running {
                 let sent = Sent {
                     batch: batch.batch,
                     partition,
+                    payload: payload(context.workload, self.position, batch.batch),
                     attempt: u8::from(context.tagged),
                     copies: 1,
                     answered: false,
@@ -182,7 +183,7 @@ impl Running {
             sequence,
             transactional: !self.core.is_idempotent(),
             version,
-            payload: payload(context.workload, self.position, sent.batch),
+            payload: sent.payload,
             ghost: Ghost::NONE,
         })
     }
