@@ -17,7 +17,10 @@ pub(super) fn percentile(values: &[f64], percent: usize) -> Option<f64> {
 }
 
 pub(super) fn median(values: &[f64]) -> Option<f64> {
-    percentile(values, 50)
+    let mut sorted = values.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    let upper = *sorted.get(sorted.len() / 2)?;
+    Some(sorted[(sorted.len() - 1) / 2].midpoint(upper))
 }
 
 /// Whether a series of throughputs has stopped rising.
@@ -39,6 +42,12 @@ mod tests {
             [0, 50, 99, 100].map(|it| percentile(&values, it)),
             [1.0, 100.0, 198.0, 200.0].map(Some)
         );
+    }
+
+    #[test]
+    fn the_median_of_an_even_count_lies_between_two_samples() {
+        assert_eq!(median(&[9.0, 1.0, 2.0, 4.0]), Some(3.0));
+        assert_eq!(median(&[9.0, 1.0, 2.0]), Some(2.0));
         assert_eq!(median(&[]), None);
     }
 

@@ -174,7 +174,8 @@ fn compared(label: &str, columns: &[Column], better: Better) -> String {
 
 /// The median, and the range of several samples.
 fn spread(samples: &[f64]) -> String {
-    let [median, min, max] = [50, 0, 100].map(|percent| match percentile(samples, percent) {
+    let [min, max] = [0, 100].map(|percent| percentile(samples, percent));
+    let [median, min, max] = [median(samples), min, max].map(|value| match value {
         Some(value) if value >= 10.0 => count(value.round() as u64),
         value => number(value, 1),
     });
