@@ -24,47 +24,47 @@ fn numbers(partitions: &ByTopic) -> Vec<i32> {
 
 #[test]
 fn members_of_both_protocols_share_the_partitions() {
-    let mut party = MultiMember::new(4);
-    let mut old = party.classic(&[&[0, 1], &[2, 3]]);
-    let answer = party.send(&joining("new", "a")).expect("joins");
+    let mut setup = MultiMember::new(4);
+    let mut old = setup.classic(&[&[0, 1], &[2, 3]]);
+    let answer = setup.send(&joining("new", "a")).expect("joins");
     assert_eq!(
         (answer.epoch, told(answer)),
         (2, vec![]),
         "all partitions are owned"
     );
-    assert_eq!(party.host.group.group(&group()), None);
-    assert_eq!(party.host.value().state(), ConsumerGroupState::Reconciling);
+    assert_eq!(setup.host.group.group(&group()), None);
+    assert_eq!(setup.host.value().state(), ConsumerGroupState::Reconciling);
     for member in &mut old {
         // A late SyncGroup gets the same assignment.
-        let late = party.syncs(member, &[]);
-        let late = party.synced(late).expect("a response");
+        let late = setup.syncs(member, &[]);
+        let late = setup.synced(late).expect("a response");
         assert_eq!(late, Err(ErrorCode::RebalanceInProgress));
-        assert_eq!(party.beats(member), Err(ErrorCode::RebalanceInProgress));
-        party.catches_up(member, "a");
+        assert_eq!(setup.beats(member), Err(ErrorCode::RebalanceInProgress));
+        setup.catches_up(member, "a");
         assert_eq!(member.generation, 2);
-        assert_eq!(party.beats(member), Ok(()));
+        assert_eq!(setup.beats(member), Ok(()));
     }
-    let answer = party.send(&beating("new", 2)).expect("a valid heartbeat");
+    let answer = setup.send(&beating("new", 2)).expect("a valid heartbeat");
     let mut all = told(answer);
     assert!(!all.is_empty(), "the new member has partitions");
     all.extend(old.iter().flat_map(|it| numbers(&it.has)));
     all.sort_unstable();
     assert_eq!(all, [0, 1, 2, 3]);
-    assert_eq!(party.host.value().state(), ConsumerGroupState::Stable);
+    assert_eq!(setup.host.value().state(), ConsumerGroupState::Stable);
 }
 
 #[test]
 fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
-    let mut party = MultiMember::new(1);
-    party.send(&joining("new", "a")).expect("joins");
+    let mut setup = MultiMember::new(1);
+    setup.send(&joining("new", "a")).expect("joins");
     // A tick would expire the empty group.
-    party.host.send(&beating("new", -1)).expect("leaves");
-    let before = party.host.group.partition().log().end_offset();
+    setup.host.send(&beating("new", -1)).expect("leaves");
+    let before = setup.host.group.partition().log().end_offset();
     let stale = Classic {
         id: "stale".to_owned(),
         ..Classic::default()
     };
-    let effects = party
+    let effects = setup
         .host
         .step(Input::JoinGroup(stale.join("a", RequestId(1))));
     let logged = effects.iter().find_map(|effect| match effect {
@@ -73,11 +73,11 @@ fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
     });
     assert_eq!(
         logged,
-        Some((before, party.host.group.partition().log().end_offset()))
+        Some((before, setup.host.group.partition().log().end_offset()))
     );
-    party.hear(effects);
+    setup.hear(effects);
     assert_eq!(
-        party.joined(RequestId(1)),
+        setup.joined(RequestId(1)),
         Some(Err(ErrorCode::UnknownMemberId))
     );
 }
@@ -85,38 +85,38 @@ fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
 /// KIP-429: it keeps consuming while it rejoins, and revokes only the reassigned partitions.
 #[test]
 fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
-    let mut party = MultiMember::new(2);
-    let [mut old] = <[Classic; 1]>::try_from(party.classic(&[&[0, 1]])).expect("one");
+    let mut setup = MultiMember::new(2);
+    let [mut old] = <[Classic; 1]>::try_from(setup.classic(&[&[0, 1]])).expect("one");
     old.cooperates = true;
-    party.send(&joining("new", "a")).expect("joins");
-    party.catches_up(&mut old, "a");
+    setup.send(&joining("new", "a")).expect("joins");
+    setup.catches_up(&mut old, "a");
     assert_eq!((old.generation, old.has.clone()), (1, of_a(&[0])));
-    let waits = party.send(&beating("new", 2)).expect("waits");
+    let waits = setup.send(&beating("new", 2)).expect("waits");
     assert_eq!(told(waits), []);
-    assert_eq!(party.beats(&old), Err(ErrorCode::RebalanceInProgress));
-    party.catches_up(&mut old, "a");
+    assert_eq!(setup.beats(&old), Err(ErrorCode::RebalanceInProgress));
+    setup.catches_up(&mut old, "a");
     assert_eq!((old.generation, old.has.clone()), (2, of_a(&[0])));
-    assert_eq!(party.beats(&old), Ok(()));
-    let goes_on = party.send(&beating("new", 2)).expect("a valid heartbeat");
+    assert_eq!(setup.beats(&old), Ok(()));
+    let goes_on = setup.send(&beating("new", 2)).expect("a valid heartbeat");
     assert_eq!(told(goes_on), [1]);
 }
 
 #[test]
 fn the_group_downgrades_when_the_last_kip_848_member_leaves() {
-    let mut party = MultiMember::new(2);
-    let mut old = party.classic(&[&[0], &[1]]);
-    party.send(&joining("new", "a")).expect("joins");
-    old.iter_mut().for_each(|it| party.catches_up(it, "a"));
-    party.send(&beating("new", -1)).expect("leaves");
-    assert_eq!(party.host.group.consumer_group(&group()), None);
-    let classic = party.host.group.group(&group()).expect("a classic group");
+    let mut setup = MultiMember::new(2);
+    let mut old = setup.classic(&[&[0], &[1]]);
+    setup.send(&joining("new", "a")).expect("joins");
+    old.iter_mut().for_each(|it| setup.catches_up(it, "a"));
+    setup.send(&beating("new", -1)).expect("leaves");
+    assert_eq!(setup.host.group.consumer_group(&group()), None);
+    let classic = setup.host.group.group(&group()).expect("a classic group");
     assert_eq!(classic.phase(), GroupPhase::PreparingRebalance);
     let requests = old.iter().map(|it| {
-        assert_eq!(party.beats(it), Err(ErrorCode::RebalanceInProgress));
-        party.joins(it, "a")
+        assert_eq!(setup.beats(it), Err(ErrorCode::RebalanceInProgress));
+        setup.joins(it, "a")
     });
     let requests: Vec<_> = requests.collect();
-    let joined = requests.into_iter().map(|it| party.joined(it));
+    let joined = requests.into_iter().map(|it| setup.joined(it));
     let joined: Vec<_> = joined.map(|it| it.expect("told").expect("joins")).collect();
     assert!(joined.iter().all(|it| it.generation.get() == 3));
     let leaders = joined.iter().filter(|it| it.members.len() == 2);
@@ -126,29 +126,29 @@ fn the_group_downgrades_when_the_last_kip_848_member_leaves() {
 /// A member is removed on a session or rebalance timeout, which can also downgrade the group.
 #[test]
 fn timed_out_members_are_removed_and_can_trigger_a_downgrade() {
-    let mut party = MultiMember::new(2);
-    let mut old = party.classic(&[&[0], &[1]]);
-    party.send(&joining("new", "a")).expect("joins");
+    let mut setup = MultiMember::new(2);
+    let mut old = setup.classic(&[&[0], &[1]]);
+    setup.send(&joining("new", "a")).expect("joins");
     let (first, second) = old.split_at_mut(1);
-    party.catches_up(&mut first[0], "a");
-    let late = party.beats(&second[0]);
+    setup.catches_up(&mut first[0], "a");
+    let late = setup.beats(&second[0]);
     assert_eq!(late, Err(ErrorCode::RebalanceInProgress));
     for _ in 0..4 {
-        party.pass(5000);
-        let _ = (party.beats(&first[0]), party.beats(&second[0]));
-        party.send(&beating("new", 2)).expect("lives");
+        setup.pass(5000);
+        let _ = (setup.beats(&first[0]), setup.beats(&second[0]));
+        setup.send(&beating("new", 2)).expect("lives");
     }
-    assert_eq!(party.host.members().len(), 2, "20 seconds to join again");
-    assert_eq!(party.beats(&second[0]), Err(ErrorCode::UnknownMemberId));
+    assert_eq!(setup.host.members().len(), 2, "20 seconds to join again");
+    assert_eq!(setup.beats(&second[0]), Err(ErrorCode::UnknownMemberId));
     for _ in 0..9 {
-        party.pass(5000);
-        if party.beats(&first[0]) == Err(ErrorCode::RebalanceInProgress)
-            && party.host.group.is_consumer_group(&group())
+        setup.pass(5000);
+        if setup.beats(&first[0]) == Err(ErrorCode::RebalanceInProgress)
+            && setup.host.group.is_consumer_group(&group())
         {
-            party.catches_up(&mut first[0], "a");
+            setup.catches_up(&mut first[0], "a");
         }
     }
-    let classic = party.host.group.group(&group()).expect("a classic group");
+    let classic = setup.host.group.group(&group()).expect("a classic group");
     assert_eq!(classic.members().len(), 1);
 }
 
@@ -161,10 +161,10 @@ fn each_migration_policy_is_enforced() {
             MigrationPolicy::Downgrade => (false, true),
             MigrationPolicy::Disabled => (false, false),
         };
-        let mut party = MultiMember::new(2);
-        party.host.configure(|it| it.migration = policy);
-        party.classic(&[&[0, 1]]);
-        let joined = party.send(&joining("new", "a"));
+        let mut setup = MultiMember::new(2);
+        setup.host.configure(|it| it.migration = policy);
+        setup.classic(&[&[0, 1]]);
+        let joined = setup.send(&joining("new", "a"));
         assert_eq!(joined.is_ok(), upgrades, "{policy:?}");
         if let Err(refused) = joined {
             assert_eq!(refused.code(), 69, "GROUP_ID_NOT_FOUND");
@@ -172,19 +172,19 @@ fn each_migration_policy_is_enforced() {
             assert!(text.contains("group.consumer.migration.policy"), "{text}");
         }
 
-        let mut party = MultiMember::new(2);
-        party.host.configure(|it| it.migration = policy);
-        party.host.join("new", "a");
-        let request = party.joins(&Classic::default(), "a");
-        let joined = party.joined(request).expect("a response");
+        let mut setup = MultiMember::new(2);
+        setup.host.configure(|it| it.migration = policy);
+        setup.host.join("new", "a");
+        let request = setup.joins(&Classic::default(), "a");
+        let joined = setup.joined(request).expect("a response");
         let Ok(joined) = joined else {
             assert_eq!(joined, Err(ErrorCode::InconsistentGroupProtocol));
             assert_eq!(policy, MigrationPolicy::Disabled);
             continue;
         };
         assert_ne!(policy, MigrationPolicy::Disabled);
-        party.send(&beating("new", -1)).expect("leaves");
-        let is_classic = party.host.group.group(&group()).is_some();
+        setup.send(&beating("new", -1)).expect("leaves");
+        let is_classic = setup.host.group.group(&group()).is_some();
         assert_eq!(is_classic, downgrades, "{policy:?}");
         if !is_classic {
             // No member remains whose ConsumerGroupHeartbeat would compute the next assignment.
@@ -193,8 +193,8 @@ fn each_migration_policy_is_enforced() {
                 generation: joined.generation.get(),
                 ..Classic::default()
             };
-            assert_eq!(party.beats(&member), Err(ErrorCode::RebalanceInProgress));
-            party.catches_up(&mut member, "a");
+            assert_eq!(setup.beats(&member), Err(ErrorCode::RebalanceInProgress));
+            setup.catches_up(&mut member, "a");
             assert_eq!(member.has, of_a(&[0, 1]));
         }
     }
@@ -203,21 +203,21 @@ fn each_migration_policy_is_enforced() {
 #[test]
 fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
     let refused = |change: fn(&mut MultiMember)| {
-        let mut party = MultiMember::new(2);
-        party.classic(&[&[0, 1], &[]]);
-        change(&mut party);
-        let refused = party.send(&joining("new", "a")).expect_err("an error");
+        let mut setup = MultiMember::new(2);
+        setup.classic(&[&[0, 1], &[]]);
+        change(&mut setup);
+        let refused = setup.send(&joining("new", "a")).expect_err("an error");
         assert_eq!(refused.code(), 69, "GROUP_ID_NOT_FOUND");
         assert!(
-            party.host.group.group(&group()).is_some(),
+            setup.host.group.group(&group()).is_some(),
             "it is as it was"
         );
         refused.to_string()
     };
     let too_large = refused(|it| it.host.configure(|it| it.max_size = 1));
     assert!(too_large.contains("group.consumer.max.size"), "{too_large}");
-    fn change(party: &mut MultiMember, change: fn(&mut Member)) {
-        let classic = party.host.group.groups.get_mut(&group()).expect("there");
+    fn change(setup: &mut MultiMember, change: fn(&mut Member)) {
+        let classic = setup.host.group.groups.get_mut(&group()).expect("there");
         classic.members.values_mut().for_each(change);
     }
     let unreadable = refused(|it| {
@@ -236,63 +236,63 @@ fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
         classic.protocol_type = "connect".to_owned();
     });
     assert!(others.contains("not consumer"), "{others}");
-    let mut party = MultiMember::new(2);
-    party.classic(&[&[0, 1]]);
-    let late = party.send(&beating("new", 7)).expect_err("an error");
+    let mut setup = MultiMember::new(2);
+    setup.classic(&[&[0, 1]]);
+    let late = setup.send(&beating("new", 7)).expect_err("an error");
     assert!(late.to_string().contains("epoch 0"), "{late}");
 }
 
 /// The instance ID identifies a member across both protocols.
 #[test]
 fn a_static_member_changes_its_protocol() {
-    let mut party = MultiMember::new(3);
-    party.host.join("other", "a");
+    let mut setup = MultiMember::new(3);
+    setup.host.join("other", "a");
     let mut member = Classic {
         instance: Some("i"),
         ..Classic::default()
     };
-    party.catches_up(&mut member, "a");
-    party.gives_up("other");
-    party.catches_up(&mut member, "a");
+    setup.catches_up(&mut member, "a");
+    setup.gives_up("other");
+    setup.catches_up(&mut member, "a");
     let had = numbers(&member.has);
     assert!(!had.is_empty());
     let mut back = joining("new", "a");
     back.instance_id = Some(GroupInstanceId::new("i"));
-    let answer = party.send(&back).expect("replaces the static member");
+    let answer = setup.send(&back).expect("replaces the static member");
     assert_eq!(told(answer), had);
-    assert_eq!(party.beats(&member), Err(ErrorCode::FencedInstanceId));
+    assert_eq!(setup.beats(&member), Err(ErrorCode::FencedInstanceId));
     // And back, without leaving first. The other member still uses KIP-848.
     member.id.clear();
-    party.catches_up(&mut member, "a");
+    setup.catches_up(&mut member, "a");
     assert_eq!(numbers(&member.has), had);
-    party.send(&beating("other", -1)).expect("leaves");
-    assert!(party.host.group.group(&group()).is_some());
+    setup.send(&beating("other", -1)).expect("leaves");
+    assert!(setup.host.group.group(&group()).is_some());
 }
 
 /// The last KIP-848 member rejoins with the classic protocol: the group downgrades before the member joins.
 #[test]
 fn the_last_static_kip_848_member_rejoining_as_classic_downgrades_the_group() {
-    let mut party = MultiMember::new(1);
+    let mut setup = MultiMember::new(1);
     let mut first = joining("new", "a");
     first.instance_id = Some(GroupInstanceId::new("i"));
-    party.send(&first).expect("joins");
+    setup.send(&first).expect("joins");
     let member = Classic {
         instance: Some("i"),
         ..Classic::default()
     };
-    let request = party.joins(&member, "a");
-    assert_eq!(party.host.group.consumer_group(&group()), None);
-    (0..3).for_each(|_| party.pass(3000));
-    let joined = party.joined(request).expect("told").expect("joins");
+    let request = setup.joins(&member, "a");
+    assert_eq!(setup.host.group.consumer_group(&group()), None);
+    (0..3).for_each(|_| setup.pass(3000));
+    let joined = setup.joined(request).expect("told").expect("joins");
     assert_eq!(joined.members.len(), 1, "it leads");
 }
 
 #[test]
 fn a_classic_member_commits_with_its_generation_id() {
-    let mut party = MultiMember::new(2);
-    let [mut old] = <[Classic; 1]>::try_from(party.classic(&[&[0, 1]])).expect("one");
-    party.send(&joining("new", "a")).expect("joins");
-    party.catches_up(&mut old, "a");
+    let mut setup = MultiMember::new(2);
+    let [mut old] = <[Classic; 1]>::try_from(setup.classic(&[&[0, 1]])).expect("one");
+    setup.send(&joining("new", "a")).expect("joins");
+    setup.catches_up(&mut old, "a");
     let may = |generation: i32, partition: i32| {
         let member = MemberIdentity {
             generation: GenerationId::from_wire(generation),
@@ -305,8 +305,8 @@ fn a_classic_member_commits_with_its_generation_id() {
             leader_epoch: None,
             metadata: String::new(),
         };
-        let topics = Some(&party.host.topics);
-        party.host.value().may_commit(&member, &[&offset], topics)
+        let topics = Some(&setup.host.topics);
+        setup.host.value().may_commit(&member, &[&offset], topics)
     };
     let kept = numbers(&old.has)[0];
     assert_eq!(may(2, kept), Ok(()));
@@ -315,7 +315,7 @@ fn a_classic_member_commits_with_its_generation_id() {
     assert_eq!(may(3, kept), Err(ErrorCode::IllegalGeneration));
     let fetches = |epoch| {
         let member = MemberId::new(&old.id);
-        let checked = party
+        let checked = setup
             .host
             .group
             .may_fetch_offsets(&group(), Some(&member), epoch);
@@ -324,49 +324,49 @@ fn a_classic_member_commits_with_its_generation_id() {
     assert_eq!((fetches(2), fetches(1)), (Ok(()), Err(22)));
 }
 
-pub(super) fn read_again(party: &MultiMember) -> GroupCoordinator {
-    let partition = party.host.group.partition().clone();
+pub(super) fn read_again(setup: &MultiMember) -> GroupCoordinator {
+    let partition = setup.host.group.partition().clone();
     let mut again = GroupCoordinator::of(GroupConfig::default(), partition);
     let leader_epoch = LeaderEpoch::new(2);
-    let now = Timestamp::from_millis(party.host.now);
+    let now = Timestamp::from_millis(setup.host.now);
     again.step(Input::BecomeLeader { leader_epoch }, now);
-    let log = party.host.group.partition().log();
+    let log = setup.host.group.partition().log();
     let batches: Vec<_> = log.batches_from(Offset::ZERO).cloned().collect();
     again
         .replay(leader_epoch, &batches, &no_codecs)
         .expect("a valid log");
     again.loaded(leader_epoch, now);
-    again.set_topics(party.host.topics.clone());
+    again.set_topics(setup.host.topics.clone());
     again
 }
 
 #[test]
 fn a_migrated_group_survives_a_restart() {
-    let mut party = MultiMember::new(2);
-    let mut old = party.classic(&[&[0], &[1]]);
-    party.send(&joining("new", "a")).expect("joins");
-    party.catches_up(&mut old[0], "a");
-    party.host.group = read_again(&party);
-    assert_eq!(party.host.group.group(&group()), None);
-    assert_eq!(party.beats(&old[0]), Ok(()));
-    assert_eq!(party.beats(&old[1]), Err(ErrorCode::RebalanceInProgress));
-    party.pass(10_000);
+    let mut setup = MultiMember::new(2);
+    let mut old = setup.classic(&[&[0], &[1]]);
+    setup.send(&joining("new", "a")).expect("joins");
+    setup.catches_up(&mut old[0], "a");
+    setup.host.group = read_again(&setup);
+    assert_eq!(setup.host.group.group(&group()), None);
+    assert_eq!(setup.beats(&old[0]), Ok(()));
+    assert_eq!(setup.beats(&old[1]), Err(ErrorCode::RebalanceInProgress));
+    setup.pass(10_000);
     assert_eq!(
-        party.host.members(),
+        setup.host.members(),
         ["new"],
         "classic members keep their session timeouts"
     );
     // The members of a just-downgraded group must still rejoin, or the departed member's partitions stay unassigned.
-    let mut party = MultiMember::new(2);
-    party.classic(&[&[0], &[1]]);
-    party.send(&joining("new", "a")).expect("joins");
-    party.send(&beating("new", -1)).expect("leaves");
-    party.host.group = read_again(&party);
-    let phase = |party: &MultiMember| party.host.group.group(&group()).map(|it| it.phase());
-    assert_eq!(phase(&party), Some(GroupPhase::PreparingRebalance));
-    party.pass(20_000);
+    let mut setup = MultiMember::new(2);
+    setup.classic(&[&[0], &[1]]);
+    setup.send(&joining("new", "a")).expect("joins");
+    setup.send(&beating("new", -1)).expect("leaves");
+    setup.host.group = read_again(&setup);
+    let phase = |setup: &MultiMember| setup.host.group.group(&group()).map(|it| it.phase());
+    assert_eq!(phase(&setup), Some(GroupPhase::PreparingRebalance));
+    setup.pass(20_000);
     assert_eq!(
-        phase(&party),
+        phase(&setup),
         None,
         "no member rejoined, so the group was removed"
     );
@@ -375,39 +375,39 @@ fn a_migrated_group_survives_a_restart() {
 /// A failed append is rolled back: the group keeps its previous protocol.
 #[test]
 fn a_failed_append_rolls_back_the_migration() {
-    let mut party = MultiMember::new(2);
-    let old = party.classic(&[&[0], &[1]]);
-    let from = party.host.group.partition().log().end_offset();
-    let now = Timestamp::from_millis(party.host.now);
-    let upgrade = |party: &mut MultiMember| {
+    let mut setup = MultiMember::new(2);
+    let old = setup.classic(&[&[0], &[1]]);
+    let from = setup.host.group.partition().log().end_offset();
+    let now = Timestamp::from_millis(setup.host.now);
+    let upgrade = |setup: &mut MultiMember| {
         let beat = joining("new", "a");
-        let turn = party
+        let turn = setup
             .host
             .group
             .consumer_heartbeat(&beat, &begins_with, now);
         let effects = turn.expect("joins").effects;
-        party.hear(effects);
+        setup.hear(effects);
     };
-    upgrade(&mut party);
-    party.step(Input::AppendFailed { from });
-    assert_eq!(party.host.group.consumer_group(&group()), None);
-    assert_eq!(party.beats(&old[0]), Ok(()));
+    upgrade(&mut setup);
+    setup.step(Input::AppendFailed { from });
+    assert_eq!(setup.host.group.consumer_group(&group()), None);
+    assert_eq!(setup.beats(&old[0]), Ok(()));
 
-    upgrade(&mut party);
-    party.step(Input::Tick);
-    let from = party.host.group.partition().log().end_offset();
-    let before = party.host.value().clone();
-    let turn = party
+    upgrade(&mut setup);
+    setup.step(Input::Tick);
+    let from = setup.host.group.partition().log().end_offset();
+    let before = setup.host.value().clone();
+    let turn = setup
         .host
         .group
         .consumer_heartbeat(&beating("new", -1), &begins_with, now);
-    party.hear(turn.expect("leaves").effects);
+    setup.hear(turn.expect("leaves").effects);
     let join = old[0].join("a", RequestId(99));
-    let waits = party.host.step(Input::JoinGroup(join));
+    let waits = setup.host.step(Input::JoinGroup(join));
     assert_eq!(waits, [], "the others are waited for");
-    let effects = party.host.step(Input::AppendFailed { from });
-    assert_eq!(party.host.value(), &before);
-    assert_eq!(party.host.group.group(&group()), None);
+    let effects = setup.host.step(Input::AppendFailed { from });
+    assert_eq!(setup.host.value(), &before);
+    assert_eq!(setup.host.group.group(&group()), None);
     let is_told = |it: &Effect| matches!(it, Effect::Reply { request, .. } if request.0 == 99);
     let told = effects.iter().any(is_told);
     assert!(told, "the waiting request gets a response");
@@ -416,34 +416,34 @@ fn a_failed_append_rolls_back_the_migration() {
 /// Undoing the upgrade must not bring back the classic group that the undone downgrade had created.
 #[test]
 fn a_failed_append_rolls_back_a_downgrade_and_the_next_upgrade() {
-    let mut party = MultiMember::new(2);
-    party.classic(&[&[0], &[1]]);
-    party.send(&joining("new", "a")).expect("joins");
-    let from = party.host.group.partition().log().end_offset();
-    let now = Timestamp::from_millis(party.host.now);
-    let before = party.host.value().clone();
+    let mut setup = MultiMember::new(2);
+    setup.classic(&[&[0], &[1]]);
+    setup.send(&joining("new", "a")).expect("joins");
+    let from = setup.host.group.partition().log().end_offset();
+    let now = Timestamp::from_millis(setup.host.now);
+    let before = setup.host.value().clone();
     for heartbeat in [beating("new", -1), joining("new", "a")] {
-        let result = party
+        let result = setup
             .host
             .group
             .consumer_heartbeat(&heartbeat, &begins_with, now);
         result.expect("a valid heartbeat");
     }
-    party.host.step(Input::AppendFailed { from });
-    assert_eq!(party.host.value(), &before);
-    assert_eq!(party.host.group.group(&group()), None);
+    setup.host.step(Input::AppendFailed { from });
+    assert_eq!(setup.host.value(), &before);
+    assert_eq!(setup.host.group.group(&group()), None);
 }
 
 /// The group's first record survives the loss of its second, so the upgrade must still write a tombstone.
 #[test]
 fn an_upgrade_after_a_failed_append_deletes_the_classic_record() {
-    let mut party = MultiMember::new(1);
-    let old = party.classic(&[&[0]]);
-    let from = party.host.group.partition().log().end_offset();
-    party
+    let mut setup = MultiMember::new(1);
+    let old = setup.classic(&[&[0]]);
+    let from = setup.host.group.partition().log().end_offset();
+    setup
         .host
         .step(Input::JoinGroup(old[0].join("a", RequestId(98))));
-    party.host.step(Input::SyncGroup(SyncGroup {
+    setup.host.step(Input::SyncGroup(SyncGroup {
         request: RequestId(99),
         group: group(),
         member_id: MemberId::new(&old[0].id),
@@ -451,8 +451,8 @@ fn an_upgrade_after_a_failed_append_deletes_the_classic_record() {
         generation: GenerationId::new(old[0].generation + 1),
         assignments: Vec::new(),
     }));
-    assert!(party.host.group.partition().log().end_offset() > from);
-    party.host.step(Input::AppendFailed { from });
-    party.send(&joining("new", "a")).expect("joins");
-    assert_eq!(read_again(&party).group(&group()), None);
+    assert!(setup.host.group.partition().log().end_offset() > from);
+    setup.host.step(Input::AppendFailed { from });
+    setup.send(&joining("new", "a")).expect("joins");
+    assert_eq!(read_again(&setup).group(&group()), None);
 }

@@ -76,9 +76,9 @@ impl Client {
     }
 
     /// Takes its next step.
-    fn work(&mut self, party: &mut MultiMember) {
+    fn work(&mut self, setup: &mut MultiMember) {
         match self {
-            Self::Old(member, waits) => work_as_classic(member, waits, party),
+            Self::Old(member, waits) => work_as_classic(member, waits, setup),
             Self::New { id, epoch, has } => {
                 let mut beat = match *epoch {
                     0 => joining(id, "a"),
@@ -89,7 +89,7 @@ impl Client {
                     [] => TopicPartitions::new(),
                     owned => partitions(&[(b'a', owned)]),
                 });
-                match party.send(&beat) {
+                match setup.send(&beat) {
                     Ok(answer) => {
                         *epoch = answer.epoch;
                         if let Some(assignment) = answer.assignment {
@@ -107,7 +107,7 @@ impl Client {
 }
 
 /// It revokes everything before it rejoins.
-fn work_as_classic(member: &mut Classic, waits: &mut Waits, party: &mut MultiMember) {
+fn work_as_classic(member: &mut Classic, waits: &mut Waits, setup: &mut MultiMember) {
     let failed = |member: &mut Classic, code| {
         member.has.clear();
         if code != ErrorCode::RebalanceInProgress {
@@ -116,12 +116,12 @@ fn work_as_classic(member: &mut Classic, waits: &mut Waits, party: &mut MultiMem
         Waits::ToJoin
     };
     *waits = match waits {
-        Waits::No => match party.beats(member) {
+        Waits::No => match setup.beats(member) {
             Ok(()) => Waits::No,
             Err(code) => failed(member, code),
         },
-        Waits::ToJoin => Waits::Joined(party.joins(member, "a")),
-        Waits::Joined(request) => match party.joined(*request) {
+        Waits::ToJoin => Waits::Joined(setup.joins(member, "a")),
+        Waits::Joined(request) => match setup.joined(*request) {
             None => Waits::Joined(*request),
             Some(Err(code)) => failed(member, code),
             Some(Ok(joined)) => {
@@ -132,10 +132,10 @@ fn work_as_classic(member: &mut Classic, waits: &mut Waits, party: &mut MultiMem
                     .iter()
                     .map(|(id, it)| (id.as_str(), it.clone()))
                     .collect();
-                Waits::Synced(party.syncs(member, &shares))
+                Waits::Synced(setup.syncs(member, &shares))
             }
         },
-        Waits::Synced(request) => match party.synced(*request) {
+        Waits::Synced(request) => match setup.synced(*request) {
             None => Waits::Synced(*request),
             Some(Err(code)) => failed(member, code),
             Some(Ok(has)) => {
@@ -159,7 +159,7 @@ fn shares(joined: &Joined) -> Vec<(String, ByTopic)> {
 
 type Clients = BTreeMap<u8, Client>;
 
-fn carry_out(party: &mut MultiMember, clients: &mut Clients, act: &Act, turn: usize) {
+fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, turn: usize) {
     match act {
         Act::Come(who, by_classic) => {
             clients.entry(*who).or_insert_with(|| {
@@ -176,18 +176,18 @@ fn carry_out(party: &mut MultiMember, clients: &mut Clients, act: &Act, turn: us
         }
         Act::Work(who) => {
             if let Some(client) = clients.get_mut(who) {
-                client.work(party);
+                client.work(setup);
             }
         }
         Act::Leave(who) => {
             if let Some(client) = clients.remove(who) {
-                party.leaves(client.holds().0);
+                setup.leaves(client.holds().0);
             }
         }
         Act::Vanish(who) => {
             clients.remove(who);
         }
-        Act::Pass(millis) => party.pass(*millis),
+        Act::Pass(millis) => setup.pass(*millis),
         Act::FailToCome | Act::FailToLeave(_) => {
             let beat = match act {
                 Act::FailToLeave(who) => match clients.remove(who) {
@@ -196,20 +196,20 @@ fn carry_out(party: &mut MultiMember, clients: &mut Clients, act: &Act, turn: us
                 },
                 _ => joining("late", "a"),
             };
-            let from = party.host.group.partition().log().end_offset();
-            let now = Timestamp::from_millis(party.host.now);
-            let turn = party
+            let from = setup.host.group.partition().log().end_offset();
+            let now = Timestamp::from_millis(setup.host.now);
+            let turn = setup
                 .host
                 .group
                 .consumer_heartbeat(&beat, &begins_with, now);
-            party.hear(turn.map_or_else(|_| Vec::new(), |it| it.effects));
-            party.step(Input::AppendFailed { from });
+            setup.hear(turn.map_or_else(|_| Vec::new(), |it| it.effects));
+            setup.step(Input::AppendFailed { from });
         }
     }
 }
 
 /// Whether the coordinator would accept an offset commit for this partition.
-fn may_move(party: &MultiMember, (id, generation): (&str, i32), partition: i32) -> bool {
+fn may_move(setup: &MultiMember, (id, generation): (&str, i32), partition: i32) -> bool {
     let member = MemberIdentity {
         generation: GenerationId::from_wire(generation),
         member_id: MemberId::new(id),
@@ -222,10 +222,10 @@ fn may_move(party: &MultiMember, (id, generation): (&str, i32), partition: i32) 
         metadata: String::new(),
     };
     let id = GroupId::new(G);
-    let group = &party.host.group;
+    let group = &setup.host.group;
     match (group.consumer_group(&id), group.group(&id)) {
         (Some(consumers), _) => {
-            let topics = Some(&party.host.topics);
+            let topics = Some(&setup.host.topics);
             consumers.may_commit(&member, &[&offset], topics).is_ok()
         }
         (None, Some(classic)) => may_commit(classic, &member).is_ok(),
@@ -233,9 +233,9 @@ fn may_move(party: &MultiMember, (id, generation): (&str, i32), partition: i32) 
     }
 }
 
-fn check(party: &MultiMember, clients: &Clients) {
+fn check(setup: &MultiMember, clients: &Clients) {
     let id = GroupId::new(G);
-    let group = &party.host.group;
+    let group = &setup.host.group;
     assert!(
         group.consumer_group(&id).is_none() || group.group(&id).is_none(),
         "the group has one type"
@@ -243,30 +243,30 @@ fn check(party: &MultiMember, clients: &Clients) {
     for partition in 0..PARTITIONS {
         let movers = clients.values().filter(|client| {
             let (id, generation, has) = client.holds();
-            has.contains(&partition) && may_move(party, (id, generation), partition)
+            has.contains(&partition) && may_move(setup, (id, generation), partition)
         });
         assert!(
             movers.count() <= 1,
             "two members move partition {partition}"
         );
     }
-    assert_eq!(written(&read_again(party)), written(group));
+    assert_eq!(written(&read_again(setup)), written(group));
 }
 
 proptest! {
     #[test]
     fn a_partition_has_one_owner_in_a_mixed_protocol_group(acts in prop::collection::vec(act(), 1..120)) {
-        let mut party = MultiMember::new(PARTITIONS);
+        let mut setup = MultiMember::new(PARTITIONS);
         let mut clients = Clients::new();
         for (turn, act) in acts.iter().enumerate() {
-            carry_out(&mut party, &mut clients, act, turn);
-            check(&party, &clients);
+            carry_out(&mut setup, &mut clients, act, turn);
+            check(&setup, &clients);
         }
         // A crashed member stays until its session times out.
         for _ in 0..200 {
-            party.pass(500);
-            clients.values_mut().for_each(|client| client.work(&mut party));
-            check(&party, &clients);
+            setup.pass(500);
+            clients.values_mut().for_each(|client| client.work(&mut setup));
+            check(&setup, &clients);
         }
         let read = clients.values().flat_map(|client| client.holds().2);
         let read: BTreeSet<i32> = read.collect();
