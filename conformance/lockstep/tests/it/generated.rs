@@ -83,6 +83,12 @@ fn a_batch_keeps_its_payload_when_the_position_changes() {
 }
 
 #[test]
+fn an_offset_fetch_waits_for_an_idempotent_producers_bump() {
+    let scenario = "P: no id, send p0, send p0, fetch offset, 2 in flight;faults: given-up-produce";
+    assert_eq!(divergence(scenario, RuleSet::Tv2), None);
+}
+
+#[test]
 fn a_producer_that_expires_between_two_markers_is_recovered_from_the_log() {
     let scenario =
         "P: send p0;replication: in steps;faults: snapshot, broker-restart, producer-eviction";

@@ -197,6 +197,12 @@ impl Running {
                 self.item += 1;
                 self.drive(context, Input::Call(call), output)?;
             }
+            // The model's application waits until an idempotent producer has bumped its epoch. Production only holds batches back.
+            Some(Item::FetchOffset)
+                if self.core.is_idempotent() && self.core.epoch_bump_required() =>
+            {
+                return Ok(false);
+            }
             Some(Item::FetchOffset) => self.fetch_offset(context, output),
             Some(Item::CommitOffset) => {
                 let next = i64::from(self.position.0) + 1;
