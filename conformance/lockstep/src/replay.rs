@@ -34,10 +34,23 @@ pub enum ReplayError {
 /// # Errors
 /// [`ReplayError`] at the first step that cannot be taken or on which the sides differ.
 pub fn replay(trace: &TraceFile) -> Result<usize, ReplayError> {
-    follow(trace, &mut Counters::default())
+    // A trace does not say whether a walk or a search found it, and its divergence may depend on their timestamps.
+    let with = |clocks| follow(trace, clocks, &mut Counters::default());
+    match with(Clocks::Running) {
+        Ok(_) => with(Clocks::Fixed),
+        error => error,
+    }
 }
 
-fn follow(trace: &TraceFile, tally: &mut Counters) -> Result<usize, ReplayError> {
+#[derive(Clone, Copy)]
+enum Clocks {
+    /// They advance with every step, as in a walk.
+    Running,
+    /// Each step has the time that a search gives it.
+    Fixed,
+}
+
+fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usize, ReplayError> {
     let actions = trace.replay()?.actions;
     let lockstep = Lockstep::new(trace.world());
     let differs =
@@ -57,7 +70,10 @@ fn follow(trace: &TraceFile, tally: &mut Counters) -> Result<usize, ReplayError>
     let initial = lockstep.world.initial();
     let started = lockstep.start(tally);
     let (mut state, began) = started.map_err(|found| differs(0, &initial, None, None, &found))?;
-    let mut production = began.production.with_running_clocks(&state);
+    let mut production = match clocks {
+        Clocks::Running => began.production.with_running_clocks(&state),
+        Clocks::Fixed => began.production,
+    };
     let refusals = lockstep.refusals(&state, &production, tally);
     refusals.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
     for (step, action) in (1..).zip(&actions) {
@@ -110,7 +126,7 @@ pub fn out_of_sight(trace: &TraceFile) -> Option<&'static str> {
 /// Whether a client is excluded from the comparison before the trace ends.
 fn leaves_a_client_out(trace: &TraceFile) -> bool {
     let mut tally = Counters::default();
-    let followed = follow(trace, &mut tally).is_ok();
+    let followed = follow(trace, Clocks::Running, &mut tally).is_ok();
     let mut met = tally.exclusions.iter();
     followed
         && met.any(|(exclusion, _)| match exclusion {
