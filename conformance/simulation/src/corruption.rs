@@ -52,7 +52,7 @@ pub(crate) fn corrupt(
         let empty = bounds.positions(|it| it.start == it.end);
         empty.map(|index| format!("topics/{}-{index}", topic.id))
     }));
-    // The snapshot of an empty log cannot be rebuilt. The broker reports the loss of its producers, and continues.
+    // The snapshot of an empty log cannot be rebuilt. Storage's tests show that the broker then does not start.
     let is_last_copy = |path: &str| {
         let dir = path
             .strip_suffix(".snapshot")

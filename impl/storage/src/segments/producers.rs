@@ -78,10 +78,11 @@ impl LogFiles<'_> {
         let mut from = count;
         let mut producers = loop {
             if from == 0 {
-                // An empty log would not be worth more without its folder, and compaction leaves the last batch of each
-                // producer.
-                let is_whole = log.segments.is_empty() || log.start == Offset::ZERO;
-                if is_whole || self.begins_long_ago(log) {
+                // Compaction leaves the last batch of each producer.
+                let is_whole = log.start == Offset::ZERO;
+                // Removing an empty log's snapshot is how an operator gives up its producers.
+                let is_removed = log.segments.is_empty() && error.kind() == io::ErrorKind::NotFound;
+                if is_whole || is_removed || self.begins_long_ago(log) {
                     break ProducerStates::default();
                 }
                 let why = "and there is no earlier snapshot to rebuild it from";

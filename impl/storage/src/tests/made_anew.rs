@@ -206,3 +206,26 @@ fn a_snapshot_is_not_rebuilt_while_deleted_records_may_hold_unexpired_producers(
     let told = told(&storage);
     assert!(told.iter().any(|it| it.starts_with(&last)), "{told:?}");
 }
+
+/// Otherwise a producer's retry would be appended again.
+#[test]
+fn the_corrupt_snapshot_of_an_empty_log_prevents_a_start_until_it_is_removed() {
+    let disk = SimDisk::new(1);
+    let offset = stored(&disk).partitions[&at(0)].log_end_offset;
+    let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
+    let start = Metadata::LogStart { at: at(0), offset };
+    storage.journal.append(Entry::Metadata(start));
+    write(&mut storage).unwrap();
+    storage.background.checkpoint(NOW).unwrap();
+    drop(storage);
+    disk.kill();
+    let snapshot = files(&disk, ".snapshot").pop().unwrap();
+    disk.corrupt(&snapshot, 20);
+    let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
+    assert!(error.contains(&snapshot), "{error}");
+    disk.kill();
+    disk.remove(&snapshot).unwrap();
+    let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
+    assert_eq!(recovered.partitions[&at(0)].log_end_offset, offset);
+    assert!(told(&storage).concat().contains("may create a duplicate"));
+}
