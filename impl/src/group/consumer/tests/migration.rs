@@ -75,7 +75,7 @@ fn a_rejected_classic_join_logs_its_deletion_of_an_empty_group() {
         logged,
         Some((before, setup.host.group.partition().log().end_offset()))
     );
-    setup.hear(effects);
+    setup.record_responses(effects);
     assert_eq!(
         setup.joined(RequestId(1)),
         Some(Err(ErrorCode::UnknownMemberId))
@@ -386,7 +386,7 @@ fn a_failed_append_rolls_back_the_migration() {
             .group
             .consumer_heartbeat(&beat, &begins_with, now);
         let effects = turn.expect("joins").effects;
-        setup.hear(effects);
+        setup.record_responses(effects);
     };
     upgrade(&mut setup);
     setup.step(Input::AppendFailed { from });
@@ -401,7 +401,7 @@ fn a_failed_append_rolls_back_the_migration() {
         .host
         .group
         .consumer_heartbeat(&beating("new", -1), &begins_with, now);
-    setup.hear(turn.expect("leaves").effects);
+    setup.record_responses(turn.expect("leaves").effects);
     let join = old[0].join("a", RequestId(99));
     let waits = setup.host.step(Input::JoinGroup(join));
     assert_eq!(waits, [], "the others are waited for");

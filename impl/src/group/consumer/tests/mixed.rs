@@ -202,7 +202,7 @@ fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, turn: us
                 .host
                 .group
                 .consumer_heartbeat(&beat, &begins_with, now);
-            setup.hear(turn.map_or_else(|_| Vec::new(), |it| it.effects));
+            setup.record_responses(turn.map_or_else(|_| Vec::new(), |it| it.effects));
             setup.step(Input::AppendFailed { from });
         }
     }

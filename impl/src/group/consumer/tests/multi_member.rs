@@ -82,10 +82,10 @@ impl MultiMember {
         let mut effects = self.host.step(input);
         let up_to = self.host.group.partition().log().end_offset();
         effects.extend(self.host.step(Input::Replicated { up_to }));
-        self.hear(effects);
+        self.record_responses(effects);
     }
 
-    pub(super) fn hear(&mut self, effects: Vec<Effect>) {
+    pub(super) fn record_responses(&mut self, effects: Vec<Effect>) {
         for effect in effects {
             if let Effect::Reply { request, answer } = effect {
                 self.answers.insert(request, answer);
@@ -115,7 +115,7 @@ impl MultiMember {
             .host
             .group
             .consumer_heartbeat(beat, &begins_with, now)?;
-        self.hear(turn.effects);
+        self.record_responses(turn.effects);
         self.step(Input::Tick);
         Ok(turn.answer)
     }
