@@ -168,7 +168,7 @@ fn a_script_that_no_client_could_run_is_rejected() {
         ("P: no id, commit offset", "without a transactional ID"),
         ("P: commit offset, fetch offset", "its own pending offset"),
         ("P: fetch offset;group: no", "a group for offsets"),
-        ("P: send p255", "out of range"),
+        ("P: send p255", "a partition that does not exist"),
         (
             "P: id 1;start: id 0 ongoing at 42/5, client 42/6, next producer id 73",
             "a transaction of id 0",
