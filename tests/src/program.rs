@@ -39,28 +39,66 @@ pub fn model_program() -> &'static Path {
     PROGRAM.get_or_init(|| build("fencepost-model"))
 }
 
-fn build(binary: &str) -> PathBuf {
-    let mut build = Command::new(env!("CARGO"));
-    // ring's build script watches these variables of the calling package, so cargo would rebuild it and all its dependants.
+/// Cargo, without the variables that describe this package. Build scripts such as ring's watch them, so cargo would rebuild those
+/// packages and all their dependants, and again for the next command.
+fn cargo() -> Command {
+    let mut cargo = Command::new(env!("CARGO"));
     for (name, _) in std::env::vars_os() {
-        if name
-            .to_str()
-            .is_some_and(|it| it.starts_with("CARGO_PKG_") || it.starts_with("CARGO_MANIFEST_"))
-        {
-            build.env_remove(name);
+        let describes_package = name.to_str().is_some_and(|it| {
+            it.starts_with("CARGO_PKG_") || it.starts_with("CARGO_MANIFEST_") || it == "OUT_DIR"
+        });
+        if describes_package {
+            cargo.env_remove(name);
         }
     }
+    cargo
+}
 
+fn profile_directory() -> PathBuf {
+    let test = std::env::current_exe().expect("a test has a path");
+    let profile = test.ancestors().nth(2);
+    profile
+        .expect("a test lies in target/PROFILE/deps")
+        .to_owned()
+}
+
+fn build(binary: &str) -> PathBuf {
+    let mut build = cargo();
     build.args(["build", "--quiet", "--bin", binary]);
-    let here = std::env::current_exe().expect("a test has a path");
-    let profile = here
-        .ancestors()
-        .nth(2)
-        .expect("a test lies in target/PROFILE/deps");
+    let profile = profile_directory();
     if profile.ends_with("release") {
         build.arg("--release");
     }
     let built = build.current_dir(root()).status().expect("cargo runs");
     assert!(built.success(), "the program does not build");
     profile.join(binary)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{env, fs};
+
+    use super::{cargo, profile_directory};
+
+    #[test]
+    fn no_build_script_sees_a_watched_variable_of_this_package() {
+        let scripts = fs::read_dir(profile_directory().join("build")).unwrap();
+        let outputs: String = scripts
+            .filter_map(|it| fs::read_to_string(it.unwrap().path().join("output")).ok())
+            .collect();
+        let names_package = |value: String| {
+            value.contains(env!("CARGO_PKG_NAME")) || value == env!("CARGO_MANIFEST_DIR")
+        };
+        let watched: Vec<_> = outputs
+            .lines()
+            .filter_map(|line| Some(line.split_once("rerun-if-env-changed=")?.1))
+            .filter(|name| env::var(name).is_ok_and(names_package))
+            .collect();
+        assert!(!watched.is_empty(), "ring watches CARGO_PKG_NAME");
+        let cargo = cargo();
+        for name in watched {
+            let is_removed = cargo.get_envs().any(|it| it == (name.as_ref(), None));
+            assert!(is_removed, "{name} would rebuild the workspace");
+        }
+    }
 }
