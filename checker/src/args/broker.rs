@@ -17,6 +17,9 @@ pub(crate) struct Serve {
     /// Run a replicated cluster of this many nodes in one process, on consecutive ports, for trying and testing.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=9))]
     pub nodes: u16,
+    /// Run this many shards in one process, each with --nodes brokers, so that transactions cross brokers.
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=16), conflicts_with = "in_memory")]
+    pub shards: u16,
     /// Read settings from a Java properties file, such as Kafka's server.properties.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,

@@ -94,6 +94,15 @@ pub(crate) struct ClusterInit {
     /// Do not found a cluster, but wait for `cluster add`. Only this node's entry in --voters is used.
     #[arg(long)]
     pub join: bool,
+    /// This node's shard, whose founders --voters lists. Shard 0 is the controller.
+    #[arg(long, value_name = "S", default_value_t = 0)]
+    pub shard: u16,
+    /// On the founders of shard 0: spread the coordinators over this many shards. Shards that are added later get none.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    pub shards: u16,
+    /// On the other shards: the voters of shard 0.
+    #[arg(long, value_name = "ID@HOST:PORT,...", value_parser = parse_members, requires = "shard")]
+    pub controllers: Option<BTreeMap<i32, String>>,
 }
 
 /// `fencepost cluster recover`.

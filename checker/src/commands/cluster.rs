@@ -72,12 +72,17 @@ fn open(directory: &Path) -> Result<Arc<dyn Disk>, Failure> {
 }
 
 pub(super) fn init(args: &ClusterInit) -> Result<fencepost_cluster::Identity, Failure> {
-    fencepost_cluster::init(
+    fencepost_cluster::init_shard(
         &open(&args.data_dir)?,
         &args.cluster_id,
         args.node_id,
         &args.voters,
         args.join,
+        fencepost_cluster::Sharding {
+            shard: args.shard,
+            shards: args.shards,
+            controllers: args.controllers.clone().unwrap_or_default(),
+        },
     )
     .map_err(|error| Failure::Usage(error.to_string()))
 }
@@ -85,9 +90,13 @@ pub(super) fn init(args: &ClusterInit) -> Result<fencepost_cluster::Identity, Fa
 fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
     let identity = init(args)?;
     let (node, address) = (identity.id.node, &identity.address);
+    let shard = match args.shard {
+        0 => String::new(),
+        shard => format!(" --shard {shard}"),
+    };
     let next = match args.join {
         true => format!(
-            "Start it with `fencepost serve`, then run `fencepost cluster add {node}@{address}`."
+            "Start it with `fencepost serve`, then run `fencepost cluster add {node}@{address}{shard}`."
         ),
         false => {
             "The cluster forms once every voter has been started with `fencepost serve`.".to_owned()
@@ -135,13 +144,15 @@ fn report_identity(
         Some(mut fields) => {
             fields["cluster_id"] = json!(cluster);
             fields["node_id"] = json!(node);
+            fields["shard"] = json!(identity.sharding.shard);
             fields["directory_id"] = json!(identity.id.directory.to_string());
             fields["peer_address"] = json!(address);
             print_json(true, &fields)?;
         }
         None => print_text(&format!(
-            "{} is node {node} of cluster {cluster}. {next}\n",
-            directory.display()
+            "{} is node {node} of cluster {cluster}, in shard {}. {next}\n",
+            directory.display(),
+            identity.sharding.shard
         ))?,
     }
     Ok(Exit::AsExpected)

@@ -61,8 +61,12 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
         warn!(%address, "other machines can read the metrics, which include topic names");
     }
     open_files::allow_many();
-    if let Some(root) = settings.data_dir.as_ref().filter(|_| args.nodes > 1) {
-        return local_cluster::run(&settings, root, args.nodes, args.orders);
+    if let Some(root) = settings
+        .data_dir
+        .as_ref()
+        .filter(|_| args.shards * args.nodes > 1)
+    {
+        return local_cluster::run(&settings, root, args.shards, args.nodes, args.orders);
     }
     let broker = Broker::start(&settings).map_err(|error| match error {
         BrokerError::Io(_) | BrokerError::Open(_) | BrokerError::Start(_) => {
@@ -115,7 +119,7 @@ fn settings(args: &Serve) -> Result<Settings, Failure> {
     let file = file.transpose()?;
     // The settings name the data directory, which determines whether they may enable replication.
     let (mut settings, mut errors) = apply(args, file.as_ref(), Settings::for_cluster());
-    if args.nodes == 1 && !Broker::will_be_cluster_member(&settings) {
+    if args.shards * args.nodes == 1 && !Broker::will_be_cluster_member(&settings) {
         (settings, errors) = apply(args, file.as_ref(), Settings::default());
     }
     if !errors.is_empty() {

@@ -104,15 +104,26 @@ impl Broker {
         founding::will_be_member(settings)
     }
 
-    /// Whether the broker knows a leader and sees every voter online. It blocks, so do not call it from an async task.
+    /// Whether the broker knows every shard's leader and sees every voter online. It blocks, so do not call it from an async task.
     #[must_use]
     pub fn is_in_service(&self) -> bool {
         self.server
             .measure()
             .map(|it| it.topology)
             .is_some_and(|it| {
-                it.leader.is_some() && it.replicas().into_iter().all(|id| it.is_online(id))
+                let is_up = |shard| {
+                    it.leader_of(shard).is_some()
+                        && it.replicas_of(shard).into_iter().all(|id| it.is_online(id))
+                };
+                it.shards().chain(0..it.sharding.shards).all(is_up)
             })
+    }
+
+    /// The shard of a running broker. It blocks, like [`Self::is_in_service`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shard(&self) -> Option<u16> {
+        self.server.measure().map(|it| it.topology.shard())
     }
 
     /// The bound address of the client listener with this name.

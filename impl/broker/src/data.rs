@@ -155,6 +155,9 @@ impl ClusterMember {
             fencepost_cluster::open(disk, options(settings), settings.storage_defaults(), engine)?;
         configure(store.background(), settings);
         let voters = replica.voters()?;
+        if let Ok(controllers) = fencepost_cluster::parse_members(&settings.cluster.controllers) {
+            replica.identity.sharding.controllers = controllers;
+        }
         let identity = &replica.identity;
         settings
             .cluster
@@ -167,6 +170,7 @@ impl ClusterMember {
         info!(
             cluster = identity.cluster,
             node = identity.id.node,
+            shard = identity.sharding.shard,
             address,
             "listening for peers"
         );

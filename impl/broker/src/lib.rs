@@ -11,6 +11,7 @@
 //! | [`protocol`] | framing, schemas and size limits |
 //! | `api` | one handler for each Kafka API |
 //! | `state` | the node's parts, and the routing of effects between the state machines |
+//! | `shards` | the leader's work for other shards: markers, verifications and metadata |
 //! | `commit` | holds each response until its journal position is committed |
 //! | `cluster` | on a cluster member, runs the node while it leads and redirects clients otherwise |
 
@@ -29,6 +30,7 @@ pub mod protocol;
 mod security;
 pub mod server;
 pub mod settings;
+mod shards;
 mod state;
 pub mod testing;
 

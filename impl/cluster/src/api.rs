@@ -10,6 +10,7 @@ use thiserror::Error;
 use uuid::Uuid;
 
 use crate::identity::ReplicaId;
+use crate::sharding::ShardId;
 
 /// Timeouts and size limits. None of them affects safety.
 #[derive(Clone, Copy, Debug)]
@@ -77,6 +78,15 @@ pub enum Input {
         /// The broker's message.
         payload: Bytes,
     },
+    /// Delivers [`Event::FromShard`] to a member of another shard, without retries.
+    SendToShard {
+        /// Its peer address.
+        address: String,
+        /// The connection to use.
+        lane: Lane,
+        /// The broker's message.
+        payload: Bytes,
+    },
     /// An operator's command. [`Event::Completed`] returns its result under the same number.
     Command(u64, Command),
     /// Writes and fsyncs the journal. It is due when [`crate::Engine::needs_flush`].
@@ -112,6 +122,10 @@ pub enum Lane {
     Data,
     /// Snapshot chunks.
     Snapshot,
+    /// Heartbeats, markers and verifications between shards.
+    Shard,
+    /// Metadata and forwarded client requests between shards.
+    ShardBulk,
 }
 
 /// An operation on the replica's segments, which may block.
@@ -147,8 +161,23 @@ pub enum Event {
     Status(Status),
     /// A broker's message from the member with this node ID.
     Received(i32, Bytes),
+    /// A broker's message from another shard of a cluster with the same ID.
+    FromShard(ShardSender, Bytes),
     /// The result of [`Input::Command`].
     Completed(u64, Result<(), CommandError>),
+}
+
+/// A member of another shard.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShardSender {
+    /// Its shard.
+    pub shard: ShardId,
+    /// As [`Status::lineage`].
+    pub lineage: Uuid,
+    /// Its node ID.
+    pub node: i32,
+    /// Its peer address.
+    pub address: String,
 }
 
 /// One member's view of the cluster.
@@ -167,6 +196,8 @@ pub struct Status {
     pub is_in_sync: bool,
     /// Voters and learners, by ID.
     pub replicas: Vec<ReplicaStatus>,
+    /// Identifies the Raft group once it is founded. A recovery starts a new lineage.
+    pub lineage: Option<Uuid>,
 }
 
 /// A voter or a learner.
@@ -185,6 +216,8 @@ pub struct ReplicaStatus {
     pub is_reachable: bool,
     /// The time since its last response to this node.
     pub silent_for: Option<Duration>,
+    /// Whether it is known to run a release that can apply the metadata records of shards.
+    pub supports_shards: bool,
 }
 
 /// An operation on the leader.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf, BufMut, Bytes};
 use fencepost_storage::replica::EncodedGroup;
-use fencepost_storage::{FormatError, Position};
+use fencepost_storage::{FormatError, PartitionId, Position};
 use openraft::{BasicNode, EntryPayload};
 use uuid::Uuid;
 
@@ -91,8 +91,9 @@ macro_rules! integers {
     )*};
 }
 
-integers!(u8, u16, i32, u32, u64, u128);
+integers!(u8, i16, u16, i32, u32, i64, u64, u128);
 wire!(struct Position { 0 });
+wire!(struct PartitionId { topic, partition });
 wire!(struct ReplicaId { node, directory });
 wire!(struct EncodedGroup { previous, last, bytes });
 wire!(struct Base { last, membership, position, generation });

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use crate::api::Config;
 use crate::identity::{Identity, ReplicaId};
 use crate::log::{HardState, Log, Record};
+use crate::sharding::{CONTROLLER, Sharding};
 use crate::types::{Base, LogId, Membership, StoredMembership, Vote};
 
 /// An opened directory, from which [`crate::Engine::new`] starts. Unlike the engine, it can move between threads.
@@ -46,6 +47,19 @@ pub fn init(
     voters: &BTreeMap<i32, String>,
     joins: bool,
 ) -> io::Result<Identity> {
+    init_shard(disk, cluster, node, voters, joins, Sharding::default())
+}
+
+/// As [`init`], for a member of any shard. `voters` are those of its shard.
+pub fn init_shard(
+    disk: &Arc<dyn Disk>,
+    cluster: &str,
+    node: i32,
+    voters: &BTreeMap<i32, String>,
+    joins: bool,
+    sharding: Sharding,
+) -> io::Result<Identity> {
+    sharding.check(voters).map_err(io::Error::other)?;
     if !(1..=255).contains(&cluster.len())
         || cluster.contains(|it: char| it.is_control() || it.is_whitespace())
     {
@@ -70,6 +84,7 @@ pub fn init(
         } else {
             voters.clone()
         },
+        sharding,
     };
     let first_record = |inherited| Ok(Record::State(first_state(&identity, inherited)?).to_bytes());
     replica::convert(disk, Options::default(), &identity.text(), first_record)
@@ -83,6 +98,12 @@ fn first_state(
 ) -> io::Result<HardState> {
     if position == Position(0) {
         return Ok(HardState::default());
+    }
+    if identity.sharding.shard != CONTROLLER || identity.sharding.shards > 1 {
+        return Err(io::Error::other(
+            "the directory holds a single node's data. To keep it, initialise it without --shard and --shards, then add shards on \
+             empty directories",
+        ));
     }
     if identity.founders.len() != 1 {
         return Err(io::Error::other(

@@ -108,6 +108,11 @@ impl Engine {
             // The receiver ends only with Raft, which the reporter notices.
             Input::Propose { term, group } => _ = self.proposals.send((term, group)),
             Input::Send { to, payload } => self.send(to, &payload),
+            Input::SendToShard {
+                address,
+                lane,
+                payload,
+            } => _ = self.rpc.send(None, &address, lane, Body::Shard(payload)),
             Input::Command(number, command) => {
                 let (admin, host) = (self.admin.clone(), self.rpc.host.clone());
                 spawn(

@@ -1,12 +1,14 @@
 //! A member's identity: the contents of the file `member`.
 //!
-//! It has one `KEY=VALUE` line for each of `cluster.id`, `node.id`, `directory.id`, `address` and `founders`, in that order. The last line,
-//! `checksum`, is the CRC-32C of the others in hexadecimal.
+//! It has one `KEY=VALUE` line for each of `cluster.id`, `node.id`, `directory.id`, `address` and `founders`, in that order. With
+//! shard settings, `shard`, `shards` and `controllers` follow. The last line, `checksum`, is the CRC-32C of the others in hexadecimal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use uuid::Uuid;
+
+use crate::sharding::Sharding;
 
 /// A Raft node ID. As in KIP-853 it includes a random directory ID, so a node that lost its disk returns as a new member and
 /// cannot vote with an empty log.
@@ -36,15 +38,17 @@ pub struct Identity {
     pub address: String,
     /// The peer addresses of the founding voters. Empty for a node that joins an existing cluster.
     pub founders: BTreeMap<i32, String>,
+    /// Its shard.
+    pub sharding: Sharding,
 }
 
 impl Identity {
+    /// What all founders must agree on.
     pub(crate) fn founders_text(&self) -> String {
-        let founders = self
-            .founders
-            .iter()
-            .map(|(id, address)| format!("{id}@{address}"));
-        founders.collect::<Vec<_>>().join(",")
+        match self.sharding.shards {
+            1 => members_text(&self.founders),
+            shards => format!("{} --shards {shards}", members_text(&self.founders)),
+        }
     }
 
     pub(crate) fn text(&self) -> String {
@@ -54,12 +58,23 @@ impl Identity {
             address,
             ..
         } = self;
-        let body = format!(
+        let mut body = format!(
             "cluster.id={cluster}\nnode.id={}\ndirectory.id={}\naddress={address}\nfounders={}\n",
             id.node,
             id.directory,
-            self.founders_text()
+            members_text(&self.founders)
         );
+        if self.sharding != Sharding::default() {
+            let Sharding {
+                shard,
+                shards,
+                controllers,
+            } = &self.sharding;
+            body += &format!(
+                "shard={shard}\nshards={shards}\ncontrollers={}\n",
+                members_text(controllers)
+            );
+        }
         format!("{body}checksum={:08x}\n", crc32c::crc32c(body.as_bytes()))
     }
 
@@ -76,9 +91,24 @@ impl Identity {
             },
             address: values.next()?.to_owned(),
             founders: parse_members(values.next()?).unwrap_or_default(),
+            sharding: match values.collect::<Vec<_>>()[..] {
+                [shard, shards, controllers, _checksum] => Sharding {
+                    shard: shard.parse().ok()?,
+                    shards: shards.parse().ok()?,
+                    controllers: parse_members(controllers).unwrap_or_default(),
+                },
+                _ => Sharding::default(),
+            },
         };
         (identity.text() == text).then_some(identity)
     }
+}
+
+fn members_text(members: &BTreeMap<i32, String>) -> String {
+    let members = members
+        .iter()
+        .map(|(id, address)| format!("{id}@{address}"));
+    members.collect::<Vec<_>>().join(",")
 }
 
 /// Parses `ID@HOST:PORT`.
@@ -139,6 +169,15 @@ mod tests {
 
     #[test]
     fn any_change_to_the_member_file_is_detected() {
+        assert_changes_are_detected(Sharding::default());
+        assert_changes_are_detected(Sharding {
+            shard: 2,
+            shards: 1,
+            controllers: parse_members("7@a:1").unwrap(),
+        });
+    }
+
+    fn assert_changes_are_detected(sharding: Sharding) {
         let identity = Identity {
             cluster: "a=b".to_owned(),
             id: ReplicaId {
@@ -147,6 +186,7 @@ mod tests {
             },
             address: "[::1]:2".to_owned(),
             founders: parse_members("0@one.example:1, 2@[::1]:2").unwrap(),
+            sharding,
         };
         let text = identity.text();
         assert_eq!(Identity::parse(&text), Some(identity));

@@ -7,7 +7,7 @@ use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest};
 use openraft_rt::{Instant as _, WatchReceiver};
 use tokio::sync::Mutex;
 
-use crate::api::{Event, Lane};
+use crate::api::{Event, Lane, ShardSender};
 use crate::discard::Discarder;
 use crate::identity::ReplicaId;
 use crate::log_store::LogStore;
@@ -41,7 +41,13 @@ impl Inbound {
         let unsealed = Message::unseal(bytes).map_err(|it| it.to_string());
         let admitted = unsealed
             .and_then(|(message, version, health)| Ok((self.admit(message)?, version, health)));
-        let (Message { from, body, .. }, version, health) = match admitted {
+        let (
+            Message {
+                group, from, body, ..
+            },
+            version,
+            health,
+        ) = match admitted {
             Ok(admitted) => admitted,
             Err(reason) => {
                 return self
@@ -67,6 +73,17 @@ impl Inbound {
                     self.rpc.host.emit(Event::Received(from.id.node, payload));
                 }
             }
+            Body::Shard(payload) => {
+                if let Some((shard, lineage)) = group.try_into().ok().zip(from.lineage) {
+                    let sender = ShardSender {
+                        shard,
+                        lineage,
+                        node: from.id.node,
+                        address: from.address,
+                    };
+                    self.rpc.host.emit(Event::FromShard(sender, payload));
+                }
+            }
             Body::Request(id, request) => {
                 let this = self.clone();
                 spawn(async move {
@@ -86,10 +103,20 @@ impl Inbound {
     /// Admits only messages of this cluster for this data directory. A new node joins the first cluster that addresses it.
     fn admit(&self, message: Message) -> Result<Message, String> {
         let (identity, from) = (&self.rpc.host.identity, &message.from);
+        let (shard, is_between_shards) = (
+            identity.sharding.shard,
+            matches!(message.body, Body::Shard(_)),
+        );
+        if is_between_shards == (message.group == u32::from(shard)) {
+            return Err(format!(
+                "node {} at {:?} is in shard {}, and is mistaken about the shard of this node, which is {shard}",
+                from.id.node, from.address, message.group
+            ));
+        }
         if message.to.is_none() && matches!(message.body, Body::Request(_, Request::Probe)) {
             return Ok(message);
         }
-        if message.to != Some(identity.id) {
+        if message.to != Some(identity.id) && !is_between_shards {
             return Err(format!(
                 "node {} at {:?} addresses another data directory of this node. Either that node runs on an old directory, or \
                  this one replaces a lost one and needs `fencepost cluster add {}@{}`",
@@ -105,6 +132,10 @@ impl Inbound {
                 "{:?} belongs to another cluster, with ID {:?}",
                 from.address, from.cluster
             ));
+        }
+        // The broker compares the lineage with its registry of shards.
+        if is_between_shards {
+            return Ok(message);
         }
         if lineage.is_some_and(|it| Some(it) != from.lineage) {
             return Err(format!(

@@ -1,6 +1,6 @@
 //! Replication of the broker's journal with [openraft](https://docs.rs/openraft).
 //!
-//! One Raft group replicates the whole journal. [`Engine::step`] takes an input and the time and returns outputs. It has no
+//! One Raft group replicates the journal of a shard. [`Engine::step`] takes an input and the time and returns outputs. It has no
 //! socket, thread or clock, so the server and the simulator run the same code, and a seed repeats a run exactly.
 //!
 //! | module | job |
@@ -34,6 +34,7 @@ mod recovery;
 mod retention;
 mod rpc;
 mod runtime;
+mod sharding;
 mod snapshot;
 mod state_machine;
 mod status;
@@ -43,10 +44,14 @@ mod types;
 mod versions;
 
 pub use api::{
-    Command, CommandError, Config, Event, Input, Lane, Output, ReplicaStatus, Status, Task,
+    Command, CommandError, Config, Event, Input, Lane, Output, ReplicaStatus, ShardSender, Status,
+    Task,
 };
 pub use codec::Wire;
-pub use directory::{Replica, init, open};
+pub use directory::{Replica, init, init_shard, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
 pub use recovery::{DATA_LOSS_MARKER, LastEntry, inspect, recover};
+pub use sharding::{
+    CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, shard_of_producer,
+};

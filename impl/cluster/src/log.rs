@@ -20,7 +20,6 @@ use openraft::{EntryPayload, LogIdOptionExt};
 use uuid::Uuid;
 
 use crate::codec::Wire;
-use crate::message::GROUP;
 use crate::types::{Base, Entry, LogId, Membership, Vote, entry_bytes};
 use crate::wire;
 
@@ -49,6 +48,9 @@ wire!(enum Record {
     1 => Entry(entry),
     2 => Truncate(from),
 });
+
+/// Precedes each record. A directory holds one Raft group, whose shard is in the file `member`.
+const GROUP: u32 = 0;
 
 impl Record {
     pub(crate) fn to_bytes(&self) -> Bytes {

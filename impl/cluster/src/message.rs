@@ -1,6 +1,6 @@
 //! Messages between members.
 //!
-//! A sealed message is a CRC-32C of the rest (`u32`), the protocol version (`u8`), the Raft group (`u32`), the [`Message`], and from
+//! A sealed message is a CRC-32C of the rest (`u32`), the protocol version (`u8`), the [`Message`], and from
 //! version 1 the sender's [`Health`]. The `wire!` declarations below give the order of the fields.
 
 use bytes::{Buf, Bytes};
@@ -13,13 +13,12 @@ use crate::identity::ReplicaId;
 use crate::types::{Base, LogId, Types, Vote};
 use crate::{versions, wire};
 
-/// Reserved for sharding. There is one Raft group.
-pub(crate) const GROUP: u32 = 0;
-
 #[derive(Debug)]
 pub(crate) struct Message {
+    /// The sender's shard.
+    pub(crate) group: u32,
     pub(crate) from: Sender,
-    /// `None` in a probe whose sender does not know the receiver's directory ID yet.
+    /// `None` between shards, and in a probe whose sender does not know the receiver's directory ID yet.
     pub(crate) to: Option<ReplicaId>,
     pub(crate) body: Body,
 }
@@ -46,6 +45,8 @@ pub(crate) enum Body {
     Broker(Bytes),
     /// The newest protocol version that the sender reads.
     Offer(u8),
+    /// From the broker of another shard's member.
+    Shard(Bytes),
 }
 
 #[derive(Debug)]
@@ -80,7 +81,7 @@ pub(crate) enum Response {
     SnapshotEnded(Vote),
 }
 
-wire!(struct Message { from, to, body });
+wire!(struct Message { group, from, to, body });
 wire!(struct Sender { cluster, lineage, id, address });
 wire!(struct Health { is_low_on_space });
 wire!(struct Chunk { vote, base, transfer, sequence, bytes });
@@ -98,6 +99,7 @@ wire!(enum Body {
     1 => Response(id, response),
     2 => Broker(payload),
     3 => Offer(version),
+    4 => Shard(payload),
 });
 wire!(enum Request {
     0 => Probe,
@@ -119,7 +121,7 @@ wire!(enum Response {
 impl Message {
     pub(crate) fn seal(&self, version: u8, health: Health) -> Bytes {
         let mut out = vec![0; 4];
-        (version, GROUP).put(&mut out);
+        version.put(&mut out);
         self.put(&mut out);
         if version > 0 {
             health.put(&mut out);
@@ -135,13 +137,13 @@ impl Message {
             return Err(FormatError::Field("checksum"));
         }
         match Wire::take(&mut bytes)? {
-            (0, GROUP) => Ok((Self::decode(bytes)?, 0, None)),
-            (version @ 1..=versions::NEWEST, GROUP) => Ok((
+            0 => Ok((Self::decode(bytes)?, 0, None)),
+            version @ 1..=versions::NEWEST => Ok((
                 Self::take(&mut bytes)?,
                 version,
                 Some(Health::take(&mut bytes)?),
             )),
-            (version, _) => Err(FormatError::Unknown { kind: 0, version }),
+            version => Err(FormatError::Unknown { kind: 0, version }),
         }
     }
 }
@@ -180,6 +182,7 @@ mod tests {
             entries: entries.collect(),
         };
         Message {
+            group: 0,
             from: Sender {
                 cluster: "c".to_owned(),
                 lineage: None,

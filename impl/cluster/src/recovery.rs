@@ -13,12 +13,11 @@ use uuid::Uuid;
 use crate::directory::{describe, read_identity};
 use crate::identity::Identity;
 use crate::log::Log;
+use crate::sharding::producer_id_after_recovery;
 use crate::types::{Entry, LogId, Membership, Vote};
 
 /// The lost members may have held later terms, and clients ignore metadata with an older leader epoch than they have seen.
 const TERM_GAP: u64 = 1000;
-/// They may also have issued producer IDs. The next one is the Unix time in seconds, shifted left by this many bits.
-const PRODUCER_ID_SHIFT: u32 = 20;
 
 /// The name of a topic that asks the next leader to fence all producers and delete it. No client can create or see it.
 pub const DATA_LOSS_MARKER: &str = "#data-loss";
@@ -93,7 +92,8 @@ pub fn recover(
         .duration_since(UNIX_EPOCH)
         .map_err(io::Error::other)?
         .as_secs();
-    let producer_ids = Metadata::NextProducerId((seconds << PRODUCER_ID_SHIFT).cast_signed());
+    let producer_ids =
+        Metadata::NextProducerId(producer_id_after_recovery(identity.sharding.shard, seconds));
     let membership = Membership::new(
         vec![[id].into()],
         BTreeMap::from([(id, BasicNode::new(&identity.address))]),

@@ -99,6 +99,7 @@ impl Rpc {
     ) -> usize {
         let version = to.map_or(0, |it| self.versions.borrow().towards(it));
         let message = Message {
+            group: self.host.identity.sharding.shard.into(),
             from: self.sender(),
             to,
             body,
@@ -130,6 +131,10 @@ impl Rpc {
                 Body::Offer(versions::NEWEST),
             );
         }
+    }
+
+    pub(crate) fn supports_shards(&self, id: ReplicaId) -> bool {
+        id == self.host.identity.id || self.versions.borrow().towards(id) >= versions::SHARDS
     }
 
     /// `None` for a member whose version does not report it.

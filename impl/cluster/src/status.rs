@@ -149,6 +149,7 @@ impl Reporter {
             replicated: replicated(&metrics, *id),
             is_reachable: self.rpc.is_reachable(*id),
             silent_for: self.rpc.silent_for(*id),
+            supports_shards: self.rpc.supports_shards(*id),
         });
         host.emit(Event::Status(Status {
             term: summary.term,
@@ -157,6 +158,7 @@ impl Reporter {
             has_caught_up: summary.has_caught_up,
             is_in_sync: summary.is_in_sync,
             replicas: replicas.collect(),
+            lineage: self.rpc.sender().lineage,
         }));
     }
 

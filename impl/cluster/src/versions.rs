@@ -6,13 +6,15 @@
 //! | version | addition |
 //! |---|---|
 //! | 1 | each message ends with the sender's [`Health`](crate::message::Health), and bytes after that are ignored |
+//! | 2 | messages between shards; the member can apply the metadata records of shards |
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::identity::ReplicaId;
 
-pub(crate) const NEWEST: u8 = 1;
+pub(crate) const NEWEST: u8 = 2;
+pub(crate) const SHARDS: u8 = 2;
 /// A release without negotiation logs each offer as an unknown message, so offers become rare.
 const OFFER_INTERVALS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(3600)];
 

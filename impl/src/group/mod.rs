@@ -168,6 +168,12 @@ impl GroupCoordinator {
         self.partition.set_protocol_fixes(enabled);
     }
 
+    /// As [`Partition::set_ordered_verifications`], for TxnOffsetCommit.
+    #[doc(hidden)]
+    pub fn set_ordered_verifications(&mut self, are_ordered: bool) {
+        self.partition.set_ordered_verifications(are_ordered);
+    }
+
     /// Applies one event and returns the outputs to carry out, in order. `now` need not be monotonic.
     pub fn handle(&mut self, event: Event, now: Timestamp) -> Vec<Output> {
         let group = event.group().cloned();

@@ -90,6 +90,7 @@ pub enum Role {
 pub struct Partition {
     config: PartitionConfig,
     protocol_fixes: bool,
+    ordered_verifications: bool,
     role: Role,
     log: Log,
     high_watermark: Offset,
@@ -111,6 +112,7 @@ impl Partition {
         Self {
             config,
             protocol_fixes: false,
+            ordered_verifications: false,
             role: Role::Follower(None),
             log: Log::default(),
             high_watermark: Offset::ZERO,
@@ -128,6 +130,13 @@ impl Partition {
     /// earlier transaction cannot invalidate its verification.
     pub fn set_protocol_fixes(&mut self, enabled: bool) {
         self.protocol_fixes = enabled;
+    }
+
+    /// The caller guarantees that no successful verification arrives after a later marker, which replaces the verification guard.
+    /// A resent marker then cannot fail the next transaction's first batch.
+    #[doc(hidden)]
+    pub fn set_ordered_verifications(&mut self, are_ordered: bool) {
+        self.ordered_verifications = are_ordered;
     }
 
     /// Changes the settings for later events.

@@ -1,4 +1,4 @@
-//! `fencepost serve --nodes N`: a cluster in one process, with its members in `node-1`, `node-2` and so on.
+//! `fencepost serve --shards S --nodes N`: a cluster in one process, with its members in `node-1`, `node-2` and so on.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -21,15 +21,26 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) fn run(
     settings: &Settings,
     root: &Path,
-    nodes: u16,
+    shards: u16,
+    per_shard: u16,
     reads_orders: bool,
 ) -> Result<Exit, Failure> {
-    init(root, nodes)?;
+    init(root, shards, per_shard)?;
+    let nodes = shards * per_shard;
     let start = |index| {
         Broker::start(&member(settings, root, index)?)
             .map_err(|error| Failure::Usage(error.to_string()))
     };
     let brokers = (0..nodes).map(start).collect::<Result<Vec<_>, _>>()?;
+    if let Some((index, _)) = (0..)
+        .zip(&brokers)
+        .find(|(index, it)| it.shard().is_some_and(|shard| shard != index / per_shard))
+    {
+        return Err(Failure::Usage(format!(
+            "{} was created with other values of --shards and --nodes",
+            directory(root, index).display()
+        )));
+    }
     let internal = |error: std::io::Error| Failure::Internal(error.to_string());
     let began = Instant::now();
     while !brokers.iter().all(Broker::is_in_service) {
@@ -78,11 +89,11 @@ fn directory(root: &Path, index: u16) -> PathBuf {
     root.join(format!("node-{}", index + 1))
 }
 
-fn init(root: &Path, nodes: u16) -> Result<(), Failure> {
-    let shown = root.display();
+fn init(root: &Path, shards: u16, per_shard: u16) -> Result<(), Failure> {
+    let (shown, nodes) = (root.display(), shards * per_shard);
     if root.join("format").exists() {
         return Err(Failure::Usage(format!(
-            "{shown} is one broker's data directory; --nodes needs a directory of its own"
+            "{shown} is one broker's data directory; a cluster needs a directory of its own"
         )));
     }
     match (0..=nodes)
@@ -106,13 +117,25 @@ fn init(root: &Path, nodes: u16) -> Result<(), Failure> {
     let voters: BTreeMap<_, _> = (1..=i32::from(nodes))
         .zip(free.map(|port| format!("127.0.0.1:{port}")))
         .collect();
+    let of_shard = |shard: u16| {
+        voters
+            .clone()
+            .into_iter()
+            .skip((shard * per_shard).into())
+            .take(per_shard.into())
+            .collect()
+    };
     for index in 0..nodes {
+        let shard = index / per_shard;
         cluster::init(&ClusterInit {
             data_dir: directory(root, index),
             cluster_id: "local".to_owned(),
             node_id: i32::from(index) + 1,
-            voters: voters.clone(),
+            voters: of_shard(shard),
             join: false,
+            shard,
+            shards,
+            controllers: (shard > 0).then(|| of_shard(0)),
         })?;
     }
     Ok(())

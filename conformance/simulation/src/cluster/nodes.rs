@@ -452,7 +452,9 @@ impl Nodes {
             }
             engine::Event::Deposed => Some(Trigger::Deposed),
             engine::Event::Status(status) => self.observe_status(node, status),
-            engine::Event::Applied(_) | engine::Event::Received(..) => None,
+            engine::Event::Applied(_)
+            | engine::Event::Received(..)
+            | engine::Event::FromShard(..) => None,
         }
     }
 

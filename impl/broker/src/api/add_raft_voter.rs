@@ -9,17 +9,22 @@ use super::context::{Handled, RequestContext};
 use super::convert::error_fields;
 use super::quorum;
 use crate::state::controller::Controller;
+use crate::state::topology::Topology;
 
 /// Below the time that a follower waits for a forwarded request.
 const MAX_TIMEOUT_MS: i32 = 20_000;
 
-pub(super) fn handle(mut cx: RequestContext<'_>, controller: &mut Controller) -> Handled {
+pub(super) fn handle(
+    mut cx: RequestContext<'_>,
+    controller: &mut Controller,
+    topology: &Topology,
+) -> Handled {
     let request: AddRaftVoterRequest = cx.decode()?;
     quorum::submit(
         &mut cx,
         controller,
         request.cluster_id.as_deref(),
-        command(&request),
+        command(&request, topology),
     );
     cx.respond_to_one(|outcome| {
         let (code, message) = error_fields(&quorum::result(outcome));
@@ -29,7 +34,20 @@ pub(super) fn handle(mut cx: RequestContext<'_>, controller: &mut Controller) ->
     })
 }
 
-fn command(request: &AddRaftVoterRequest) -> Result<Command, String> {
+fn command(request: &AddRaftVoterRequest, topology: &Topology) -> Result<Command, String> {
+    let shard = quorum::shard_to_join(request, topology);
+    if shard != topology.shard() {
+        return Err(format!("there is no shard {shard}"));
+    }
+    if let Some(other) = topology
+        .shard_of_node(request.voter_id)
+        .filter(|it| *it != shard)
+    {
+        return Err(format!(
+            "node ID {} is in use in shard {other}",
+            request.voter_id
+        ));
+    }
     let listener = request
         .listeners
         .first()

@@ -1,5 +1,5 @@
-//! AlterPartitionReassignments (KIP-455). Every voter holds every partition, so any assignment that CreateTopics accepts
-//! succeeds and changes nothing.
+//! AlterPartitionReassignments (KIP-455). Every voter holds every partition of its shard, so an assignment within that shard
+//! succeeds and changes nothing. A partition cannot move to another shard.
 
 use fencepost::types::TopicPartition;
 use kafka_protocol::ResponseError;
@@ -16,7 +16,7 @@ use crate::state::replicas::Replicas;
 use crate::state::topology::Topology;
 
 pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Topology) -> Handled {
-    let is_valid = topology.assignment_test();
+    let shard_of = topology.assigned_shard();
     let request: AlterPartitionReassignmentsRequest = cx.decode()?;
     let denied = cx
         .access
@@ -30,11 +30,12 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Top
                 topic: name.clone(),
                 partition: it.partition_index,
             };
+            let shard = replicas.topics.other_shard(&at).unwrap_or(topology.shard());
             let code = match (replicas.get(&at), it.replicas.as_deref()) {
                 (None, _) => ResponseError::UnknownTopicOrPartition.code(),
                 // Null cancels a reassignment.
                 (Some(_), None) => ResponseError::NoReassignmentInProgress.code(),
-                (Some(_), Some(brokers)) if is_valid(brokers) => 0,
+                (Some(_), Some(brokers)) if shard_of(brokers) == Some(shard) => 0,
                 (Some(_), Some(_)) => ResponseError::InvalidReplicaAssignment.code(),
             };
             ReassignablePartitionResponse::default()

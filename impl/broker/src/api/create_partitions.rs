@@ -66,11 +66,16 @@ fn grow(
     }
     let current = admin.user_topic(&topic.name)?.partition_count();
     admin.check_count(current, topic.count)?;
+    let mut assigned = None;
     if let Some(assignments) = &topic.assignments {
         let added = topic.count.abs_diff(current) as usize;
         let topology = &admin.config.topology;
-        let is_valid = topology.assignment_test();
-        if assignments.len() != added || assignments.iter().any(|it| !is_valid(&it.broker_ids)) {
+        let shard_of = topology.assigned_shard();
+        assigned = assignments
+            .iter()
+            .map(|it| shard_of(&it.broker_ids))
+            .collect();
+        if assignments.len() != added || assigned.is_none() {
             let message = format!(
                 "Each of the {added} new partition(s) must be assigned to {}.",
                 topology.assignable()
@@ -81,5 +86,5 @@ fn grow(
             ));
         }
     }
-    admin.grow(&topic.name, topic.count, validate_only)
+    admin.grow(&topic.name, topic.count, assigned, validate_only)
 }

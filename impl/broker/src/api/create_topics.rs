@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use fencepost_cluster::ShardId;
 use fencepost_storage::Config;
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
@@ -120,7 +121,12 @@ fn create(
     };
     Ok(result.with_topic_id(match validate_only {
         true => admin.unused_id(),
-        false => admin.create(&topic.name, partitions, config)?,
+        false => admin.create_on(
+            &topic.name,
+            partitions,
+            config,
+            assigned_shards(topic, &admin.config.topology),
+        )?,
     }))
 }
 
@@ -133,6 +139,17 @@ fn requested_config(topic: &CreatableTopic) -> Result<Config, ApiError> {
         )),
     });
     configs.collect()
+}
+
+/// `None` without a valid replica assignment.
+fn assigned_shards(topic: &CreatableTopic, topology: &Topology) -> Option<Vec<ShardId>> {
+    topic.assignments.first()?;
+    let shard_of = topology.assigned_shard();
+    let assignments = topic
+        .assignments
+        .iter()
+        .sorted_by_key(|it| it.partition_index);
+    assignments.map(|it| shard_of(&it.broker_ids)).collect()
 }
 
 fn partition_count(
@@ -152,6 +169,9 @@ fn partition_count(
             _ => Err(ApiError::new(
                 ResponseError::InvalidReplicationFactor,
                 match voters {
+                    _ if !topology.others.is_empty() => format!(
+                        "The replication factor must be at most {voters}, the number of voters in the smallest shard, not {factor}."
+                    ),
                     1 => format!(
                         "The replication factor must be 1, not {factor}: the cluster has one broker."
                     ),
@@ -169,10 +189,7 @@ fn partition_count(
     }
     let count = i32::try_from(topic.assignments.len()).unwrap_or(i32::MAX);
     let indexes = topic.assignments.iter().map(|it| it.partition_index);
-    let is_valid = topology.assignment_test();
-    if !indexes.sorted().eq(0..count)
-        || topic.assignments.iter().any(|it| !is_valid(&it.broker_ids))
-    {
+    if !indexes.sorted().eq(0..count) || assigned_shards(topic, topology).is_none() {
         let message = format!(
             "Partitions must be numbered consecutively from 0 and assigned to {}.",
             topology.assignable()

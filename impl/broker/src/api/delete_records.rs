@@ -41,7 +41,7 @@ fn delete(
     at: &TopicPartition,
     offset: i64,
 ) -> Result<Offset, ResponseError> {
-    admin.topics.check_leader()?;
+    admin.topics.check_leader(at)?;
     let name = at.topic.as_str();
     if is_internal(name) {
         return Err(ResponseError::InvalidTopicException);

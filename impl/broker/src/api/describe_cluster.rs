@@ -39,7 +39,7 @@ pub(super) fn handle(
     cx.respond(
         &response
             .with_cluster_id(controller.cluster_id().into())
-            .with_controller_id(config.topology.leader_id())
+            .with_controller_id(config.topology.controller_id())
             .with_brokers(brokers.collect()),
     )
 }

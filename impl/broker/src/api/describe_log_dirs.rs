@@ -66,6 +66,9 @@ fn describe(
     store: &Store,
     at: &TopicPartition,
 ) -> Option<DescribeLogDirsPartition> {
+    if replicas.topics.other_shard(at).is_some() {
+        return None;
+    }
     let (log, id) = (replicas.get(at)?.log(), replicas.topics.partition_id(at)?);
     let (stored, end) = store.reader().map_or((0, Offset::ZERO), |it| it.stored(id));
     let newer = log.batches_from(end).filter(|it| it.base_offset() >= end);

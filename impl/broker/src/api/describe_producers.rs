@@ -26,7 +26,7 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
     let found = topic_partitions(&topics)
         .zip(Verdicts::new(&cx.access, Ok(()), &topics).iter())
         .map(|(at, verdict)| match is_valid_name(at.topic.as_str()) {
-            true => verdict.and(replicas.topics.check_leader()).and(
+            true => verdict.and(replicas.topics.check_leader(&at)).and(
                 replicas
                     .get(&at)
                     .ok_or(ResponseError::UnknownTopicOrPartition),

@@ -1,7 +1,8 @@
 //! DescribeQuorum (KIP-595, KIP-836, KIP-853). Offsets count Raft entries, and the epoch is the Raft term. A single node
-//! reports itself as the only voter of an empty log, since health checks run `kafka-metadata-quorum.sh`.
+//! reports itself as the only voter of an empty log, since health checks run `kafka-metadata-quorum.sh`. The partition index selects
+//! the shard.
 
-use fencepost_cluster::ReplicaStatus;
+use fencepost_cluster::{ReplicaStatus, ShardId};
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::describe_quorum_response::{
@@ -13,9 +14,10 @@ use kafka_protocol::messages::{
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use super::quorum::listener_name;
 use crate::metadata_log::METADATA_TOPIC;
 use crate::security::authorization::acl::Resource;
-use crate::state::topology::{Cluster, Topology};
+use crate::state::topology::{Cluster, OtherShard, Topology};
 
 /// The first version with directory IDs and addresses.
 const ENDPOINTS_VERSION: i16 = 2;
@@ -32,8 +34,18 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
             .iter()
             .map(|it| (topic.topic_name.as_str(), it.partition_index))
     });
-    if !requested.eq([(METADATA_TOPIC, 0)]) || request.topics.len() > 1 {
+    let shard = match requested.collect_array() {
+        Some([(METADATA_TOPIC, index)]) if request.topics.len() == 1 => {
+            topology.shards().find(|it| i32::from(*it) == index)
+        }
+        _ => None,
+    };
+    let Some(shard) = shard else {
         return cx.respond(&response.with_topics(request.topics.iter().map(unknown).collect()));
+    };
+    if let Some(other) = topology.others.get(&shard) {
+        let response = leaderless(shard, other, cx.version());
+        return cx.respond(&response);
     }
     let Some(cluster) = &topology.cluster else {
         let own = ReplicaState::default()
@@ -56,6 +68,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
             .collect()
     };
     let partition = PartitionData::default()
+        .with_partition_index(shard.into())
         .with_error_code(
             topology
                 .leader
@@ -73,10 +86,40 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
                 .replicas
                 .iter()
                 .unique_by(|it| it.id.node)
-                .filter_map(node),
+                .filter_map(|it| node(shard, it.id.node, &it.address)),
         );
     }
     cx.respond(&response)
+}
+
+/// The last known members of another shard. If it had a leader, the request would have been forwarded.
+fn leaderless(shard: ShardId, other: &OtherShard, version: i16) -> DescribeQuorumResponse {
+    let replicas = |are_voters| {
+        let members = other.members.iter().filter(|it| it.is_voter == are_voters);
+        let unknown = ReplicaState::default().with_log_end_offset(-1);
+        members
+            .map(|it| unknown.clone().with_replica_id(it.node.into()))
+            .collect()
+    };
+    let partition = PartitionData::default()
+        .with_partition_index(shard.into())
+        .with_error_code(ResponseError::NotLeaderOrFollower.code())
+        .with_leader_id((-1).into())
+        .with_leader_epoch(i32::try_from(other.term).unwrap_or(i32::MAX))
+        .with_current_voters(replicas(true))
+        .with_observers(replicas(false));
+    let nodes = other
+        .members
+        .iter()
+        .filter(|_| version >= ENDPOINTS_VERSION)
+        .unique_by(|it| it.node);
+    DescribeQuorumResponse::default()
+        .with_topics(vec![metadata_topic(partition)])
+        .with_nodes(
+            nodes
+                .filter_map(|it| node(shard, it.node, &it.address))
+                .collect(),
+        )
 }
 
 fn metadata_topic(partition: PartitionData) -> TopicData {
@@ -123,15 +166,15 @@ fn replica(
     state
 }
 
-fn node(replica: &ReplicaStatus) -> Option<Node> {
-    let (host, port) = replica.address.rsplit_once(':')?;
+fn node(shard: ShardId, id: i32, address: &str) -> Option<Node> {
+    let (host, port) = address.rsplit_once(':')?;
     let listener = Listener::default()
-        .with_name(text("CONTROLLER"))
+        .with_name(listener_name(shard).into())
         .with_host(text(host.trim_matches(['[', ']'])))
         .with_port(port.parse().ok()?);
     Some(
         Node::default()
-            .with_node_id(replica.id.node.into())
+            .with_node_id(id.into())
             .with_listeners(vec![listener]),
     )
 }

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition as Partition,
     DescribeTopicPartitionsResponseTopic as Topic,
 };
 use kafka_protocol::messages::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
+use uuid::Uuid;
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
@@ -64,7 +64,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics, topology: &Topolog
                 topic(name, 0)
                     .with_topic_id(found.id)
                     .with_is_internal(is_internal(name))
-                    .with_partitions(partitions(topics, topology, start..end))
+                    .with_partitions(partitions(topics, topology, found.id, start..end))
             }
             None if is_valid_name(name) => {
                 topic(name, ResponseError::UnknownTopicOrPartition.code())
@@ -90,18 +90,23 @@ fn topic(name: &str, error_code: i16) -> Topic {
         .with_error_code(error_code)
 }
 
-fn partitions(topics: &Topics, topology: &Topology, indexes: Range<i32>) -> Vec<Partition> {
-    let replicas = topology.replicas();
-    let (online, offline) = replicas.iter().partition(|it| topology.is_online(**it));
-    let partition = Partition::default()
-        .with_leader_id(topology.leader_id())
-        .with_leader_epoch(topics.leader_epoch.get())
-        .with_replica_nodes(replicas)
-        .with_isr_nodes(online)
-        .with_offline_replicas(offline)
-        .with_eligible_leader_replicas(Some(Vec::new()))
-        .with_last_known_elr(Some(Vec::new()));
-    indexes
-        .map(|index| partition.clone().with_partition_index(index))
-        .collect_vec()
+fn partitions(
+    topics: &Topics,
+    topology: &Topology,
+    topic: Uuid,
+    indexes: Range<i32>,
+) -> Vec<Partition> {
+    let partitions = indexes.map(|index| {
+        let it = topology.leadership(topics.placements.shard(topic, index), topics.leader_epoch);
+        Partition::default()
+            .with_partition_index(index)
+            .with_leader_id(it.leader)
+            .with_leader_epoch(it.epoch)
+            .with_replica_nodes(it.replicas)
+            .with_isr_nodes(it.online)
+            .with_offline_replicas(it.offline)
+            .with_eligible_leader_replicas(Some(Vec::new()))
+            .with_last_known_elr(Some(Vec::new()))
+    });
+    partitions.collect()
 }

@@ -20,6 +20,9 @@ pub(super) fn handle(
         .topics
         .iter()
         .flat_map(|it| &it.partitions)
+        .filter(|it| {
+            topology.others.is_empty() || it.partition_index == i32::from(topology.shard())
+        })
         .find(|it| u64::try_from(it.leader_epoch).ok() == term);
     let command =
         partition.map(|it| Command::TransferLeadership(it.preferred_successors.first().copied()));

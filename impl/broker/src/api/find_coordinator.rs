@@ -1,4 +1,4 @@
-//! FindCoordinator. The leader coordinates every group and every transaction.
+//! FindCoordinator. The coordinator of a key leads the shard of its partition in the internal topic.
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
@@ -8,13 +8,14 @@ use super::context::{Handled, RequestContext};
 use super::convert::text;
 use crate::security::authorization::acl::Resource;
 use crate::state::config::NodeConfig;
+use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Topics};
 
 /// The first version that batches keys (KIP-699).
 const BATCHED_VERSION: i16 = 4;
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 
-pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
+pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topics) -> Handled {
     let request: FindCoordinatorRequest = cx.decode()?;
     let error = cx
         .hooks
@@ -26,10 +27,11 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
             GROUP | TRANSACTION => None,
             _ => Some(ResponseError::InvalidRequest),
         });
-    let leader = cx
-        .brokers(config)
-        .into_iter()
-        .find(|(id, ..)| *id == config.topology.leader_id());
+    let brokers = cx.brokers(config);
+    let internal = match request.key_type {
+        TRANSACTION => TRANSACTIONS_TOPIC,
+        _ => OFFSETS_TOPIC,
+    };
     let access = cx.access.clone();
     let locate = |key: &str| {
         let verdict = match request.key_type {
@@ -37,7 +39,11 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig) -> Handled {
             TRANSACTION => access.require(Resource::TransactionalId(key)),
             _ => Ok(()),
         };
-        match (verdict.err().or(error), leader.clone()) {
+        let leader = config
+            .topology
+            .leader_of(topics.coordinator_shard(internal, key));
+        let leader = brokers.iter().find(|(id, ..)| Some(id.0) == leader);
+        match (verdict.err().or(error), leader.cloned()) {
             (None, Some((id, host, port))) => (0, id.0, host, port),
             (error, _) => (
                 error

@@ -59,7 +59,9 @@ pub(super) fn handle(
         } else if replicas.get(&query.at).is_none() {
             Err(ResponseError::UnknownTopicOrPartition)
         } else {
-            replicas.topics.check_leader_epoch(it.current_leader_epoch)
+            replicas
+                .topics
+                .check_leader_epoch(&query.at, it.current_leader_epoch)
         };
         match verdict
             .and(valid)

@@ -1,4 +1,6 @@
-//! Metadata, including automatic topic creation. One broker leads every partition.
+//! Metadata, including automatic topic creation.
+
+use std::collections::BTreeMap;
 
 use fencepost_storage::Config;
 use itertools::Itertools;
@@ -99,7 +101,7 @@ pub(super) fn handle(
     let mut response = MetadataResponse::default()
         .with_brokers(brokers.collect())
         .with_cluster_id(Some(controller.cluster_id().into()))
-        .with_controller_id(admin.config.topology.leader_id())
+        .with_controller_id(admin.config.topology.controller_id())
         .with_topics(topics);
     if request.include_cluster_authorized_operations {
         response.cluster_authorized_operations = cx.access.authorized_operations(Resource::Cluster);
@@ -132,8 +134,8 @@ fn find_or_create(
         if !is_valid_name(name) {
             return Err(ResponseError::InvalidTopicException);
         }
-        if !admin.topics.is_leader {
-            // A follower forwards this request whenever there is a leader.
+        if !admin.topics.is_leader || !admin.config.topology.is_in_controller() {
+            // Such a broker forwards this request whenever the controller has a leader.
             return Err(ResponseError::LeaderNotAvailable);
         }
         if *creations_left > 0 {
@@ -155,21 +157,27 @@ fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataR
 
 fn describe(admin: &TopicAdmin<'_>, name: &str) -> Option<MetadataResponseTopic> {
     let (topic, topology) = (admin.topics.topic(name)?, &admin.config.topology);
-    let replicas = topology.replicas();
-    let (online, offline) = replicas.iter().partition(|it| topology.is_online(**it));
-    let partition = MetadataResponsePartition::default()
-        .with_error_code(
-            topology
-                .leader
-                .map_or(ResponseError::LeaderNotAvailable.code(), |_| 0),
-        )
-        .with_leader_id(topology.leader_id())
-        .with_leader_epoch(admin.topics.leader_epoch.get())
-        .with_replica_nodes(replicas)
-        .with_isr_nodes(online)
-        .with_offline_replicas(offline);
-    let partitions =
-        (0..topic.partition_count()).map(|index| partition.clone().with_partition_index(index));
+    let of_shard = |shard| {
+        let it = topology.leadership(shard, admin.topics.leader_epoch);
+        MetadataResponsePartition::default()
+            .with_error_code(
+                topology
+                    .leader_of(shard)
+                    .map_or(ResponseError::LeaderNotAvailable.code(), |_| 0),
+            )
+            .with_leader_id(it.leader)
+            .with_leader_epoch(it.epoch)
+            .with_replica_nodes(it.replicas)
+            .with_isr_nodes(it.online)
+            .with_offline_replicas(it.offline)
+    };
+    let mut described = BTreeMap::new();
+    let partitions = (0..)
+        .zip(admin.topics.shards_of(topic))
+        .map(|(index, shard)| {
+            let partition = described.entry(shard).or_insert_with(|| of_shard(shard));
+            partition.clone().with_partition_index(index)
+        });
     Some(
         MetadataResponseTopic::default()
             .with_name(Some(text(name).into()))

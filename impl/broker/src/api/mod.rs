@@ -55,7 +55,7 @@ mod offset_delete;
 mod offset_fetch;
 mod offset_for_leader_epoch;
 mod produce;
-mod quorum;
+pub(crate) mod quorum;
 mod remove_raft_voter;
 mod sasl_authenticate;
 mod sasl_handshake;
@@ -194,12 +194,12 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::ListOffsets => list_offsets::handle(cx, replicas, store, jobs),
         ApiKey::Metadata => metadata::handle(
             cx,
-            TopicAdmin::new(config, replicas, store, ids),
+            TopicAdmin::new(config, replicas, store, ids, image, now),
             controller,
         ),
         ApiKey::OffsetCommit => offset_commit::handle(cx, replicas),
         ApiKey::OffsetFetch => offset_fetch::handle(cx, &replicas.groups),
-        ApiKey::FindCoordinator => find_coordinator::handle(cx, config),
+        ApiKey::FindCoordinator => find_coordinator::handle(cx, config, &replicas.topics),
         ApiKey::JoinGroup => join_group::handle(cx, config, &replicas.groups, ids),
         ApiKey::Heartbeat => heartbeat::handle(cx, &replicas.groups),
         ApiKey::LeaveGroup => leave_group::handle(cx),
@@ -209,15 +209,18 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::SaslHandshake => sasl_handshake::handle(cx),
         ApiKey::SaslAuthenticate => sasl_authenticate::handle(cx),
         ApiKey::ApiVersions => api_versions::handle(cx, config, controller, &replicas.topics),
-        ApiKey::CreateTopics => {
-            create_topics::handle(cx, TopicAdmin::new(config, replicas, store, ids))
-        }
-        ApiKey::DeleteTopics => {
-            delete_topics::handle(cx, TopicAdmin::new(config, replicas, store, ids))
-        }
-        ApiKey::DeleteRecords => {
-            delete_records::handle(cx, TopicAdmin::new(config, replicas, store, ids))
-        }
+        ApiKey::CreateTopics => create_topics::handle(
+            cx,
+            TopicAdmin::new(config, replicas, store, ids, image, now),
+        ),
+        ApiKey::DeleteTopics => delete_topics::handle(
+            cx,
+            TopicAdmin::new(config, replicas, store, ids, image, now),
+        ),
+        ApiKey::DeleteRecords => delete_records::handle(
+            cx,
+            TopicAdmin::new(config, replicas, store, ids, image, now),
+        ),
         ApiKey::InitProducerId => init_producer_id::handle(cx),
         ApiKey::OffsetForLeaderEpoch => offset_for_leader_epoch::handle(cx, replicas),
         ApiKey::AddPartitionsToTxn => add_partitions_to_txn::handle(cx, replicas),
@@ -242,9 +245,10 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ),
         ApiKey::AlterReplicaLogDirs => alter_replica_log_dirs::handle(cx, replicas, store),
         ApiKey::DescribeLogDirs => describe_log_dirs::handle(cx, replicas, store),
-        ApiKey::CreatePartitions => {
-            create_partitions::handle(cx, TopicAdmin::new(config, replicas, store, ids))
-        }
+        ApiKey::CreatePartitions => create_partitions::handle(
+            cx,
+            TopicAdmin::new(config, replicas, store, ids, image, now),
+        ),
         ApiKey::DeleteGroups => delete_groups::handle(cx),
         ApiKey::ElectLeaders => elect_leaders::handle(cx, replicas),
         ApiKey::IncrementalAlterConfigs => incremental_alter_configs::handle(
@@ -287,7 +291,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         }
         ApiKey::EndQuorumEpoch => end_quorum_epoch::handle(cx, controller, &config.topology),
         ApiKey::DescribeQuorum => describe_quorum::handle(cx, &config.topology, leader_epoch.get()),
-        ApiKey::AddRaftVoter => add_raft_voter::handle(cx, controller),
+        ApiKey::AddRaftVoter => add_raft_voter::handle(cx, controller, &config.topology),
         ApiKey::RemoveRaftVoter => {
             remove_raft_voter::handle(cx, config, controller, image, &replicas.topics)
         }

@@ -49,6 +49,6 @@ fn end_offset(
         .ok_or(ResponseError::UnknownTopicOrPartition)?;
     replicas
         .topics
-        .check_leader_epoch(requested.current_leader_epoch)?;
+        .check_leader_epoch(at, requested.current_leader_epoch)?;
     Ok(epoch_end_offset(replicas, at, requested.leader_epoch))
 }

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crate::node::{ConnectionId, Event, Request};
+use crate::state::topology::LeaderId;
 
 #[derive(Debug, Default)]
 pub(super) struct Client {
@@ -15,6 +16,8 @@ pub(super) struct Client {
     pub(super) in_progress: usize,
     /// The ID and the deadline of a request that the leader has.
     pub(super) forwarded: Option<(u64, Duration)>,
+    /// That leader, if it is another shard's.
+    pub(super) forwarded_to: Option<LeaderId>,
     /// The client received a response that reported no leader.
     pub(super) saw_no_leader: bool,
 }

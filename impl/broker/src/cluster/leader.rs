@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_cluster::Input;
+use fencepost_cluster::{DATA_LOSS_MARKER, Input, ShardSender};
 use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{Group, Position};
 
+use super::shard_peer::Packet;
+use super::shard_streams::Streams;
 use crate::commit::{CommitGate, Journal};
 use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Request, StartError, Unwatched};
 use crate::state::connections::{Action, Output};
+use crate::state::shard_message::ShardMessage;
+use crate::state::topology::LeaderId;
 
 /// Turns the gate's rounds into inputs of the replication engine.
 #[derive(Debug)]
@@ -38,18 +42,30 @@ impl Journal for RaftJournal {
 }
 
 /// Where a response goes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Debug)]
 pub(super) enum Recipient {
     Client(ConnectionId),
     /// A follower's node ID, and its ID of the forwarded request.
     Follower(i32, u64),
+    /// The same for a member of another shard, with its peer address.
+    OtherShard(String, u64),
+}
+
+/// What waits at the gate.
+#[derive(Debug)]
+enum Held {
+    Response(Recipient, Action),
+    Message(LeaderId, ShardMessage),
 }
 
 #[derive(Debug)]
 pub(super) struct Leader {
     pub(super) term: u64,
     pub(super) node: Node,
-    gate: CommitGate<RaftJournal, Recipient, Action>,
+    /// Whether the term began with the marker of `cluster recover`.
+    pub(super) is_recovered: bool,
+    gate: CommitGate<RaftJournal, (), Held>,
+    streams: Streams,
     held_bytes: usize,
     /// Each forwarded request has its own connection. Their numbers count down, away from the server's.
     forwarded: BTreeMap<ConnectionId, Recipient>,
@@ -65,6 +81,12 @@ impl Leader {
     ) -> Result<Self, StartError> {
         // An earlier term of this process must not repeat its topic and member IDs.
         config.seed ^= fencepost_storage::Random::new(term).number();
+        let is_recovered = state
+            .recovered
+            .metadata
+            .topics
+            .values()
+            .any(|it| it.name == DATA_LOSS_MARKER);
         let node = Node::open(
             config,
             clock,
@@ -88,6 +110,8 @@ impl Leader {
             term,
             gate: CommitGate::new(journal, node.recovered()),
             node,
+            is_recovered,
+            streams: Streams::default(),
             held_bytes: 0,
             forwarded: BTreeMap::new(),
             last_forwarded: u64::MAX,
@@ -121,18 +145,52 @@ impl Leader {
         } in outgoing
         {
             let follower = self.forwarded.remove(&connection);
-            finished.extend(follower.map(|_| connection));
+            finished.extend(follower.as_ref().map(|_| connection));
             self.held_bytes += size(&action);
-            let released = self.gate.submit(
-                follower.unwrap_or(Recipient::Client(connection)),
-                after,
-                action,
-            );
-            assert!(released.is_none(), "a replicated gate holds every response");
+            let recipient = follower.unwrap_or(Recipient::Client(connection));
+            self.submit(after, Held::Response(recipient, action));
         }
         for connection in finished {
             self.step(Event::Closed { connection }, clock);
         }
+    }
+
+    fn submit(&mut self, after: Position, held: Held) {
+        let released = self.gate.submit((), after, held);
+        assert!(released.is_none(), "a replicated gate holds every response");
+    }
+
+    /// Handles a packet from another shard's leader.
+    pub(super) fn receive(&mut self, from: &ShardSender, packet: Packet, clock: Clock) {
+        let topology = &self.node.state().config.topology;
+        let own = topology.lineage().map(|lineage| LeaderId {
+            shard: topology.shard(),
+            lineage,
+            term: self.term,
+        });
+        if own.is_some_and(|it| self.streams.accept(it, from.lineage, &packet)) {
+            let from = LeaderId {
+                shard: from.shard,
+                lineage: from.lineage,
+                term: packet.term,
+            };
+            let outgoing = self.node.receive(from, packet.messages, clock);
+            self.hold(outgoing, clock);
+        }
+    }
+
+    /// Passes the node's messages for other shards to the gate, and returns those that may leave. Call it before [`Self::propose`].
+    pub(super) fn take_packets(&mut self) -> Vec<Packet> {
+        for (to, message) in self.node.take_shard_messages() {
+            match message.awaits_commit() {
+                true => self.submit(
+                    self.node.state().store.position(),
+                    Held::Message(to, message),
+                ),
+                false => self.streams.push(to, message),
+            }
+        }
+        self.streams.take_packets(self.term)
     }
 
     /// The next quorum round, if one is needed and none is in flight.
@@ -143,7 +201,13 @@ impl Leader {
 
     pub(super) fn committed(&mut self) -> Vec<(Recipient, Action)> {
         let position = self.gate.journal().proposed;
-        let released = self.gate.commit(position);
+        let mut released = Vec::new();
+        for ((), held) in self.gate.commit(position) {
+            match held {
+                Held::Response(recipient, action) => released.push((recipient, action)),
+                Held::Message(to, message) => self.streams.push(to, message),
+            }
+        }
         self.held_bytes -= released.iter().map(|(_, it)| size(it)).sum::<usize>();
         released
     }

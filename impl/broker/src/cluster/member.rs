@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencepost_cluster::{self as engine, Command, Identity, Status, Wire};
+use fencepost_cluster::{self as engine, Command, Identity, ShardSender, Status, Wire};
 use fencepost_storage::Random;
 use fencepost_storage::replica::FollowerState;
 use tracing::{info, warn};
@@ -12,14 +12,19 @@ use super::clients::{Client, Clients};
 use super::forwarded::ForwardedRequests;
 use super::lag::Lag;
 use super::leader::{Leader, Recipient};
-use super::peer::{Announcement, Announcements, PeerMessage};
+use super::peer::{Announcement, Announcements, Envelope, PeerMessage};
 use super::routing::{Action, Situation, route};
+use super::shard_directory::ShardDirectory;
+use super::shard_peer::{Heartbeat, ShardPeerMessage};
+use super::shard_routing;
 use super::watchdog::Watchdog;
 use crate::maintenance::Report;
+use crate::metadata_log::registry::Registry;
 use crate::node::{Clock, ConnectionId, Event, Job, JobDone, Node, NodeConfig, Reply, StartError};
 use crate::protocol::ResponseFrame;
+use crate::shards::registration::Candidate;
 use crate::state::connections;
-use crate::state::topology::Topology;
+use crate::state::topology::{self, Brokers, LeaderId, Topology};
 
 /// How long the leader may take to respond to a forwarded request.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -76,6 +81,7 @@ pub struct Member {
     watchdog: Watchdog,
     lag: Lag,
     announcements: Announcements,
+    shards: ShardDirectory,
     follower: Node,
     /// It is kept while the quorum is unreachable, because the term may continue.
     leader: Option<Leader>,
@@ -97,7 +103,7 @@ impl Member {
         state: FollowerState,
         clock: Clock,
     ) -> Result<Self, StartError> {
-        config.topology = Topology::member(identity);
+        config.topology = Topology::member(identity, timeouts.unreachable_after());
         config.credentials.set_may_be_stale(true);
         Ok(Self {
             follower: Node::follower(config.clone(), clock, state)?,
@@ -109,6 +115,7 @@ impl Member {
             watchdog: Watchdog::new(&timeouts, clock.elapsed),
             lag: Lag::default(),
             announcements: Announcements::default(),
+            shards: ShardDirectory::new(identity.sharding.clone(), timeouts.unreachable_after()),
             leader: None,
             is_leading: false,
             clients: Clients::default(),
@@ -199,6 +206,12 @@ impl Member {
                     .into_iter()
                     .map(|job| Output::Job(tag, job)),
             );
+            for packet in leader.take_packets() {
+                let input = self
+                    .shards
+                    .send(packet.to.shard, &ShardPeerMessage::Stream(packet));
+                self.outputs.extend(input.map(Output::Engine));
+            }
             self.outputs.extend(leader.propose().map(Output::Engine));
             let hands_over = self.stop_by.is_some()
                 && leader.is_idle()
@@ -274,15 +287,14 @@ impl Member {
                     .map(Leader::committed)
                     .unwrap_or_default()
                 {
-                    match recipient {
-                        Recipient::Client(connection) => self.respond(connection, action),
-                        Recipient::Follower(to, id) => {
-                            self.send(to, &PeerMessage::Reply(id, Reply::from(&action)))
-                        }
-                    }
+                    self.deliver(recipient, action);
                 }
             }
             engine::Event::Applied(entries) => self.follower.follow(entries)?,
+            engine::Event::FromShard(from, payload) => match ShardPeerMessage::decode(payload) {
+                Ok(message) => self.receive_from_shard(from, message),
+                Err(error) => warn!(from = from.node, %error, "ignoring a broker's message"),
+            },
             engine::Event::Installed(state) => {
                 self.close_where(|it| it.in_progress > 0, "the node has installed a snapshot");
                 self.follower = Node::follower(self.config.clone(), clock, *state)?;
@@ -298,6 +310,7 @@ impl Member {
                 info!(node, term, "leading the cluster");
                 self.announce();
                 self.refresh();
+                self.send_heartbeats();
             }
             engine::Event::Deposed => {
                 self.leader = None;
@@ -358,6 +371,7 @@ impl Member {
         self.status = status;
         self.announce();
         self.refresh();
+        self.send_heartbeats();
     }
 
     fn receive(&mut self, from: i32, message: PeerMessage) {
@@ -379,26 +393,143 @@ impl Member {
                 self.refresh();
             }
             PeerMessage::Forward(id, envelope) => {
-                if !self.forwarded.insert((from, id)) {
-                    return;
-                }
-                match self.leader.as_mut().filter(|_| self.stop_by.is_none()) {
-                    Some(leader) => leader.serve_forwarded(
-                        Recipient::Follower(from, id),
-                        envelope.into_request(),
-                        self.clock,
-                    ),
-                    None => self.send(from, &PeerMessage::Reply(id, Reply::Close)),
+                self.serve_forwarded((from, id), Recipient::Follower(from, id), envelope)
+            }
+            PeerMessage::Reply(id, reply) => self.relay(id, &reply),
+        }
+    }
+
+    fn receive_from_shard(&mut self, from: ShardSender, message: ShardPeerMessage) {
+        match message {
+            ShardPeerMessage::Heartbeat(number, heartbeat) => {
+                if !self.shards.is_stale(&from, heartbeat.term, number) {
+                    self.receive_heartbeat(from, number, heartbeat);
                 }
             }
-            PeerMessage::Reply(id, reply) => {
-                for connection in self
-                    .clients
-                    .select(|it| it.forwarded.is_some_and(|(pending, _)| pending == id))
-                {
-                    self.respond(connection, reply.clone().into());
-                    self.dispatch(connection);
+            ShardPeerMessage::Stream(packet) => {
+                if let Some(leader) = self.leader.as_mut().filter(|_| self.shards.knows(&from)) {
+                    leader.receive(&from, packet, self.clock);
                 }
+            }
+            ShardPeerMessage::Forward(id, envelope) => {
+                let lineages = self.node().state().metadata.registry().lineages(from.shard);
+                let recipient = Recipient::OtherShard(from.address, id);
+                match lineages.last() == Some(&from.lineage) {
+                    true => self.serve_forwarded((from.node, id), recipient, envelope),
+                    false => self.deliver(recipient, connections::Action::Close),
+                }
+            }
+            ShardPeerMessage::Reply(id, reply) => self.relay(id, &reply),
+            ShardPeerMessage::Rejected(reason) => self
+                .shards
+                .log_rejection(self.config.topology.shard(), &reason),
+        }
+    }
+
+    fn receive_heartbeat(&mut self, from: ShardSender, number: u64, heartbeat: Heartbeat) {
+        let candidate = Candidate {
+            shard: from.shard,
+            lineage: from.lineage,
+            origin: heartbeat.origin,
+            replaces_lost_shard: heartbeat.is_recovered,
+            members: &heartbeat.members,
+        };
+        if let Some(leader) = &mut self.leader
+            && let Err(reason) = leader.node.register_shard(candidate)
+        {
+            self.shards.log_rejection(from.shard, &reason);
+            return self.outputs.push(Output::Engine(
+                ShardPeerMessage::Rejected(reason).to(&from.address),
+            ));
+        }
+        let registry = newest_registry(&self.leader, &self.follower);
+        let is_new = !self.shards.knows(&from);
+        if self
+            .shards
+            .insert(from, (number, heartbeat), registry, self.clock.elapsed)
+        {
+            self.refresh();
+            // It drops this shard's packets until it has a heartbeat.
+            if is_new {
+                self.send_heartbeats();
+            }
+        }
+    }
+
+    fn send_heartbeats(&mut self) {
+        let (registry, committed) = (
+            newest_registry(&self.leader, &self.follower),
+            self.follower.state(),
+        );
+        let has_shards = registry.is_sharded() || !self.config.topology.is_in_controller();
+        if let Some(leader) = self
+            .leader
+            .as_ref()
+            .filter(|_| has_shards && self.is_leading)
+        {
+            let brokers = self.own_brokers();
+            let heartbeat = Heartbeat {
+                term: leader.term,
+                origin: registry.origin(),
+                is_serving: !committed.awaits_metadata(),
+                is_recovered: leader.is_recovered,
+                fenced_below: committed.metadata.registry().fencing().fenced_below,
+                members: topology::members(&self.status),
+                live: brokers.live.into_iter().collect(),
+                former_leaders: brokers.former_leaders.into_iter().collect(),
+            };
+            let inputs = self
+                .shards
+                .broadcast(heartbeat, registry, self.clock.elapsed);
+            self.outputs.extend(inputs.into_iter().map(Output::Engine));
+        }
+    }
+
+    fn own_brokers(&self) -> Brokers {
+        let mut brokers = self.announcements.brokers(&self.status, self.clock.elapsed);
+        brokers
+            .live
+            .insert(self.config.topology.node, self.config.endpoints());
+        brokers
+    }
+
+    fn serve_forwarded(
+        &mut self,
+        (from, id): (i32, u64),
+        recipient: Recipient,
+        envelope: Envelope,
+    ) {
+        if !self.forwarded.insert((from, id)) {
+            return;
+        }
+        match self.leader.as_mut().filter(|_| self.stop_by.is_none()) {
+            Some(leader) => leader.serve_forwarded(recipient, envelope.into_request(), self.clock),
+            None => self.deliver(recipient, connections::Action::Close),
+        }
+    }
+
+    /// Passes the response to a forwarded request to its client.
+    fn relay(&mut self, id: u64, reply: &Reply) {
+        for connection in self
+            .clients
+            .select(|it| it.forwarded.is_some_and(|(pending, _)| pending == id))
+        {
+            self.deliver(Recipient::Client(connection), reply.clone().into());
+        }
+    }
+
+    fn deliver(&mut self, recipient: Recipient, action: connections::Action) {
+        match recipient {
+            Recipient::Client(connection) => {
+                self.respond(connection, action);
+                self.dispatch(connection);
+            }
+            Recipient::Follower(to, id) => {
+                self.send(to, &PeerMessage::Reply(id, Reply::from(&action)))
+            }
+            Recipient::OtherShard(address, id) => {
+                let reply = ShardPeerMessage::Reply(id, Reply::from(&action));
+                self.outputs.push(Output::Engine(reply.to(&address)));
             }
         }
     }
@@ -437,14 +568,26 @@ impl Member {
             self.close_where(|it| it.in_progress > 0, LEADER_CHANGED);
         }
         self.config.credentials.set_may_be_stale(!self.is_in_sync());
-        let mut brokers = self.announcements.brokers(&self.status, self.clock.elapsed);
-        brokers.live.insert(node, self.config.endpoints());
+        let mut brokers = self.own_brokers();
+        let registry = newest_registry(&self.leader, &self.follower);
+        let others = self
+            .shards
+            .describe(registry, &mut brokers, self.clock.elapsed);
+        let leads = |id: LeaderId| {
+            others
+                .get(&id.shard)
+                .is_some_and(|it| it.elected == Some(id))
+        };
+        self.close_where(
+            |it| it.forwarded_to.is_some_and(|id| !leads(id)),
+            LEADER_CHANGED,
+        );
         self.follower
-            .update_topology(&self.status, self.other_leader(), &brokers);
+            .update_topology(&self.status, self.other_leader(), &brokers, &others);
         if let Some(leader) = &mut self.leader {
             leader
                 .node
-                .update_topology(&self.status, Some(node), &brokers);
+                .update_topology(&self.status, Some(node), &brokers, &others);
         }
         self.dispatch_all();
     }
@@ -462,7 +605,22 @@ impl Member {
         while let Some(client) = self.clients.get(connection)
             && let Some((request, arrived)) = client.queued.pop_front()
         {
-            let action = match self.is_leading {
+            let has_timed_out = now >= arrived + self.timeouts.unreachable_after();
+            let serving = self
+                .leader
+                .as_ref()
+                .filter(|_| self.is_leading)
+                .map_or(&self.follower, |it| &it.node);
+            let elsewhere = match client.forwarded_to {
+                Some(_) => Some(Action::Wait),
+                None => shard_routing::decide(
+                    &request.frame,
+                    serving.state(),
+                    client.in_progress == 0,
+                    has_timed_out,
+                ),
+            };
+            let action = elsewhere.unwrap_or_else(|| match self.is_leading {
                 // During a hand-over, requests wait to be redirected.
                 true if self.stop_by.is_some() => Action::Wait,
                 true => Action::Serve,
@@ -477,7 +635,7 @@ impl Member {
                                 .config
                                 .authorizer
                                 .allows_everything(&request.session.principal),
-                        has_timed_out: now >= arrived + self.timeouts.unreachable_after(),
+                        has_timed_out,
                         is_member: !self.status.replicas.is_empty()
                             && state.controller.is_founded(),
                         may_report_no_leader: !client.saw_no_leader,
@@ -485,7 +643,7 @@ impl Member {
                     };
                     situation.decide(route(&request.frame, &state.replicas.topics))
                 }
-            };
+            });
             client.in_progress += usize::from(action != Action::Wait);
             client.saw_no_leader |= action == Action::ReportNoLeader;
             match (action, self.leader.as_mut().filter(|_| self.is_leading)) {
@@ -498,6 +656,15 @@ impl Member {
                     let id = self.ids.number();
                     client.forwarded = Some((id, now + FORWARD_TIMEOUT));
                     self.send(to, &PeerMessage::Forward(id, request.into()));
+                }
+                (Action::ForwardToShard(to), _) => {
+                    let id = self.ids.number();
+                    (client.forwarded, client.forwarded_to) =
+                        (Some((id, now + FORWARD_TIMEOUT)), Some(to));
+                    let input = self
+                        .shards
+                        .send(to.shard, &ShardPeerMessage::Forward(id, request.into()));
+                    self.outputs.extend(input.map(Output::Engine));
                 }
                 (Action::Serve | Action::ReportNoLeader, Some(leader)) => leader.step(
                     Event::Request {
@@ -535,7 +702,7 @@ impl Member {
             return;
         };
         client.in_progress -= 1;
-        client.forwarded = None;
+        (client.forwarded, client.forwarded_to) = (None, None);
         match action {
             connections::Action::Send(frame) => {
                 self.outputs.push(Output::Respond(connection, Some(frame)))
@@ -569,4 +736,14 @@ impl Member {
         self.clients.remove(connection);
         self.step_nodes(|| Event::Closed { connection });
     }
+}
+
+/// The leader's registry may be ahead of the committed one.
+fn newest_registry<'a>(leader: &'a Option<Leader>, follower: &'a Node) -> &'a Registry {
+    leader
+        .as_ref()
+        .map_or(follower, |it| &it.node)
+        .state()
+        .metadata
+        .registry()
 }

@@ -11,6 +11,10 @@ mod leader;
 mod member;
 mod peer;
 mod routing;
+mod shard_directory;
+mod shard_peer;
+mod shard_routing;
+mod shard_streams;
 mod watchdog;
 
 pub use member::{Input, Member, NodeTag, Output};

@@ -8,6 +8,7 @@ use kafka_protocol::protocol::Decodable;
 use crate::protocol::apis::Api;
 use crate::protocol::split;
 use crate::state::topics::Topics;
+use crate::state::topology::LeaderId;
 
 /// Config resource types whose values differ between nodes.
 const BROKER_RESOURCES: [i8; 2] = [4, 8];
@@ -34,6 +35,7 @@ pub(super) enum Action {
     /// Serve a response that names no leader.
     ReportNoLeader,
     Forward(i32),
+    ForwardToShard(LeaderId),
     Wait,
     Close,
 }

@@ -9,6 +9,7 @@ use fencepost::types::Offset;
 use fencepost_storage::{Config, Reader};
 
 use super::record::Record;
+use super::registry::Registry;
 use super::sizes::Sizes;
 use super::{METADATA_PARTITION, METADATA_TOPIC};
 use crate::protocol::rejection::ApiError;
@@ -25,6 +26,7 @@ pub(crate) struct Image {
     users: ScramUsers,
     initial_users: BTreeSet<String>,
     configs: BTreeMap<Scope, Config>,
+    registry: Registry,
     sizes: Sizes,
     published: Option<CredentialStore>,
     end_offset: Offset,
@@ -38,6 +40,7 @@ impl Image {
             users: ScramUsers::new(),
             initial_users: BTreeSet::new(),
             configs: BTreeMap::new(),
+            registry: Registry::default(),
             sizes: Sizes::default(),
             published: None,
             end_offset: Offset::ZERO,
@@ -90,6 +93,7 @@ impl Image {
                 }
                 Record::Configs { scope, config } => drop(self.configs.insert(scope, config)),
                 Record::InitialUser(user) => drop(self.initial_users.insert(user)),
+                Record::Shard(record) => self.registry.apply(record),
                 Record::Scram {
                     user,
                     mechanism,
@@ -125,6 +129,35 @@ impl Image {
     pub(crate) fn publish(&mut self, store: &CredentialStore) {
         store.replace(self.users.clone());
         self.published = Some(store.clone());
+    }
+
+    /// The records that other shards copy.
+    pub(crate) fn records(&self) -> Vec<Record> {
+        let acls = self.authorizer.acls();
+        let acls = acls
+            .iter()
+            .cloned()
+            .map(|acl| Record::Acl { acl, exists: true });
+        let users = self
+            .users
+            .clone()
+            .into_iter()
+            .map(|((user, mechanism), it)| Record::Scram {
+                user,
+                mechanism,
+                credential: Some(it),
+            });
+        let configs = self
+            .configs
+            .clone()
+            .into_iter()
+            .map(|(scope, config)| Record::Configs { scope, config });
+        let shards = self.registry.records().map(Record::Shard);
+        acls.chain(users).chain(configs).chain(shards).collect()
+    }
+
+    pub(crate) fn registry(&self) -> &Registry {
+        &self.registry
     }
 
     pub(crate) fn authorizer(&self) -> &Authorizer {

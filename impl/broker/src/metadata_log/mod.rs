@@ -1,9 +1,11 @@
-//! The metadata log: ACLs, SCRAM credentials and dynamic configs, as keyed records in one compacted partition.
+//! The metadata log: ACLs, SCRAM credentials, dynamic configs and shards, as keyed records in one compacted partition.
 //!
 //! The partition is not in the topic catalogue, so no client API can reach it by name or by ID.
 
 pub(crate) mod image;
 pub(crate) mod record;
+pub(crate) mod registry;
+pub(crate) mod shard_record;
 mod sizes;
 
 use fencepost_storage::{Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId};

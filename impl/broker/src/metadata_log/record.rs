@@ -11,10 +11,12 @@
 //! | 4 | broker ID (`i32`) | its configs |
 //! | 5 | group | its configs |
 //! | 6 | a user from `sasl.scram.initial.credentials` | |
+//! | 7 to 9 | see [`ShardRecord`] | |
 
 use bytes::{Buf, BufMut, Bytes};
 use fencepost_storage::Config;
 
+use super::shard_record::ShardRecord;
 use crate::security::authorization::acl::{Acl, Operation, PatternType, Permission, ResourceType};
 use crate::security::credentials::{ScramCredential, ScramMechanism};
 use crate::settings::dynamic::Scope;
@@ -45,6 +47,7 @@ pub(crate) enum Record {
     },
     /// This user was created from `sasl.scram.initial.credentials`. It outlives the user, whose tombstone compaction removes.
     InitialUser(String),
+    Shard(ShardRecord),
 }
 
 impl Record {
@@ -86,6 +89,10 @@ impl Record {
                 let pairs = config.iter().flat_map(|(name, value)| [name, value]);
                 (key, (!config.is_empty()).then(|| fields(&[VERSION], pairs)))
             }
+            Self::Shard(record) => {
+                let (key, value) = record.encode();
+                (key, value.map(|it| [&[VERSION][..], &it].concat().into()))
+            }
             Self::InitialUser(user) => (
                 fields(&[INITIAL_USER], [user]),
                 Some(Bytes::from_static(&[VERSION])),
@@ -118,7 +125,9 @@ impl Record {
             BROKER_CONFIGS => take_configs(Scope::Broker(key.try_get_i32().ok()?), value)?,
             GROUP_CONFIGS => take_configs(Scope::Group(take_text(key)?), value)?,
             INITIAL_USER if exists => Self::InitialUser(take_text(key)?),
-            _ => return None,
+            kind => {
+                return ShardRecord::decode(kind, key, exists.then_some(*value)).map(Self::Shard);
+            }
         };
         (key.is_empty() && value.is_empty()).then_some(record)
     }
@@ -175,11 +184,12 @@ fn take_bytes(from: &mut &[u8]) -> Option<Vec<u8>> {
 mod tests {
     use fencepost_storage::Random;
 
+    use super::super::shard_record::{Fencing, Registration, ShardMember};
     use super::*;
 
     /// Stored bytes, and what they mean in every later release.
     #[rustfmt::skip]
-    fn samples() -> [(&'static [u8], &'static [u8], Record); 6] {
+    fn samples() -> [(&'static [u8], &'static [u8], Record); 9] {
         let acl = Acl {
             principal: "U:a".into(), resource_type: ResourceType::Group, name: "g".into(), pattern_type: PatternType::Prefixed,
             host: "*".into(), operation: Operation::Describe, permission: Permission::Deny,
@@ -187,6 +197,9 @@ mod tests {
         let credential = Some(ScramCredential { salt: "a".into(), stored_key: "b".into(), server_key: "c".into(), iterations: 4096 });
         let scram = Record::Scram { user: "u".into(), mechanism: ScramMechanism::Sha512, credential };
         let (pair, configs) = (b"\0\0\0\0\x01k\0\0\0\x01v", |scope| Record::Configs { scope, config: [("k".into(), "v".into())].into() });
+        let (id, member) = (uuid::Uuid::from_bytes(*b"0123456789abcdef"), ShardMember { node: 4, address: "h:1".into(), is_voter: true });
+        let registration = ShardRecord::Registration(2, Registration { lineages: vec![id], members: vec![member] });
+        let fencing = ShardRecord::Fencing(Fencing { recoveries: vec![id], fenced_below: 5 });
         [
             (b"\x01\x03\x04\x08\x02\0\0\0\x01g\0\0\0\x03U:a\0\0\0\x01*", b"\0", Record::Acl { acl, exists: true }),
             (b"\x02\x02\0\0\0\x01u", b"\0\0\0\x10\0\0\0\0\x01a\0\0\0\x01b\0\0\0\x01c", scram),
@@ -194,6 +207,9 @@ mod tests {
             (b"\x04\0\0\0\x07", pair, configs(Scope::Broker(7))),
             (b"\x05\0\0\0\x01g", pair, configs(Scope::Group("g".into()))),
             (b"\x06\0\0\0\x01u", b"\0", Record::InitialUser("u".into())),
+            (b"\x07\0\x02", b"\0\0\0\0\x010123456789abcdef\0\0\0\x01\0\0\0\x04\0\0\0\x03h:1\x01", Record::Shard(registration)),
+            (b"\x080123456789abcdef", b"\0\0\0\0\x02\0\x01\0\0", Record::Shard(ShardRecord::Placement(id, Some(vec![1, 0])))),
+            (b"\x09", b"\0\0\0\0\x010123456789abcdef\0\0\0\0\0\0\0\x05", Record::Shard(fencing)),
         ]
     }
 
@@ -201,7 +217,11 @@ mod tests {
     fn the_stored_format_is_stable() {
         for (key, value, record) in samples() {
             assert_eq!(record.encode(), (key.into(), Some(value.into())));
-            let is_deletable = !matches!(record, Record::InitialUser(_));
+            let is_deletable = !matches!(
+                record,
+                Record::InitialUser(_)
+                    | Record::Shard(ShardRecord::Registration(..) | ShardRecord::Fencing(_))
+            );
             assert_eq!(Record::decode(key, Some(value)), Some(record));
             assert_eq!(
                 Record::decode(key, None).map(|it| it.encode()),

@@ -61,8 +61,8 @@ impl Sizes {
                     [configs.get(scope).and_then(bytes), bytes(config)],
                 )
             }
-            // No request can add one.
-            Record::InitialUser(_) => return,
+            // No request can add a user, and `max.partitions` bounds the placements.
+            Record::InitialUser(_) | Record::Shard(_) => return,
         };
         *total = *total + new.map_or(0, |it| ENTRY + it) - old.map_or(0, |it| ENTRY + it);
     }

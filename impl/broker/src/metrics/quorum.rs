@@ -8,16 +8,19 @@ use prometheus_client::registry::Registry;
 
 use crate::state::topology::Topology;
 
-type ByNode<M> = Family<[(&'static str, i32); 1], M>;
+type ById<M> = Family<[(&'static str, i32); 1], M>;
 
 #[derive(Debug, Default)]
 pub(super) struct QuorumMetrics {
+    shard: Gauge,
+    shard_leaders: ById<Gauge>,
+    shard_requests: Gauge,
     leader: Gauge,
     term: Gauge,
     committed: Gauge,
-    lag: ByNode<Gauge>,
-    in_sync: ByNode<Gauge>,
-    silence: ByNode<Gauge<f64, AtomicU64>>,
+    lag: ById<Gauge>,
+    in_sync: ById<Gauge>,
+    silence: ById<Gauge<f64, AtomicU64>>,
 }
 
 impl QuorumMetrics {
@@ -53,10 +56,33 @@ impl QuorumMetrics {
             "On the leader: 1 for each node that runs and is less than 30 s behind, otherwise 0",
             this.in_sync.clone(),
         );
+        registry.register(
+            "fencepost_cluster_shard",
+            "This node's shard",
+            this.shard.clone(),
+        );
+        registry.register(
+            "fencepost_cluster_shard_leader",
+            "Node ID of each shard's leader, or -1 if this node reaches none",
+            this.shard_leaders.clone(),
+        );
+        registry.register(
+            "fencepost_cluster_shard_requests",
+            "Markers and verifications that await a response from another shard",
+            this.shard_requests.clone(),
+        );
         this
     }
 
-    pub(super) fn update(&self, topology: &Topology) {
+    pub(super) fn update(&self, topology: &Topology, shard_requests: usize) {
+        self.shard.set(topology.shard().into());
+        self.shard_requests.set(shard_requests as i64);
+        for shard in topology.shards() {
+            let leader = topology.leader_of(shard).unwrap_or(-1);
+            self.shard_leaders
+                .get_or_create(&[("shard", shard.into())])
+                .set(leader.into());
+        }
         self.leader.set(topology.leader_id().0.into());
         let Some(status) = topology.cluster.as_ref().map(|it| &it.status) else {
             return;

@@ -34,6 +34,8 @@ pub(crate) struct Measured {
     pub(crate) topics: usize,
     pub(crate) partitions: usize,
     pub(crate) topology: Topology,
+    /// Markers and verifications that await a response from another shard.
+    pub(super) shard_requests: usize,
     /// The high watermark minus the last stable offset, where it is positive.
     pub(crate) lags: Vec<(TopicPartition, i64)>,
     /// How many groups are in each state.
@@ -62,6 +64,7 @@ impl Measured {
             partitions: topics.user_partitions(),
             lags: lags(topics),
             topology: state.config.topology.clone(),
+            shard_requests: state.outbox.outstanding(),
             groups: groups_by_state(groups),
             usage: Usage::of(state),
             acls: state.metadata.authorizer().acls().len(),

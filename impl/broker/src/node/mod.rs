@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use fencepost::types::Offset;
 use fencepost::{coordinator, group};
-use fencepost_cluster::{Command, CommandError, Status};
+use fencepost_cluster::{Command, CommandError, ShardId, Status};
 use fencepost_storage::replica::FollowerState;
 use fencepost_storage::{Entry, Group, Journal, PartitionId, Reader, Recovered};
 
@@ -23,6 +23,8 @@ use crate::faults::injector::Injector;
 use crate::faults::{self, Fault};
 use crate::maintenance::Report;
 use crate::metadata_log::METADATA_PARTITION;
+use crate::shards::ShardLeader;
+use crate::shards::registration::{self, Candidate};
 use crate::state::connections::Output;
 use crate::state::fetches::Progress;
 use crate::state::fetches::read::Logs;
@@ -31,9 +33,10 @@ use crate::state::leadership::lead_all;
 use crate::state::offset_search::Lookup;
 use crate::state::pending::Outcome;
 use crate::state::router::Router;
+use crate::state::shard_message::ShardMessage;
 use crate::state::store::Store;
 use crate::state::topic_admin::TopicAdmin;
-use crate::state::topology::Brokers;
+use crate::state::topology::{Brokers, LeaderId, OtherShard};
 use crate::state::{State, data_loss, following, recovery};
 
 /// The released names.
@@ -71,6 +74,7 @@ pub use fencepost_storage::Position;
 pub struct Node {
     state: State,
     injector: Injector,
+    shards: ShardLeader,
 }
 
 impl Node {
@@ -118,6 +122,7 @@ impl Node {
         state.store = Store::following(committed.reader);
         let mut node = Self {
             injector: Injector::new(state.config.tamper),
+            shards: ShardLeader::default(),
             state,
         };
         node.follow(committed.metadata.records().map(Entry::Metadata))?;
@@ -148,12 +153,15 @@ impl Node {
         status: &Status,
         leader: Option<i32>,
         brokers: &Brokers,
+        others: &BTreeMap<ShardId, OtherShard>,
     ) {
         let now = self.state.timers.now();
         self.state
             .config
             .topology
             .update(status, leader, brokers, now);
+        self.state.config.topology.others.clone_from(others);
+        registration::register_controller(&mut self.state);
         let topics = &mut self.state.replicas.topics;
         if let Ok(term) = i32::try_from(status.term)
             && leader.is_some()
@@ -161,6 +169,29 @@ impl Node {
         {
             topics.leader_epoch = recovery::epoch_of_term(term);
         }
+    }
+
+    /// See [`registration::register`].
+    pub(crate) fn register_shard(&mut self, candidate: Candidate<'_>) -> Result<(), String> {
+        registration::register(&mut self.state, candidate)
+    }
+
+    /// Handles messages that another shard has sent to this term, after all that it sent earlier.
+    pub(crate) fn receive(
+        &mut self,
+        from: LeaderId,
+        messages: Vec<ShardMessage>,
+        clock: Clock,
+    ) -> Vec<Output> {
+        self.advance(clock);
+        let mut router = Router::new(&mut self.state, &mut self.injector);
+        self.shards.receive(&mut router, from, messages);
+        self.handle(Event::Wake, clock)
+    }
+
+    /// The messages for other shards since the last call.
+    pub(crate) fn take_shard_messages(&mut self) -> Vec<(LeaderId, ShardMessage)> {
+        self.state.outbox.take_messages()
     }
 
     /// The quorum changes requested since the last call. Each result must come back through [`Self::complete_command`].
@@ -180,6 +211,7 @@ impl Node {
     fn lead(state: State) -> Self {
         let mut node = Self {
             injector: Injector::new(state.config.tamper),
+            shards: ShardLeader::default(),
             state,
         };
         node.state.activate_metadata();
@@ -210,6 +242,8 @@ impl Node {
         }
         if let Some(due) = self.state.timers.tick() {
             self.router().tick(due);
+            self.shards
+                .tick(&mut Router::new(&mut self.state, &mut self.injector));
             self.flush_watch();
         }
         self.serve()
@@ -334,14 +368,7 @@ impl Node {
     }
 
     fn topic_admin(&mut self) -> TopicAdmin<'_> {
-        let State {
-            config,
-            replicas,
-            store,
-            ids,
-            ..
-        } = &mut self.state;
-        TopicAdmin::new(config, replicas, store, ids)
+        self.state.topic_admin()
     }
 
     fn advance(&mut self, clock: Clock) {
@@ -355,8 +382,11 @@ impl Node {
     /// Handles requests and due fetches until every connection is idle or waiting.
     fn serve(&mut self) -> Vec<Output> {
         loop {
-            while let Some((connection, request)) = self.state.connections.next() {
+            self.shards
+                .publish(&mut Router::new(&mut self.state, &mut self.injector));
+            if let Some((connection, request)) = self.state.connections.next() {
                 self.request(connection, request);
+                continue;
             }
             let State {
                 store,
@@ -392,7 +422,8 @@ impl Node {
             Ok((origin, api::Response::Ready(body))) => {
                 // The request may have queued work, whose appends its response must wait for.
                 self.router().run();
-                self.router().respond(&origin, Ok(Some(body)));
+                let mut router = Router::new(&mut self.state, &mut self.injector);
+                self.shards.respond(&mut router, origin, body);
             }
             Ok((origin, api::Response::Deferred(outcomes, finish))) => {
                 self.state.pending.insert(number, origin, outcomes, finish);

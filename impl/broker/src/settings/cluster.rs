@@ -28,6 +28,8 @@ pub(crate) struct ClusterSettings {
     pub(crate) retention_bytes: u64,
     /// Where to bind the peer listener, if not at the peer address.
     pub(crate) listen: String,
+    /// Where to look for the controller, if not at the addresses from `cluster init`.
+    pub(crate) controllers: String,
     /// The values of those replication settings, which are checked against the data directory.
     expected: BTreeMap<&'static str, usize>,
 }
@@ -39,6 +41,7 @@ impl Default for ClusterSettings {
             election_timeout_ms: Config::ELECTION_TIMEOUT.as_millis() as u64,
             retention_bytes: Config::RETENTION_BYTES,
             listen: String::new(),
+            controllers: String::new(),
             expected: BTreeMap::new(),
         }
     }

@@ -71,14 +71,20 @@ impl ConfigAdmin<'_> {
         config: Config,
         validate_only: bool,
     ) -> Result<(), ApiError> {
-        let scope =
-            match resource {
-                ConfigResource::Topic(name) => {
-                    return TopicAdmin::new(self.config, self.replicas, self.store, self.ids)
-                        .alter(name, config, validate_only);
-                }
-                ConfigResource::Dynamic(scope) => scope,
-            };
+        let scope = match resource {
+            ConfigResource::Topic(name) => {
+                return TopicAdmin::new(
+                    self.config,
+                    self.replicas,
+                    self.store,
+                    self.ids,
+                    self.image,
+                    self.now,
+                )
+                .alter(name, config, validate_only);
+            }
+            ConfigResource::Dynamic(scope) => scope,
+        };
         let config = self.validate(&scope, config)?;
         let record = Record::Configs {
             scope: scope.clone(),
@@ -96,27 +102,31 @@ impl ConfigAdmin<'_> {
             now: self.now,
         };
         log.append(by, [record]);
+        self.apply(&scope);
+        Ok(())
+    }
+
+    /// Applies the configs of a scope after they have changed in the image.
+    pub(crate) fn apply(&mut self, scope: &Scope) {
         match scope {
             Scope::Cluster | Scope::Broker(_) => self.apply_to_broker(),
             Scope::Group(name) => self.replicas.groups.set_overrides(
-                GroupId::new(&name),
-                self.config.group_limits.overrides(&config),
+                GroupId::new(name),
+                self.config
+                    .group_limits
+                    .overrides(&self.image.config(scope)),
             ),
         }
-        Ok(())
     }
 
     /// As in Kafka, an invalid broker setting is INVALID_REQUEST.
     fn validate(&self, scope: &Scope, config: Config) -> Result<Config, ApiError> {
         let (limits, topology) = (&self.config.group_limits, &self.config.topology);
         let invalid = |message| ApiError::new(ResponseError::InvalidRequest, message);
-        let mut members = topology.cluster.iter().flat_map(|it| &it.status.replicas);
         let mut proposed = self.config.dynamic.clone();
         let layer = match scope {
             Scope::Cluster => &mut proposed.cluster,
-            Scope::Broker(id) if *id == topology.node || members.any(|it| it.id.node == *id) => {
-                &mut proposed.broker
-            }
+            Scope::Broker(id) if topology.shard_of_node(*id).is_some() => &mut proposed.broker,
             Scope::Broker(id) => return Err(invalid(format!("There is no broker {id}."))),
             Scope::Group(_) => {
                 let validated =
@@ -128,7 +138,7 @@ impl ConfigAdmin<'_> {
         if let Some(Ok(required)) = config.get(MIN_ISR).map(|it| it.parse())
             && topology.cluster.is_some()
         {
-            check_min_isr(MIN_ISR, required, topology.replicas().len()).map_err(invalid)?;
+            check_min_isr(MIN_ISR, required, topology.min_voters()).map_err(invalid)?;
         }
         layer.clone_from(&config);
         dynamic::check_combination(&proposed, &self.config.topic_defaults).map_err(invalid)?;

@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fencepost::coordinator::ProducerIdBlock;
 use fencepost::types::{LeaderEpoch, ProducerId, TransactionVersion};
-use fencepost_cluster::Command;
+use fencepost_cluster::{CONTROLLER, Command, ShardId, first_producer_id};
 use fencepost_storage::{Metadata, MetadataImage};
 use ring::digest::{SHA256, digest};
 use uuid::Uuid;
@@ -24,6 +24,8 @@ pub(crate) struct Controller {
     block_size: i32,
     /// Changes of `transaction.version` since the node started.
     feature_changes: i64,
+    /// On the other shards, the controller's features epoch, or 0 until it is known.
+    pub(crate) copied_features_epoch: Option<i64>,
 }
 
 impl Controller {
@@ -36,14 +38,19 @@ impl Controller {
             next_producer_id: 0,
             block_size,
             feature_changes: 0,
+            copied_features_epoch: None,
         }
     }
 
-    pub(crate) fn recover(&mut self, image: &MetadataImage) {
+    pub(crate) fn recover(&mut self, image: &MetadataImage, shard: ShardId) {
         if let Some(id) = image.cluster {
             self.found(id);
         }
         self.next_producer_id = image.next_producer_id;
+        if shard != CONTROLLER {
+            self.next_producer_id = self.next_producer_id.max(first_producer_id(shard));
+            self.copied_features_epoch = Some(0);
+        }
     }
 
     pub(crate) fn cluster(&self) -> Uuid {
@@ -97,7 +104,8 @@ impl Controller {
     /// Clients accept features only from a higher epoch. The leader epoch rises at every start, so this epoch rises even if a change
     /// that clients saw was lost in a crash.
     pub(crate) fn features_epoch(&self, leader_epoch: LeaderEpoch) -> i64 {
-        (i64::from(leader_epoch.get()) << 32) + self.feature_changes
+        let own = (i64::from(leader_epoch.get()) << 32) + self.feature_changes;
+        self.copied_features_epoch.unwrap_or(own)
     }
 }
 

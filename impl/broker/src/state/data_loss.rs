@@ -19,12 +19,23 @@ pub(crate) fn take_markers(image: &mut MetadataImage) -> Vec<Uuid> {
 
 /// The markers are deleted last, so the next leader repeats this after a crash.
 pub(crate) fn fence_producers(router: &mut Router<'_>, markers: Vec<Uuid>) {
-    if markers.is_empty() {
+    if markers.is_empty() || router.state.awaits_metadata() {
         return;
     }
-    warn!(
-        "the cluster was recovered: aborting all open transactions and fencing all transactional producers"
-    );
+    // Shards must wait for each other's markers, so they do this in `shards::fencing`.
+    if !router.state.is_sharded() {
+        warn!(
+            "the cluster was recovered: aborting all open transactions and fencing all transactional producers"
+        );
+        remove_transactional_ids(router);
+    }
+    for id in markers {
+        router.state.store.record(Metadata::TopicDeleted { id });
+    }
+}
+
+/// Aborts all open transactions, and removes the IDs that have no marker outstanding.
+pub(crate) fn remove_transactional_ids(router: &mut Router<'_>) {
     let steps: [fn(&mut Coordinator, Timestamp) -> Effects; 2] = [
         Coordinator::abort_all_transactions,
         Coordinator::remove_all_transactional_ids,
@@ -35,8 +46,5 @@ pub(crate) fn fence_producers(router: &mut Router<'_>, markers: Vec<Uuid>) {
             router.apply(effect);
         }
         router.run();
-    }
-    for id in markers {
-        router.state.store.record(Metadata::TopicDeleted { id });
     }
 }

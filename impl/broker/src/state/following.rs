@@ -2,15 +2,11 @@
 
 use std::io;
 
-use fencepost::partition::Partition;
 use fencepost::types::TransactionVersion;
 use fencepost_cluster::DATA_LOSS_MARKER;
 use fencepost_storage::{Entry, Metadata};
 
 use super::State;
-use super::replicas::Groups;
-use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use super::txn_log::TxnLog;
 use crate::metadata_log::METADATA_PARTITION;
 
 /// After a restart or a snapshot, entries that the state already reflects may come again. The last of them restores it.
@@ -22,6 +18,7 @@ pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
         }
         Entry::Batch { batch, .. } => {
             state.metadata.apply(&batch)?;
+            state.adopt_placements();
             state.config.adopt_dynamic(&state.metadata);
             return Ok(());
         }
@@ -44,7 +41,9 @@ pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
             config,
         } => {
             topics.insert(id, &name, config);
-            add_partitions(state, &name, partitions);
+            state
+                .replicas
+                .create_partitions(&state.config, &name, partitions);
         }
         Metadata::PartitionsAdded { id, partitions } => {
             if let Some(name) = name_of(id) {
@@ -65,22 +64,4 @@ pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
         Metadata::NextProducerId(_) | Metadata::LogStart { .. } | Metadata::Truncated { .. } => {}
     }
     Ok(())
-}
-
-fn add_partitions(
-    State {
-        config, replicas, ..
-    }: &mut State,
-    name: &str,
-    count: i32,
-) {
-    let empty = || (0..count).map(|_| Partition::new(config.partition));
-    match name {
-        OFFSETS_TOPIC => replicas.groups = Groups::new(config, empty()),
-        TRANSACTIONS_TOPIC => replicas.txn_log = TxnLog::new(empty(), 0),
-        _ => return replicas.topics.add_empty_partitions(name, count),
-    }
-    replicas
-        .topics
-        .start_epoch(name, &empty().collect::<Vec<_>>());
 }

@@ -3,7 +3,7 @@
 //! A coordinator whose log cannot be read stays in the loading state: it never serves requests from part of its log.
 
 use fencepost::batch::RecordBatch;
-use fencepost::coordinator::Leadership;
+use fencepost::coordinator::{Coordinator, Effect, Leadership};
 use fencepost::group::{self, GroupCoordinator};
 use fencepost::partition::Partition;
 use fencepost::types::{CoordinatorEpoch, LeaderEpoch, TopicPartition};
@@ -12,11 +12,11 @@ use super::State;
 use super::queue::Work;
 use super::replicas::Replicas;
 use super::router::Router;
-use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Topics};
 use super::txn_log::log_records;
 use crate::protocol::compression::decompress;
 
-/// Makes this node the transaction coordinator and the coordinator of all groups.
+/// Makes this node the transaction coordinator and the group coordinator of its shard's partitions.
 pub(crate) fn lead_all(router: &mut Router<'_>) {
     let Replicas {
         topics,
@@ -28,8 +28,8 @@ pub(crate) fn lead_all(router: &mut Router<'_>) {
         groups.iter().map(GroupCoordinator::partition),
     );
     topics.start_epoch(TRANSACTIONS_TOPIC, txn_log.partitions());
-    let (leader_epoch, partitions) = (topics.leader_epoch, groups.partition_count());
-    for partition in 0..partitions {
+    let leader_epoch = topics.leader_epoch;
+    for partition in of_this_shard(topics, OFFSETS_TOPIC, groups.partition_count()) {
         router.run_with(Work::Group(
             partition,
             group::Event::BecomeLeader { leader_epoch },
@@ -45,7 +45,8 @@ pub(crate) fn lead_all(router: &mut Router<'_>) {
 pub(crate) fn lead_transactions(router: &mut Router<'_>) {
     let state = &mut *router.state;
     let coordinator_epoch = CoordinatorEpoch::new(state.replicas.txn_log.coordinator_epoch);
-    for partition in 0..state.config.coordinator.transaction_log_partitions {
+    let count = state.config.coordinator.transaction_log_partitions;
+    for partition in of_this_shard(&state.replicas.topics, TRANSACTIONS_TOPIC, count) {
         state.queue.push(Leadership::Elected {
             partition,
             coordinator_epoch,
@@ -66,6 +67,23 @@ pub(crate) fn lead_transactions(router: &mut Router<'_>) {
         }
     }
     router.run();
+}
+
+/// Replaces the transaction coordinator with one that leads nothing yet, and issues producer IDs from a new block.
+pub(crate) fn reset_coordinator(router: &mut Router<'_>) {
+    let config = &router.state.config;
+    router.state.coordinator = Coordinator::new(config.coordinator, config.transaction_version);
+    router.apply(Effect::AllocateProducerIds);
+}
+
+fn of_this_shard(topics: &Topics, name: &str, count: i32) -> Vec<i32> {
+    (0..count)
+        .filter(|it| {
+            topics
+                .other_shard(&TopicPartition::new(name, *it))
+                .is_none()
+        })
+        .collect()
 }
 
 fn load_groups(state: &mut State, partition: i32, leader_epoch: LeaderEpoch) {

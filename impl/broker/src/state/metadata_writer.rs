@@ -9,6 +9,7 @@ use super::config::NodeConfig;
 use super::store::{LogChange, Store};
 use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
+use crate::metadata_log::shard_record::ShardRecord;
 use crate::metadata_log::{METADATA_PARTITION, creation};
 use crate::security::credentials::ScramUsers;
 
@@ -23,7 +24,7 @@ pub(crate) struct MetadataWriter<'a> {
 impl MetadataWriter<'_> {
     /// Puts a loaded image into service.
     pub(crate) fn activate(&mut self, config: &NodeConfig) {
-        if self.image.users().is_empty() {
+        if self.image.users().is_empty() && config.topology.is_in_controller() {
             self.create_initial_users(config.initial_credentials.clone());
         }
         self.image.publish(&config.credentials);
@@ -86,7 +87,12 @@ impl MetadataWriter<'_> {
 
 fn log(by: &str, record: &Record) {
     match record {
-        Record::InitialUser(_) => {}
+        Record::InitialUser(_)
+        | Record::Shard(ShardRecord::Placement(..) | ShardRecord::Fencing(_)) => {}
+        Record::Shard(ShardRecord::Registration(shard, it)) => {
+            let nodes = it.members.iter().map(|it| it.node).join(",");
+            info!(shard, nodes, "shard registry updated");
+        }
         Record::Configs { scope, config } => info!(by, ?scope, ?config, "configs altered"),
         Record::Acl { acl, exists } => info!(
             by,

@@ -10,6 +10,7 @@ pub(crate) mod data_loss;
 pub(crate) mod fetches;
 pub(crate) mod following;
 pub(crate) mod group_log;
+mod held;
 pub(crate) mod hooks;
 pub(crate) mod ids;
 pub(crate) mod jobs;
@@ -21,6 +22,8 @@ pub(crate) mod queue;
 pub(crate) mod recovery;
 pub(crate) mod replicas;
 pub(crate) mod router;
+pub(crate) mod shard_message;
+pub(crate) mod shard_outbox;
 pub(crate) mod store;
 mod tail_cache;
 pub(crate) mod timers;
@@ -29,12 +32,14 @@ pub(crate) mod topics;
 pub(crate) mod topology;
 mod txn_events;
 pub(crate) mod txn_log;
+pub(crate) mod verification;
 pub(crate) mod watch;
 
 use fencepost::coordinator::Coordinator;
 
 use crate::clock::Clock;
 use crate::metadata_log::image::Image;
+use crate::metadata_log::record::Record;
 use crate::pattern::resolver::RegexResolver;
 use crate::pattern::visible::VisibleMatches;
 use budget::{Admission, Budget};
@@ -43,14 +48,17 @@ use config_admin::ConfigAdmin;
 use connections::Connections;
 use controller::Controller;
 use fetches::Fetches;
+use held::HeldRequests;
 use ids::IdGenerator;
 use jobs::Job;
 use metadata_writer::MetadataWriter;
 use pending::Pending;
 use queue::Queue;
 use replicas::Replicas;
+use shard_outbox::ShardOutbox;
 use store::Store;
 use timers::Timers;
+use topic_admin::TopicAdmin;
 use watch::Watch;
 
 /// Everything that a node owns. Request handlers borrow single fields, never the whole.
@@ -65,6 +73,8 @@ pub(crate) struct State {
     pub(crate) store: Store,
     pub(crate) queue: Queue,
     pub(crate) pending: Pending,
+    held: HeldRequests,
+    pub(crate) outbox: ShardOutbox,
     pub(crate) fetches: Fetches,
     pub(crate) connections: Connections,
     pub(crate) regexes: RegexResolver,
@@ -98,6 +108,8 @@ impl State {
             store: Store::default(),
             queue: Queue::default(),
             pending: Pending::default(),
+            held: HeldRequests::default(),
+            outbox: ShardOutbox::default(),
             fetches: Fetches::new(config.fetch_session_slots, config.fetch_max_bytes),
             connections: Connections::default(),
             regexes: RegexResolver::default(),
@@ -119,6 +131,49 @@ impl State {
         };
         log.activate(&self.config);
         self.config_admin().activate();
+    }
+
+    /// Appends to the metadata log on the controller's behalf.
+    pub(crate) fn append_metadata(&mut self, records: impl IntoIterator<Item = Record>) {
+        let mut log = MetadataWriter {
+            image: &mut self.metadata,
+            store: &mut self.store,
+            leader_epoch: self.replicas.topics.leader_epoch,
+            now: self.timers.now(),
+        };
+        log.append("controller", records);
+        self.adopt_placements();
+    }
+
+    fn adopt_placements(&mut self) {
+        self.replicas.topics.placements = self.metadata.registry().placements().clone();
+    }
+
+    pub(crate) fn is_sharded(&self) -> bool {
+        self.metadata.registry().is_sharded()
+    }
+
+    /// Whether this is a new shard that has no complete copy of the controller's metadata yet.
+    pub(crate) fn awaits_metadata(&self) -> bool {
+        !self.config.topology.is_in_controller() && !self.controller.is_founded()
+    }
+
+    /// Whether the transaction coordinator is out of service, because a shard may have lost acknowledged writes.
+    fn is_recovering(&self) -> bool {
+        let (registry, topology) = (self.metadata.registry(), &self.config.topology);
+        let registered = registry.lineages(topology.shard()).last();
+        registry.needs_fencing() || registered.is_some_and(|it| Some(*it) != topology.lineage())
+    }
+
+    pub(crate) fn topic_admin(&mut self) -> TopicAdmin<'_> {
+        TopicAdmin::new(
+            &self.config,
+            &mut self.replicas,
+            &mut self.store,
+            &mut self.ids,
+            &mut self.metadata,
+            self.timers.now(),
+        )
     }
 
     fn admission(&mut self) -> Admission<'_> {

@@ -12,6 +12,7 @@ use kafka_protocol::ResponseError;
 
 use super::connections::ConnectionId;
 use super::offset_search::FoundOffset;
+use super::topology::LeaderId;
 use crate::protocol::Head;
 use crate::protocol::rejection::{ApiError, RequestError};
 
@@ -23,6 +24,8 @@ pub(crate) enum Outcome {
     Produced(Produced),
     Offset(FoundOffset),
     MarkerWritten,
+    /// The error code of each partition, from the coordinator on another shard.
+    Verified(Vec<i16>),
     /// Of a change to the Raft quorum.
     Command(Result<(), ApiError>),
     Rejected(ResponseError),
@@ -51,7 +54,11 @@ impl Outcome {
             Self::Group(group::Response::ConsumerHeartbeat(Err(error))) => error.code(),
             Self::Rejected(error) => error.code(),
             Self::Command(result) => result.as_ref().err().map_or(0, |it| it.error.code()),
-            Self::Group(_) | Self::Produced(_) | Self::Offset(_) | Self::MarkerWritten => 0,
+            Self::Group(_)
+            | Self::Produced(_)
+            | Self::Offset(_)
+            | Self::MarkerWritten
+            | Self::Verified(_) => 0,
         }
     }
 
@@ -72,6 +79,7 @@ impl Outcome {
                 .iter()
                 .map(|(_, result)| result.err().map_or(0, |it| it.code()))
                 .collect(),
+            Self::Verified(codes) => codes.clone(),
             _ => vec![self.code(); count],
         }
     }
@@ -142,6 +150,14 @@ pub(crate) enum Waiter {
     Verification(Vec<(TopicPartition, RequestId)>),
     /// The transaction coordinator, for one of its markers.
     Marker(MarkerTicket, TopicPartition),
+    /// Another shard's leader, for its verification of this many partitions.
+    RemoteVerification {
+        from: LeaderId,
+        token: u64,
+        partitions: usize,
+    },
+    /// Another shard's leader, for one of its markers.
+    RemoteMarker { from: LeaderId, token: u64 },
 }
 
 struct InProgress {

@@ -10,10 +10,11 @@ use thiserror::Error;
 use super::State;
 use super::config::NodeConfig;
 use super::replicas::Groups;
-use super::topic_admin::TopicAdmin;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::txn_log::TxnLog;
 use crate::metadata_log::METADATA_PARTITION;
+use crate::metadata_log::record::Record;
+use crate::metadata_log::shard_record::{Registration, ShardRecord};
 use crate::settings::INTERNAL_SEGMENT_BYTES;
 
 /// Why a node cannot start from its data directory.
@@ -68,7 +69,9 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     // A new directory keeps these empty partitions.
     let empty = state.replicas.txn_log.partitions().to_vec();
     state.replicas.txn_log = TxnLog::new(empty, epoch);
-    state.controller.recover(&recovered.metadata);
+    state
+        .controller
+        .recover(&recovered.metadata, state.config.topology.shard());
     // The metadata log stays out of the topic catalogue.
     recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
     if let Some((log, reader)) = recovered
@@ -80,6 +83,7 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
             .metadata
             .load(reader, log.log_start_offset..log.log_end_offset)?;
     }
+    state.adopt_placements();
     for (id, topic) in &recovered.metadata.topics {
         let partitions = (0..topic.partitions).map(|partition| {
             let id = PartitionId {
@@ -102,10 +106,13 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
             name => replicas.topics.add_partitions(name, partitions),
         }
     }
-    if recovered.metadata.cluster.is_none() {
-        found_cluster(state);
+    // The other shards copy all this from the controller.
+    if state.config.topology.is_in_controller() {
+        if recovered.metadata.cluster.is_none() {
+            found_cluster(state);
+        }
+        size_internal_segments(state);
     }
-    size_internal_segments(state);
     Ok(())
 }
 
@@ -113,13 +120,8 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
 /// directory that has become a cluster member's still has a single broker's default, which would delay every fail-over.
 fn size_internal_segments(state: &mut State) {
     const KEY: &str = "segment.bytes";
-    let config = &state.config;
-    let mut admin = TopicAdmin::new(
-        config,
-        &mut state.replicas,
-        &mut state.store,
-        &mut state.ids,
-    );
+    let mut admin = state.topic_admin();
+    let config = admin.config;
     for (name, initial) in [
         (OFFSETS_TOPIC, &config.offsets_topic),
         (TRANSACTIONS_TOPIC, &config.transactions_topic),
@@ -169,13 +171,16 @@ fn recover_partition(
 
 /// Appends the first entries of a new data directory.
 fn found_cluster(state: &mut State) {
-    let State { config, store, .. } = state;
-    store.record(Metadata::Cluster {
-        id: state.controller.cluster(),
-    });
-    store.record(Metadata::TransactionVersion(
-        config.transaction_version.level(),
-    ));
+    let (config, shards) = (&state.config, state.config.topology.sharding.shards);
+    let mut entries = vec![
+        Metadata::Cluster {
+            id: state.controller.cluster(),
+        },
+        Metadata::TransactionVersion(config.transaction_version.level()),
+    ];
+    let mut records: Vec<_> = (0..shards)
+        .map(|it| ShardRecord::Registration(it, Registration::default()))
+        .collect();
     for (name, partitions) in [
         (OFFSETS_TOPIC, config.coordinator.offsets_partitions),
         (
@@ -188,11 +193,19 @@ fn found_cluster(state: &mut State) {
             .topics
             .topic(name)
             .expect("internal topics always exist");
-        store.record(Metadata::TopicCreated {
+        let placement = (0..shards).cycle().take(partitions as usize).collect();
+        records.push(ShardRecord::Placement(topic.id, Some(placement)));
+        entries.push(Metadata::TopicCreated {
             id: topic.id,
             name: name.to_owned(),
             partitions,
             config: topic.config.clone(),
         });
     }
+    if shards > 1 {
+        state.append_metadata(records.into_iter().map(Record::Shard));
+        // These may span several Raft entries. Without the cluster ID, the next leader starts again.
+        entries.rotate_left(1);
+    }
+    entries.into_iter().for_each(|it| state.store.record(it));
 }

@@ -23,6 +23,7 @@ impl Replicas {
     /// The empty internal topics of a new cluster.
     pub(crate) fn new(config: &NodeConfig, ids: &mut IdGenerator) -> Self {
         let mut topics = Topics::new(config.partition, config.topic_defaults.clone());
+        topics.shard = config.topology.shard();
         topics.insert(ids.uuid(), OFFSETS_TOPIC, config.offsets_topic.clone());
         topics.insert(
             ids.uuid(),
@@ -35,6 +36,19 @@ impl Replicas {
             groups: Groups::new(config, empty(config.coordinator.offsets_partitions)),
             txn_log: TxnLog::new(empty(config.coordinator.transaction_log_partitions), 0),
         }
+    }
+
+    /// Gives a topic that has just been inserted its empty partitions.
+    pub(crate) fn create_partitions(&mut self, config: &NodeConfig, name: &str, count: i32) {
+        let empty = || (0..count).map(|_| Partition::new(config.partition));
+        match name {
+            OFFSETS_TOPIC => self.groups = Groups::new(config, empty()),
+            TRANSACTIONS_TOPIC => {
+                self.txn_log = TxnLog::new(empty(), self.txn_log.coordinator_epoch)
+            }
+            _ => return self.topics.add_empty_partitions(name, count),
+        }
+        self.topics.start_epoch(name, &empty().collect::<Vec<_>>());
     }
 
     /// Applies changed broker settings.

@@ -2,15 +2,13 @@
 
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::{
-    self, AddPartitionsToTxn, AddPartitionsToTxnForm, AppendOutcome, Authorization, Claim,
-    Correlation, Input, LogRecord, MarkerOutcome, MarkerTicket, PartitionAccess, Request,
+    self, AppendOutcome, AppendTicket, Correlation, Input, LogRecord, MarkerOutcome, MarkerTicket,
+    Then,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::group;
 use fencepost::partition::{self, Log, Partition, WriteTxnMarker};
-use fencepost::types::{
-    Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicPartition, TransactionalId,
-};
+use fencepost::types::{Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicPartition};
 use fencepost_storage::Position;
 use kafka_protocol::ResponseError;
 
@@ -18,9 +16,10 @@ use super::connections::{Action, Output, Reply};
 use super::hooks::Hooks;
 use super::pending::{Body, Origin, Outcome, Produced, Waiter};
 use super::queue::Work;
+use super::shard_message::{Marker, ShardMessage, Transaction};
 use super::timers::Due;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use super::{State, group_log, txn_events};
+use super::{State, group_log, txn_events, verification};
 use crate::protocol::ResponseFrame;
 use crate::protocol::rejection::{RequestError, response_error};
 
@@ -37,6 +36,12 @@ impl<'a> Router<'a> {
 
     /// Runs until no state machine has any input left.
     pub(crate) fn run(&mut self) {
+        for write in self.state.replicas.topics.take_orphaned_writes() {
+            self.complete(
+                write.0,
+                Outcome::Rejected(ResponseError::UnknownTopicOrPartition),
+            );
+        }
         for event in self.state.replicas.topics.take_group_events() {
             self.broadcast(&event);
         }
@@ -58,6 +63,7 @@ impl<'a> Router<'a> {
 
     /// Runs the periodic tasks.
     pub(crate) fn tick(&mut self, due: Due) {
+        self.stop_waiting_for_shards();
         let State {
             queue,
             replicas,
@@ -86,6 +92,25 @@ impl<'a> Router<'a> {
         });
     }
 
+    fn stop_waiting_for_shards(&mut self) {
+        let elapsed = self.state.timers.clock().elapsed;
+        for input in self.state.held.take_expired(elapsed) {
+            self.step_coordinator(input, self.state.timers.now());
+        }
+        for token in self
+            .state
+            .outbox
+            .take_failed(&self.state.config.topology, elapsed)
+        {
+            let error = match self.state.pending.waiter_mut(token) {
+                // The marker is resent. Only metadata shows that a partition is deleted (KAFKA-20734, mutant H09).
+                Some(Waiter::Marker(..)) => ErrorCode::RequestTimedOut,
+                _ => verification::UNAVAILABLE,
+            };
+            self.complete(token, Outcome::Rejected(response_error(error)));
+        }
+    }
+
     fn drain(&mut self) {
         let now = self.state.timers.now();
         while let Some(work) = self.state.queue.pop() {
@@ -94,6 +119,20 @@ impl<'a> Router<'a> {
                 continue;
             }
             match self.hooks.input(work) {
+                Some(Work::Coordinator(Input::Request(to, request))) if self.state.is_sharded() => {
+                    let state = &mut *self.state;
+                    let elapsed = state.timers.clock().elapsed;
+                    if state.is_recovering() {
+                        self.complete(
+                            to.0,
+                            Outcome::Rejected(ResponseError::CoordinatorLoadInProgress),
+                        );
+                    } else if let Some(input) =
+                        state.held.hold(to, request, &state.coordinator, elapsed)
+                    {
+                        self.step_coordinator(input, now);
+                    }
+                }
                 Some(Work::Coordinator(input)) => self.step_coordinator(input, now),
                 Some(Work::Partition(at, event)) => self.step_partition(&at, event, now),
                 Some(Work::Group(partition, event)) => self.step_group(partition, event, now),
@@ -126,6 +165,16 @@ impl<'a> Router<'a> {
                 timestamp,
                 records,
             } => {
+                if let AppendTicket::Transition {
+                    transactional_id,
+                    then: Then::Complete,
+                    ..
+                } = &ticket
+                {
+                    for input in self.state.held.release(transactional_id) {
+                        self.state.queue.push(input);
+                    }
+                }
                 let appended = self.append_to_txn_log(ticket.partition(), timestamp, records);
                 let outcome =
                     appended.map_or_else(AppendOutcome::Failed, |()| AppendOutcome::Written);
@@ -191,7 +240,27 @@ impl<'a> Router<'a> {
             coordinator_epoch: ticket.coordinator_epoch,
             transaction_version: ticket.transaction_version,
         };
-        self.state.queue.push(Work::marker(at, marker));
+        let State {
+            replicas,
+            config,
+            outbox,
+            timers,
+            ..
+        } = self.state;
+        let Some(shard) = replicas.topics.other_shard(&at) else {
+            return self.state.queue.push(Work::marker(at, marker));
+        };
+        match config
+            .topology
+            .serving(shard)
+            .zip(replicas.topics.partition_id(&at))
+        {
+            Some((to, id)) => {
+                let message = ShardMessage::WriteMarker(Marker(id, marker));
+                outbox.request(to, token, message, timers.clock().elapsed);
+            }
+            None => self.complete(token, Outcome::Rejected(ResponseError::NotLeaderOrFollower)),
+        }
     }
 
     /// Consecutive results for one transaction are batched, as in a WriteTxnMarkers response.
@@ -212,6 +281,7 @@ impl<'a> Router<'a> {
 
     fn step_partition(&mut self, at: &TopicPartition, event: partition::Event, now: Timestamp) {
         use partition::{Effect, Event};
+        let is_sharded = self.state.is_sharded();
         let Some(replica) = self.state.replicas.topics.get_mut(at) else {
             if let Some(request) = event.request() {
                 self.complete(
@@ -222,6 +292,7 @@ impl<'a> Router<'a> {
             return;
         };
         replica.set_protocol_fixes(self.state.config.protocol_fixes);
+        replica.set_ordered_verifications(is_sharded);
         for effect in replica.handle(event, now) {
             match self.hooks.partition_effect(effect) {
                 Effect::Append(batch) => {
@@ -244,12 +315,12 @@ impl<'a> Router<'a> {
                         producer_id,
                         producer_epoch,
                     };
-                    self.verify(
-                        (at.clone(), request),
-                        transactional_id,
+                    let transaction = Transaction {
+                        id: transactional_id,
                         producer,
                         verify_only,
-                    );
+                    };
+                    verification::start(self.state, (at.clone(), request), transaction);
                 }
                 Effect::Reply { request, answer } => {
                     let log = self.state.replicas.topics.get(at).map(Partition::log);
@@ -262,10 +333,12 @@ impl<'a> Router<'a> {
 
     fn step_group(&mut self, partition: i32, event: group::Event, now: Timestamp) {
         use group::{Event, Output};
+        let is_sharded = self.state.is_sharded();
         let Some(coordinator) = self.state.replicas.groups.get_mut(partition) else {
             return;
         };
         coordinator.set_protocol_fixes(self.state.config.protocol_fixes);
+        coordinator.set_ordered_verifications(is_sharded);
         let before = group_log::Before::of(coordinator, &event);
         let outputs = coordinator.handle(event, now);
         if let Some(before) = before {
@@ -289,7 +362,14 @@ impl<'a> Router<'a> {
                     transactional_id,
                     producer,
                     verify_only,
-                } => self.verify((at(), request), transactional_id, producer, verify_only),
+                } => {
+                    let transaction = Transaction {
+                        id: transactional_id,
+                        producer,
+                        verify_only,
+                    };
+                    verification::start(self.state, (at(), request), transaction);
+                }
                 Output::Reply { request, response } => {
                     self.complete(request.0, Outcome::Group(response))
                 }
@@ -311,44 +391,6 @@ impl<'a> Router<'a> {
         Ok(next_offset)
     }
 
-    /// Asks the coordinator to verify or add the partition of a write (KIP-890). As in Kafka, all partitions of a Produce request
-    /// share one AddPartitionsToTxn, so the transaction is logged once.
-    fn verify(
-        &mut self,
-        write: (TopicPartition, RequestId),
-        transactional_id: TransactionalId,
-        producer: ProducerIdAndEpoch,
-        verify_only: bool,
-    ) {
-        let State { queue, pending, .. } = self.state;
-        let form = match verify_only {
-            true => AddPartitionsToTxnForm::VerifyOnly,
-            false => AddPartitionsToTxnForm::Broker,
-        };
-        let claim = Claim {
-            producer_id: Some(producer.producer_id),
-            producer_epoch: Some(producer.producer_epoch),
-        };
-        let partition = (write.0.clone(), PartitionAccess::Allowed);
-        if let Some(Input::Request(Correlation(token), Request::AddPartitionsToTxn(last))) =
-            queue.last_for_coordinator()
-            && (last.form, last.claim, &last.transactional_id) == (form, claim, &transactional_id)
-            && let Some(Waiter::Verification(writes)) = pending.waiter_mut(*token)
-        {
-            last.partitions.push(partition);
-            return writes.push(write);
-        }
-        let token = pending.register(Waiter::Verification(vec![write]));
-        let request = Request::AddPartitionsToTxn(AddPartitionsToTxn {
-            form,
-            transactional_id,
-            claim,
-            partitions: vec![partition],
-            authorization: Authorization::Allowed,
-        });
-        queue.push(Input::Request(Correlation(token), request));
-    }
-
     /// Delivers an outcome to the waiter with this token.
     pub(crate) fn complete(&mut self, token: u64, outcome: Outcome) {
         let error = |code| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
@@ -368,7 +410,29 @@ impl<'a> Router<'a> {
                 }
             }
             Some(Waiter::Marker(ticket, at)) => {
-                self.marker_completed(ticket, at, MarkerOutcome::Answered(error(outcome.code())))
+                let code = match error(outcome.code()) {
+                    // The partition has seen later transactions, which a recovered coordinator has lost.
+                    ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced
+                        if self.state.is_recovering() =>
+                    {
+                        ErrorCode::None
+                    }
+                    code => code,
+                };
+                self.marker_completed(ticket, at, MarkerOutcome::Answered(code))
+            }
+            Some(Waiter::RemoteVerification {
+                from,
+                token,
+                partitions,
+            }) => {
+                let response =
+                    ShardMessage::VerifyResponse(token, outcome.partition_codes(partitions));
+                self.state.outbox.send(from, response);
+            }
+            Some(Waiter::RemoteMarker { from, token }) => {
+                let response = ShardMessage::WriteMarkerResponse(token, outcome.code());
+                self.state.outbox.send(from, response);
             }
             None => {}
         }

@@ -45,6 +45,8 @@ pub(crate) struct Store {
     is_far_behind: bool,
     changes: Vec<LogChange>,
     problems: Vec<String>,
+    /// The appended entries that change metadata, once [`Self::take_metadata_changes`] has been called.
+    metadata_changes: Option<Vec<Entry>>,
 }
 
 #[derive(Debug)]
@@ -133,10 +135,22 @@ impl Store {
     }
 
     fn append_entry(&mut self, entry: Entry) -> Position {
+        if let Some(changes) = &mut self.metadata_changes
+            && is_shared_metadata(&entry)
+        {
+            changes.push(entry.clone());
+        }
         match &mut self.disk {
             Some(disk) => disk.journal.append(entry),
             None => Position(self.position.0 + 1),
         }
+    }
+
+    /// The changes since the last call that other shards must copy.
+    pub(crate) fn take_metadata_changes(&mut self) -> Vec<Entry> {
+        self.metadata_changes
+            .replace(Vec::new())
+            .unwrap_or_default()
     }
 
     pub(crate) fn take_group(&mut self) -> Option<Group> {
@@ -253,5 +267,15 @@ impl Store {
 
     pub(crate) fn take_problems(&mut self) -> Vec<String> {
         std::mem::take(&mut self.problems)
+    }
+}
+
+fn is_shared_metadata(entry: &Entry) -> bool {
+    match entry {
+        Entry::Batch { at, .. } => *at == METADATA_PARTITION,
+        Entry::Metadata(it) => !matches!(
+            it,
+            Metadata::NextProducerId(_) | Metadata::LogStart { .. } | Metadata::Truncated { .. }
+        ),
     }
 }

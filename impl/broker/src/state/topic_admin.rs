@@ -1,6 +1,7 @@
 //! Changes to topics. Each is applied to the catalogue and appended to the journal in one step.
 
-use fencepost::types::{Offset, TopicPartition};
+use fencepost::types::{Offset, Timestamp, TopicPartition};
+use fencepost_cluster::ShardId;
 use fencepost_storage::{Config, Metadata};
 use kafka_protocol::ResponseError;
 use tracing::{info, warn};
@@ -8,10 +9,14 @@ use uuid::Uuid;
 
 use super::config::NodeConfig;
 use super::ids::IdGenerator;
+use super::metadata_writer::MetadataWriter;
 use super::replicas::Replicas;
 use super::store::{LogChange, Store};
 use super::topics::{MAX_TOPIC_NAME, Topic, Topics, is_internal, is_valid_name};
 use crate::metadata_log::METADATA_TOPIC;
+use crate::metadata_log::image::Image;
+use crate::metadata_log::record::Record;
+use crate::metadata_log::shard_record::ShardRecord;
 use crate::protocol::ErrorCode;
 use crate::protocol::limits::{check_metadata_size, config_bytes};
 use crate::protocol::rejection::{ApiError, response_error};
@@ -46,7 +51,7 @@ pub(crate) fn unknown_topic() -> ApiError {
 pub(crate) struct TopicAdmin<'a> {
     pub(crate) config: &'a NodeConfig,
     pub(crate) topics: &'a mut Topics,
-    store: &'a mut Store,
+    log: MetadataWriter<'a>,
     ids: &'a mut IdGenerator,
     logged_rejections: usize,
 }
@@ -57,11 +62,18 @@ impl<'a> TopicAdmin<'a> {
         replicas: &'a mut Replicas,
         store: &'a mut Store,
         ids: &'a mut IdGenerator,
+        image: &'a mut Image,
+        now: Timestamp,
     ) -> Self {
         Self {
             config,
+            log: MetadataWriter {
+                image,
+                store,
+                leader_epoch: replicas.topics.leader_epoch,
+                now,
+            },
             topics: &mut replicas.topics,
-            store,
             ids,
             logged_rejections: 0,
         }
@@ -136,7 +148,7 @@ impl<'a> TopicAdmin<'a> {
         if let Some(required) = min_isr.and_then(|it| it.parse().ok())
             && self.config.topology.cluster.is_some()
         {
-            check_min_isr(MIN_ISR, required, self.config.topology.replicas().len())
+            check_min_isr(MIN_ISR, required, self.config.topology.min_voters())
                 .map_err(|it| invalid(&it))?;
         }
         if is_internal(name)
@@ -180,11 +192,23 @@ impl<'a> TopicAdmin<'a> {
         partitions: i32,
         config: Config,
     ) -> Result<Uuid, ApiError> {
+        self.create_on(name, partitions, config, None)
+    }
+
+    /// `assigned` has the shard of each partition, if the client has chosen them.
+    pub(crate) fn create_on(
+        &mut self,
+        name: &str,
+        partitions: i32,
+        config: Config,
+        assigned: Option<Vec<ShardId>>,
+    ) -> Result<Uuid, ApiError> {
         self.check_name(name)
             .and_then(|()| self.check_count(0, partitions))
             .inspect_err(|error| self.log_rejection(name, error))?;
         let id = self.ids.uuid();
-        self.store.record(Metadata::TopicCreated {
+        self.place(id, Vec::new(), partitions, assigned);
+        self.log.store.record(Metadata::TopicCreated {
             id,
             name: name.to_owned(),
             partitions,
@@ -201,17 +225,47 @@ impl<'a> TopicAdmin<'a> {
         &mut self,
         name: &str,
         partitions: i32,
+        assigned: Option<Vec<ShardId>>,
         validate_only: bool,
     ) -> Result<(), ApiError> {
         let topic = self.user_topic(name)?;
         let (id, current) = (topic.id, topic.partition_count());
         self.check_count(current, partitions)?;
         if !validate_only {
-            self.store
+            self.place(
+                id,
+                self.topics.shards_of(topic),
+                partitions - current,
+                assigned,
+            );
+            self.log
+                .store
                 .record(Metadata::PartitionsAdded { id, partitions });
             self.topics.add_empty_partitions(name, partitions - current);
         }
         Ok(())
+    }
+
+    fn place(
+        &mut self,
+        id: Uuid,
+        mut shards: Vec<ShardId>,
+        added: i32,
+        assigned: Option<Vec<ShardId>>,
+    ) {
+        let registry = self.log.image.registry();
+        if registry.is_sharded() {
+            shards.extend(assigned.unwrap_or_else(|| registry.choose(&shards, added as usize)));
+            self.record_placement(id, Some(shards));
+        }
+    }
+
+    fn record_placement(&mut self, id: Uuid, shards: Option<Vec<ShardId>>) {
+        self.log.append(
+            "controller",
+            [Record::Shard(ShardRecord::Placement(id, shards))],
+        );
+        self.topics.placements = self.log.image.registry().placements().clone();
     }
 
     /// Validates and replaces the configs of a topic. As in Kafka, an invalid config takes precedence over a missing topic.
@@ -233,7 +287,7 @@ impl<'a> TopicAdmin<'a> {
     /// Replaces the configs of an existing topic with validated ones.
     pub(crate) fn configure(&mut self, name: &str, config: Config) {
         if let Some(topic) = self.topics.topic(name) {
-            self.store.record(Metadata::TopicConfigured {
+            self.log.store.record(Metadata::TopicConfigured {
                 id: topic.id,
                 config: config.clone(),
             });
@@ -248,14 +302,23 @@ impl<'a> TopicAdmin<'a> {
                 "delete.topic.enable is false.",
             ));
         }
+        self.remove(name)
+    }
+
+    /// Deletes a topic, whatever `delete.topic.enable` says.
+    pub(crate) fn remove(&mut self, name: &str) -> Result<Uuid, ApiError> {
         let topic = self.user_topic(name)?;
         let id = topic.id;
         for partition in 0..topic.partition_count() {
-            self.store
+            self.log
+                .store
                 .notify(LogChange::Moved(TopicPartition::new(name, partition)));
         }
         self.topics.remove(name);
-        self.store.record(Metadata::TopicDeleted { id });
+        self.log.store.record(Metadata::TopicDeleted { id });
+        if self.topics.placements.contains(id) {
+            self.record_placement(id, None);
+        }
         info!(topic = name, "topic deleted");
         Ok(id)
     }
@@ -275,8 +338,8 @@ impl<'a> TopicAdmin<'a> {
             .advance_log_start(offset.unwrap_or(replica.high_watermark()))
             .map_err(response_error)?;
         if offset > before {
-            self.store.record(Metadata::LogStart { at: id, offset });
-            self.store.notify(LogChange::Moved(at.clone()));
+            self.log.store.record(Metadata::LogStart { at: id, offset });
+            self.log.store.notify(LogChange::Moved(at.clone()));
         }
         Ok(offset)
     }

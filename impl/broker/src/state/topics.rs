@@ -2,14 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencepost::coordinator::partition_for;
 use fencepost::group;
 use fencepost::partition::{Event, Partition, PartitionConfig};
-use fencepost::types::{self, LeaderEpoch, Offset, Timestamp, TopicPartition};
+use fencepost::types::{self, LeaderEpoch, Offset, RequestId, Timestamp, TopicPartition};
+use fencepost_cluster::{CONTROLLER, ShardId};
 use fencepost_storage::{Config, PartitionId};
 use kafka_protocol::ResponseError;
 use uuid::Uuid;
 
 use super::checks::{Checks, ValidatedProduce};
+use crate::metadata_log::registry::Placements;
 use crate::protocol::compression::CompressionConfig;
 use crate::protocol::limits::config_bytes;
 use crate::settings::topic::record_rules;
@@ -41,7 +44,7 @@ pub(crate) struct Topic {
     pub(crate) id: Uuid,
     /// The configs that are set on the topic itself.
     pub(crate) config: Config,
-    /// Empty for an internal topic, whose replicas belong to its coordinator.
+    /// Empty for an internal topic, whose replicas belong to its coordinator. Those of other shards are empty followers.
     pub(crate) partitions: Vec<Partition>,
     /// The start offset of the current leader epoch in each partition.
     epoch_starts: Vec<Offset>,
@@ -60,6 +63,10 @@ pub(crate) struct Topics {
     pub(crate) leader_epoch: LeaderEpoch,
     /// False on a follower.
     pub(crate) is_leader: bool,
+    /// This node's shard.
+    pub(crate) shard: ShardId,
+    /// A copy from the metadata log, which must be renewed before partitions are added.
+    pub(crate) placements: Placements,
     /// Each topic's record validation rules, shared with the network threads.
     pub(crate) checks: Checks,
     partition_config: PartitionConfig,
@@ -75,6 +82,8 @@ pub(crate) struct Topics {
     group_view: group::Topics,
     is_group_view_stale: bool,
     deleted: BTreeMap<types::TopicName, Option<[u8; 16]>>,
+    /// The writes that awaited verification when their topic was deleted.
+    orphaned_writes: Vec<RequestId>,
 }
 
 impl Topics {
@@ -82,6 +91,8 @@ impl Topics {
         Self {
             leader_epoch: LeaderEpoch::new(0),
             is_leader: true,
+            shard: CONTROLLER,
+            placements: Placements::default(),
             checks: Checks::default(),
             partition_config,
             defaults,
@@ -93,6 +104,7 @@ impl Topics {
             group_view: group::Topics::default(),
             is_group_view_stale: false,
             deleted: BTreeMap::new(),
+            orphaned_writes: Vec::new(),
         }
     }
 
@@ -112,7 +124,7 @@ impl Topics {
         self.configure(name, config);
     }
 
-    /// Appends replicas to a user topic and makes them leaders, unless the node follows.
+    /// Appends replicas to a user topic and makes those of this shard leaders, unless the node follows.
     pub(crate) fn add_partitions(
         &mut self,
         name: &str,
@@ -123,7 +135,9 @@ impl Topics {
         };
         let leader_epoch = self.leader_epoch;
         for mut replica in replicas {
-            if self.is_leader {
+            if self.is_leader
+                && self.placements.shard(topic.id, topic.partition_count()) == self.shard
+            {
                 // Becoming leader has no effects and does not depend on the time.
                 replica.handle(
                     Event::BecomeLeader { leader_epoch },
@@ -191,7 +205,14 @@ impl Topics {
         if let Some(topic) = self.take(name) {
             let (name, id) = (types::TopicName::new(name), Some(topic.id.into_bytes()));
             self.deleted.insert(name, id);
+            let writes = topic.partitions.iter().flat_map(Partition::parked);
+            self.orphaned_writes
+                .extend(writes.map(|(request, _)| request));
         }
+    }
+
+    pub(crate) fn take_orphaned_writes(&mut self) -> Vec<RequestId> {
+        std::mem::take(&mut self.orphaned_writes)
     }
 
     fn take(&mut self, name: &str) -> Option<Topic> {
@@ -320,15 +341,45 @@ impl Topics {
             .copied()
     }
 
-    pub(crate) fn check_leader(&self) -> Result<(), ResponseError> {
-        self.is_leader
+    /// The shard of each partition of a topic.
+    pub(crate) fn shards_of(&self, topic: &Topic) -> Vec<ShardId> {
+        (0..topic.partition_count())
+            .map(|it| self.placements.shard(topic.id, it))
+            .collect()
+    }
+
+    /// The shard of the coordinator of a transactional ID or a group, given its internal topic.
+    pub(crate) fn coordinator_shard(&self, internal: &str, key: &str) -> ShardId {
+        let topic = self
+            .topic(internal)
+            .filter(|it| it.partition_count() > 0 && self.placements.contains(it.id));
+        topic.map_or(CONTROLLER, |it| {
+            self.placements
+                .shard(it.id, partition_for(key, it.partition_count()))
+        })
+    }
+
+    /// The shard of a partition that exists, but not on this shard.
+    pub(crate) fn other_shard(&self, at: &TopicPartition) -> Option<ShardId> {
+        let topic = self.topic(at.topic.as_str())?;
+        let shard = self.placements.shard(topic.id, at.partition);
+        (shard != self.shard && (0..topic.partition_count()).contains(&at.partition))
+            .then_some(shard)
+    }
+
+    pub(crate) fn check_leader(&self, at: &TopicPartition) -> Result<(), ResponseError> {
+        (self.is_leader && self.other_shard(at).is_none())
             .then_some(())
             .ok_or(ResponseError::NotLeaderOrFollower)
     }
 
     /// KIP-320: a request with another leader epoch is based on older or newer metadata than the broker's.
-    pub(crate) fn check_leader_epoch(&self, requested: i32) -> Result<(), ResponseError> {
-        self.check_leader()?;
+    pub(crate) fn check_leader_epoch(
+        &self,
+        at: &TopicPartition,
+        requested: i32,
+    ) -> Result<(), ResponseError> {
+        self.check_leader(at)?;
         match LeaderEpoch::from_wire(requested) {
             Some(epoch) if epoch < self.leader_epoch => Err(ResponseError::FencedLeaderEpoch),
             Some(epoch) if epoch > self.leader_epoch => Err(ResponseError::UnknownLeaderEpoch),

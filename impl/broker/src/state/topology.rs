@@ -1,12 +1,15 @@
-//! The brokers of the cluster and its leader, as this node reports them. Every voter is a replica of every partition.
+//! The brokers of the cluster and its leaders, as this node reports them. Every voter is a replica of every partition of its shard.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use fencepost::types::Timestamp;
-use fencepost_cluster::{Identity, Status};
+use fencepost::types::{LeaderEpoch, Timestamp};
+use fencepost_cluster::{CONTROLLER, Identity, ShardId, Sharding, Status};
 use itertools::Itertools;
 use kafka_protocol::messages::BrokerId;
+use uuid::Uuid;
 
+use crate::metadata_log::shard_record::ShardMember;
 use crate::security::session::Endpoint;
 
 /// The ID of a broker that belongs to no cluster.
@@ -16,10 +19,55 @@ const SINGLE_NODE: i32 = 1;
 pub(crate) struct Topology {
     /// This broker's ID.
     pub(crate) node: i32,
-    /// The leader of every partition, the coordinator of every group and transaction, and the controller.
+    /// The leader of every partition of this node's shard, including those of the coordinators.
     pub(crate) leader: Option<i32>,
     /// `None` for a single node.
     pub(crate) cluster: Option<Cluster>,
+    pub(crate) sharding: Sharding,
+    /// Every other shard.
+    pub(crate) others: BTreeMap<ShardId, OtherShard>,
+    /// How long another shard may take to respond.
+    pub(crate) shard_timeout: Duration,
+}
+
+/// One term of a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LeaderId {
+    pub(crate) shard: ShardId,
+    pub(crate) lineage: Uuid,
+    pub(crate) term: u64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct OtherShard {
+    /// The leader whose heartbeats arrive.
+    pub(crate) elected: Option<LeaderId>,
+    /// Its node ID, once it has the metadata and serves clients.
+    pub(crate) leader: Option<i32>,
+    /// The last known term, or 0.
+    pub(crate) term: u64,
+    pub(crate) members: Vec<ShardMember>,
+    /// The shard's producer IDs below this one have no coordinator.
+    pub(crate) fenced_below: i64,
+}
+
+/// The brokers of a shard's partitions, as responses carry them.
+pub(crate) struct Leadership {
+    pub(crate) leader: BrokerId,
+    pub(crate) epoch: i32,
+    pub(crate) replicas: Vec<BrokerId>,
+    pub(crate) online: Vec<BrokerId>,
+    pub(crate) offline: Vec<BrokerId>,
+}
+
+/// The voters and learners of this node's shard.
+pub(crate) fn members(status: &Status) -> Vec<ShardMember> {
+    let members = status.replicas.iter().map(|it| ShardMember {
+        node: it.id.node,
+        address: it.address.clone(),
+        is_voter: it.is_voter,
+    });
+    members.collect()
 }
 
 #[derive(Clone, Debug)]
@@ -47,12 +95,15 @@ impl Default for Topology {
             node: SINGLE_NODE,
             leader: Some(SINGLE_NODE),
             cluster: None,
+            sharding: Sharding::default(),
+            others: BTreeMap::new(),
+            shard_timeout: Duration::ZERO,
         }
     }
 }
 
 impl Topology {
-    pub(crate) fn member(identity: &Identity) -> Self {
+    pub(crate) fn member(identity: &Identity, shard_timeout: Duration) -> Self {
         let cluster = Cluster {
             name: identity.cluster.clone(),
             status: Status::default(),
@@ -63,6 +114,9 @@ impl Topology {
             node: identity.id.node,
             leader: None,
             cluster: Some(cluster),
+            sharding: identity.sharding.clone(),
+            others: BTreeMap::new(),
+            shard_timeout,
         }
     }
 
@@ -102,8 +156,101 @@ impl Topology {
             .collect()
     }
 
+    pub(crate) fn shard(&self) -> ShardId {
+        self.sharding.shard
+    }
+
+    /// Whether this node's shard owns the metadata.
+    pub(crate) fn is_in_controller(&self) -> bool {
+        self.shard() == CONTROLLER
+    }
+
+    pub(crate) fn lineage(&self) -> Option<Uuid> {
+        self.cluster.as_ref()?.status.lineage
+    }
+
+    /// All shards, in order.
+    pub(crate) fn shards(&self) -> impl Iterator<Item = ShardId> {
+        self.others.keys().copied().merge([self.shard()])
+    }
+
+    pub(crate) fn leader_of(&self, shard: ShardId) -> Option<i32> {
+        match shard == self.shard() {
+            true => self.leader,
+            false => self.others.get(&shard)?.leader,
+        }
+    }
+
+    /// The leader of another shard, if it serves requests.
+    pub(crate) fn serving(&self, shard: ShardId) -> Option<LeaderId> {
+        let other = self.others.get(&shard)?;
+        other.leader.and(other.elected)
+    }
+
+    /// Admin clients send even reads to this broker, so a shard that cannot reach the controller names its own leader.
+    pub(crate) fn controller_id(&self) -> BrokerId {
+        self.leader_of(CONTROLLER)
+            .map_or(self.leader_id(), BrokerId)
+    }
+
+    /// As [`Self::replicas`], for any shard.
+    pub(crate) fn replicas_of(&self, shard: ShardId) -> Vec<BrokerId> {
+        if shard == self.shard() {
+            return self.replicas();
+        }
+        let members = self
+            .others
+            .get(&shard)
+            .into_iter()
+            .flat_map(|it| &it.members);
+        let voters = members.filter(|it| it.is_voter).map(|it| it.node);
+        self.leader_of(shard)
+            .into_iter()
+            .chain(voters)
+            .unique()
+            .map(BrokerId)
+            .collect()
+    }
+
+    pub(crate) fn leadership(&self, shard: ShardId, own_epoch: LeaderEpoch) -> Leadership {
+        let replicas = self.replicas_of(shard);
+        let (online, offline) = replicas.iter().partition(|it| self.is_online(**it));
+        let term = self
+            .others
+            .get(&shard)
+            .and_then(|it| i32::try_from(it.term).ok());
+        Leadership {
+            leader: BrokerId(self.leader_of(shard).unwrap_or(-1)),
+            epoch: match shard == self.shard() {
+                true => own_epoch.get(),
+                false => term.unwrap_or(0) - 1,
+            },
+            replicas,
+            online,
+            offline,
+        }
+    }
+
+    /// The shard of which a node is a voter or a learner.
+    pub(crate) fn shard_of_node(&self, node: i32) -> Option<ShardId> {
+        let mut own = self.cluster.iter().flat_map(|it| &it.status.replicas);
+        if node == self.node || own.any(|it| it.id.node == node) {
+            return Some(self.shard());
+        }
+        let has_node = |shard: &OtherShard| shard.members.iter().any(|it| it.node == node);
+        self.others
+            .iter()
+            .find_map(|(id, it)| has_node(it).then_some(*id))
+    }
+
+    /// The number of voters in the smallest shard.
+    pub(crate) fn min_voters(&self) -> usize {
+        let counts = self.shards().map(|it| self.replicas_of(it).len());
+        counts.filter(|it| *it > 0).min().unwrap_or(0)
+    }
+
     pub(crate) fn replication_factor(&self) -> i16 {
-        i16::try_from(self.replicas().len()).unwrap_or(i16::MAX)
+        i16::try_from(self.min_voters()).unwrap_or(i16::MAX)
     }
 
     pub(crate) fn is_online(&self, broker: BrokerId) -> bool {
@@ -115,6 +262,9 @@ impl Topology {
     /// Whether clients should be sent to this node, and whether another voter may be stopped as far as this one is concerned.
     pub(crate) fn readiness(&self) -> Result<(), &'static str> {
         match &self.cluster {
+            Some(_) if !self.is_in_controller() && self.others.is_empty() => {
+                Err("the controller has not registered this shard")
+            }
             Some(_) if self.leader.is_none() => Err("no leader is reachable"),
             Some(it) if !it.status.is_in_sync => Err("this node has not caught up with the leader"),
             Some(_) | None => Ok(()),
@@ -127,24 +277,34 @@ impl Topology {
             .is_some_and(|it| it.brokers.live.len() > 1)
     }
 
-    /// A test for replica assignments. Any distinct voters will do, since all voters store the partition.
-    pub(crate) fn assignment_test(&self) -> impl Fn(&[BrokerId]) -> bool + use<> {
-        let replicas = self.replicas();
+    /// A function from a replica assignment to its shard. Any distinct voters of one shard will do, since all store the partition.
+    pub(crate) fn assigned_shard(&self) -> impl Fn(&[BrokerId]) -> Option<ShardId> + use<> {
+        let voters = |shard| {
+            self.replicas_of(shard)
+                .into_iter()
+                .map(move |it| (it, shard))
+        };
+        let shards: BTreeMap<_, _> = self.shards().flat_map(voters).collect();
         move |brokers| {
-            !brokers.is_empty()
-                && brokers.iter().all(|it| replicas.contains(it))
-                && brokers.iter().all_unique()
+            let shard = brokers
+                .iter()
+                .map(|it| shards.get(it))
+                .all_equal_value()
+                .ok()??;
+            brokers.iter().all_unique().then_some(*shard)
         }
     }
 
     /// Completes "must be assigned to".
     pub(crate) fn assignable(&self) -> String {
-        match &self.replicas()[..] {
-            [only] => format!("broker {} only", only.0),
-            all => format!(
+        let of_shard = |shard| match &self.replicas_of(shard)[..] {
+            [] => None,
+            [only] => Some(format!("broker {} only", only.0)),
+            all => Some(format!(
                 "distinct brokers among {}",
                 all.iter().map(|it| it.0).sorted().join(", ")
-            ),
-        }
+            )),
+        };
+        self.shards().filter_map(of_shard).join(", or ")
     }
 }

@@ -6,6 +6,8 @@
 
 #[path = "../../../../impl/broker/src/metadata_log/record.rs"]
 mod record;
+#[path = "../../../../impl/broker/src/metadata_log/shard_record.rs"]
+mod shard_record;
 
 #[path = "../../../../impl/broker/src/security"]
 mod security {

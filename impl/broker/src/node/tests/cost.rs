@@ -414,8 +414,8 @@ fn partitions_are_limited_in_total() {
     let mut admin = node.topic_admin();
     let rejected = admin.create("more", 5, Config::new()).unwrap_err();
     assert!(rejected.message.contains("max.partitions"), "{rejected:?}");
-    assert!(admin.grow(KNOWN, 11, false).is_err());
-    admin.grow(KNOWN, 10, false).unwrap();
+    assert!(admin.grow(KNOWN, 11, None, false).is_err());
+    admin.grow(KNOWN, 10, None, false).unwrap();
     admin.delete(KNOWN).unwrap();
     admin.create("more", 10, Config::new()).unwrap();
 }

@@ -80,11 +80,15 @@ impl AclIndex {
         self.version
     }
 
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Acl> {
+        self.all.iter().map(Arc::as_ref)
+    }
+
     /// A superset of the ACLs that match a filter.
     pub(crate) fn candidates(&self, filter: &AclFilter<'_>) -> impl Iterator<Item = &Acl> {
         match filter.principal {
             Some(principal) => Either::Left(self.of_principal(principal, filter.resource())),
-            None => Either::Right(self.all.iter().map(Arc::as_ref)),
+            None => Either::Right(self.iter()),
         }
     }
 

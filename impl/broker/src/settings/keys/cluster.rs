@@ -5,6 +5,13 @@ use crate::settings::listeners::host_and_port;
 use crate::settings::value::{LONG_FROM_0, Type, integers};
 
 pub(super) const ALL: &[Definition] = &[
+    Key {
+        name: "cluster.controllers",
+        expected: "ID@HOST:PORT,...",
+        says: "the peer addresses at which a shard looks for shard 0 after both have moved; if empty, those from cluster init",
+        set: |settings, text| (text.is_empty() || fencepost_cluster::parse_members(text).is_ok()).then(|| text.clone_into(&mut settings.cluster.controllers)),
+        get: |settings| settings.cluster.controllers.clone(),
+    }.of_type(Type::String),
     field!("cluster.election.timeout.ms", integers!(Int, 50..=60000), cluster.election_timeout_ms, "followers elect a new leader after 2.5 to 3 times this; a round trip with an fsync must take under 0.8 times this"),
     field!("cluster.journal.retention.bytes", LONG_FROM_0, cluster.retention_bytes, "how much of the journal is kept for an unreachable member; one that is further behind needs a snapshot"),
     Key {

@@ -229,7 +229,7 @@ impl Draft {
             // The topic was deleted and recreated since the session began.
             return Err(ResponseError::InconsistentTopicId);
         }
-        topics.check_leader_epoch(wanted.leader_epoch)?;
+        topics.check_leader_epoch(at, wanted.leader_epoch)?;
         let from = Offset::from_wire(wanted.offset).ok_or(ResponseError::OffsetOutOfRange)?;
         if wanted.last_fetched_epoch >= 0 {
             let end = epoch_end_offset(logs.replicas, at, wanted.last_fetched_epoch)

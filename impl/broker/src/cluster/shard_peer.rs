@@ -1,0 +1,92 @@
+//! Messages between the members of different shards, which the replication engine carries.
+
+use fencepost_cluster::{Input, Lane, Wire, wire};
+use uuid::Uuid;
+
+use super::peer::Envelope;
+use crate::metadata_log::shard_record::ShardMember;
+use crate::node::Reply;
+use crate::security::session::Endpoint;
+use crate::state::shard_message::ShardMessage;
+use crate::state::topology::LeaderId;
+
+#[derive(Debug)]
+pub(super) enum ShardPeerMessage {
+    /// From a leader to all members of the other shards, with a number that rises in each term.
+    Heartbeat(u64, Heartbeat),
+    /// From a leader to another leader.
+    Stream(Packet),
+    /// A client's request for the leader, which authorizes it.
+    Forward(u64, Envelope),
+    Reply(u64, Reply),
+    /// Why the controller does not register the receiver's shard.
+    Rejected(String),
+}
+
+/// The state of the sender's shard.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Heartbeat {
+    pub(super) term: u64,
+    /// The controller's first lineage, once the shard has metadata.
+    pub(super) origin: Option<Uuid>,
+    /// Whether it has committed a complete copy of the metadata.
+    pub(super) is_serving: bool,
+    /// Whether it began this term with the marker of `cluster recover`.
+    pub(super) is_recovered: bool,
+    /// Its producer IDs below this one have no coordinator.
+    pub(super) fenced_below: i64,
+    pub(super) members: Vec<ShardMember>,
+    /// The listeners of its running brokers, and of its stopped leaders.
+    pub(super) live: Vec<(i32, Vec<Endpoint>)>,
+    pub(super) former_leaders: Vec<(i32, Vec<Endpoint>)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Packet {
+    /// The sender's term.
+    pub(super) term: u64,
+    pub(super) sequence: u64,
+    pub(super) to: LeaderId,
+    pub(super) messages: Vec<ShardMessage>,
+}
+
+impl Packet {
+    pub(super) fn lane(&self) -> Lane {
+        self.messages.first().map_or(Lane::Shard, lane_of)
+    }
+}
+
+/// Metadata can be large, so it has its own connection and its own order.
+pub(super) fn lane_of(message: &ShardMessage) -> Lane {
+    match message {
+        ShardMessage::UpdateMetadata(_) => Lane::ShardBulk,
+        _ => Lane::Shard,
+    }
+}
+
+wire!(struct LeaderId { shard, lineage, term });
+wire!(struct Heartbeat { term, origin, is_serving, is_recovered, fenced_below, members, live, former_leaders });
+wire!(struct Packet { term, sequence, to, messages });
+wire!(enum ShardPeerMessage {
+    0 => Heartbeat(number, heartbeat),
+    1 => Stream(packet),
+    2 => Forward(id, envelope),
+    3 => Reply(id, reply),
+    4 => Rejected(reason),
+});
+
+impl ShardPeerMessage {
+    /// The engine's input that sends this message to a peer address.
+    pub(super) fn to(&self, address: &str) -> Input {
+        let lane = match self {
+            Self::Heartbeat(..) | Self::Rejected(_) => Lane::Shard,
+            Self::Stream(packet) => packet.lane(),
+            Self::Forward(..) | Self::Reply(..) => Lane::ShardBulk,
+        };
+        Input::SendToShard {
+            address: address.to_owned(),
+            lane,
+            payload: self.encode(),
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Records the controller's metadata in this shard's journal, from which its followers and its storage learn it.
+//!
+//! An election can keep any prefix of these entries. The next leader then gets a complete update, and records the rest.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use fencepost::coordinator::Input;
+use fencepost::types::TransactionVersion;
+use fencepost_cluster::ShardId;
+use fencepost_storage::{Config, Metadata};
+use itertools::Itertools;
+use tracing::info;
+use uuid::Uuid;
+
+use crate::metadata_log::record::Record;
+use crate::metadata_log::shard_record::ShardRecord;
+use crate::state::State;
+use crate::state::leadership::{lead_all, reset_coordinator};
+use crate::state::router::Router;
+use crate::state::shard_message::{MetadataUpdate, ShardMessage, TopicImage};
+use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+
+/// Returns the response, or `None`, with nothing changed, if a part of the update is unknown to this release.
+pub(super) fn apply(router: &mut Router<'_>, update: MetadataUpdate) -> Option<ShardMessage> {
+    let state = &mut *router.state;
+    let version = TransactionVersion::from_level(update.transaction_version)?;
+    let records = changed_records(state, update.records, update.is_complete)?;
+    let mut topics: BTreeMap<_, _> = update.topics.into_iter().collect();
+    if update.is_complete {
+        for (_, topic) in state.replicas.topics.iter() {
+            topics.entry(topic.id).or_default();
+        }
+    }
+    // Deletions come first, because another topic may have taken the name.
+    for (id, _) in topics.iter().filter(|(_, image)| image.is_none()) {
+        if let Some(name) = state.replicas.topics.name(*id).map(str::to_owned) {
+            // It fails only for the stand-ins of the internal topics on a new shard, which are replaced below.
+            let _ = state.topic_admin().remove(&name);
+        }
+    }
+    let larger = larger_topics(state, &topics);
+    append_records(state, records, &larger);
+    for (id, image) in topics {
+        image.into_iter().for_each(|it| put_topic(state, id, it));
+    }
+    state.controller.copied_features_epoch = Some(update.features_epoch);
+    if state.awaits_metadata() || version != state.config.transaction_version {
+        state.controller.finalize(version, &mut state.store);
+        state.config.set_transaction_version(version);
+        state.queue.push(Input::TransactionVersionChanged(version));
+    }
+    if state.awaits_metadata() {
+        join(router, update.cluster);
+    }
+    router.run();
+    Some(ShardMessage::UpdateMetadataResponse(
+        update.version,
+        larger.into_iter().collect(),
+    ))
+}
+
+/// A complete update has no tombstones, because compaction removes them, so it is compared with the whole image.
+fn changed_records(
+    state: &State,
+    records: Vec<(Bytes, Option<Bytes>)>,
+    is_complete: bool,
+) -> Option<Vec<Record>> {
+    let mut own: BTreeMap<_, _> = match is_complete {
+        true => state
+            .metadata
+            .records()
+            .iter()
+            .map(Record::encode)
+            .collect(),
+        false => BTreeMap::new(),
+    };
+    let changed = records
+        .iter()
+        .filter(|(key, value)| own.remove(key).as_ref() != Some(value));
+    let mut changed: Vec<_> = changed
+        .map(|(key, value)| Record::decode(key, value.as_deref()))
+        .collect::<Option<_>>()?;
+    changed.extend(own.keys().filter_map(|key| Record::decode(key, None)));
+    Some(changed)
+}
+
+/// The placement of each topic that has more partitions here than on the controller, which must have been recovered.
+fn larger_topics(
+    state: &State,
+    images: &BTreeMap<Uuid, Option<TopicImage>>,
+) -> BTreeMap<Uuid, Vec<ShardId>> {
+    let topics = &state.replicas.topics;
+    let larger = images.iter().filter_map(|(id, image)| {
+        let own = topics.topic(topics.name(*id)?)?;
+        (own.partition_count() > image.as_ref()?.partitions).then(|| (*id, topics.shards_of(own)))
+    });
+    larger.collect()
+}
+
+fn append_records(
+    state: &mut State,
+    mut records: Vec<Record>,
+    larger: &BTreeMap<Uuid, Vec<ShardId>>,
+) {
+    records.retain(|record| match record {
+        Record::Shard(ShardRecord::Fencing(_)) => false,
+        Record::Shard(ShardRecord::Placement(topic, _)) => !larger.contains_key(topic),
+        _ => true,
+    });
+    let scopes = records.iter().filter_map(|record| match record {
+        Record::Configs { scope, .. } => Some(scope.clone()),
+        _ => None,
+    });
+    let scopes = scopes.collect_vec();
+    state.append_metadata(records);
+    scopes.iter().for_each(|it| state.config_admin().apply(it));
+}
+
+fn put_topic(state: &mut State, id: Uuid, image: TopicImage) {
+    let (name, partitions, config) = (
+        image.name,
+        image.partitions,
+        Config::from_iter(image.config),
+    );
+    let topics = &mut state.replicas.topics;
+    let Some(own) = topics.topic(&name).filter(|it| it.id == id) else {
+        topics.insert(id, &name, config.clone());
+        state
+            .replicas
+            .create_partitions(&state.config, &name, partitions);
+        return state.store.record(Metadata::TopicCreated {
+            id,
+            name,
+            partitions,
+            config,
+        });
+    };
+    let (added, is_reconfigured) = (partitions - own.partition_count(), own.config != config);
+    if added > 0 {
+        state
+            .store
+            .record(Metadata::PartitionsAdded { id, partitions });
+        topics.add_empty_partitions(&name, added);
+    }
+    if is_reconfigured {
+        state.topic_admin().configure(&name, config);
+    }
+}
+
+/// Completes a new shard's first copy, and starts its coordinators. Their logs are empty, because it has served no request.
+fn join(router: &mut Router<'_>, cluster: Uuid) {
+    let state = &mut *router.state;
+    state.store.record(Metadata::Cluster { id: cluster });
+    state.controller.found(cluster);
+    let [offsets, transactions] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(|name| {
+        let count = state
+            .replicas
+            .topics
+            .topic(name)
+            .map_or(1, |it| it.partition_count());
+        state.replicas.create_partitions(&state.config, name, count);
+        count
+    });
+    state.config.coordinator.offsets_partitions = offsets;
+    state.config.coordinator.transaction_log_partitions = transactions;
+    state.config_admin().activate();
+    info!(
+        shard = state.config.topology.shard(),
+        "this shard has joined the cluster"
+    );
+    reset_coordinator(router);
+    lead_all(router);
+}

@@ -1,0 +1,123 @@
+//! What a shard's leader does for the other shards. The rules are model-checked in `fencepost_spec::shards`.
+//!
+//! | module | job |
+//! |---|---|
+//! | `transactions` | serves other shards' markers and verifications; `state::router` sends this shard's |
+//! | `registration` | on the controller, admits shards and records their members |
+//! | `publisher`, `copy` | send the controller's metadata, and record it in another shard's journal |
+//! | `fencing` | ends all transactions after a shard was recovered |
+//!
+//! `cluster` finds the other shards' leaders, and orders the messages between them.
+
+mod copy;
+mod fencing;
+mod publisher;
+pub(crate) mod registration;
+mod transactions;
+
+use bytes::Bytes;
+use fencepost::error_code::ErrorCode;
+use tracing::warn;
+
+use crate::protocol::rejection::response_error;
+use crate::state::State;
+use crate::state::pending::{Origin, Outcome};
+use crate::state::router::Router;
+use crate::state::shard_message::ShardMessage;
+use crate::state::topology::LeaderId;
+use fencing::Fencer;
+use publisher::Publisher;
+use transactions::Verifications;
+
+/// The state of one term. It does nothing in a cluster without shards.
+#[derive(Debug, Default)]
+pub(crate) struct ShardLeader {
+    verifications: Verifications,
+    publisher: Publisher,
+    fencer: Fencer,
+}
+
+impl ShardLeader {
+    /// Handles messages in the order in which they were sent.
+    pub(crate) fn receive(
+        &mut self,
+        router: &mut Router<'_>,
+        from: LeaderId,
+        messages: Vec<ShardMessage>,
+    ) {
+        for message in messages {
+            match message {
+                ShardMessage::Verify(token, request) => {
+                    self.verifications.serve(router.state, from, token, request)
+                }
+                ShardMessage::VerifyResponse(token, codes) => {
+                    complete(router, token, Outcome::Verified(codes))
+                }
+                ShardMessage::WriteMarker(marker) => {
+                    transactions::write_marker(router.state, from, marker)
+                }
+                ShardMessage::WriteMarkerResponse(token, 0) => {
+                    complete(router, token, Outcome::MarkerWritten)
+                }
+                ShardMessage::WriteMarkerResponse(token, code) => {
+                    let error = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
+                    complete(router, token, Outcome::Rejected(response_error(error)));
+                }
+                ShardMessage::UpdateMetadata(update) => {
+                    // Queued inputs name their topics, which the update may replace.
+                    router.run();
+                    match copy::apply(router, update) {
+                        Some(response) => router.state.outbox.send(from, response),
+                        None => warn!(
+                            "ignoring the controller's metadata, which is from a later release"
+                        ),
+                    }
+                    self.verifications.retry(router.state);
+                }
+                ShardMessage::UpdateMetadataResponse(version, larger) => {
+                    self.publisher.acknowledged(from, version);
+                    publisher::restore_partitions(router.state, larger);
+                }
+            }
+        }
+        router.run();
+    }
+
+    /// Runs the periodic tasks.
+    pub(crate) fn tick(&mut self, router: &mut Router<'_>) {
+        if router.state.is_sharded() && router.state.replicas.topics.is_leader {
+            self.verifications.retry(router.state);
+            self.fencer.tick(router);
+        }
+    }
+
+    /// Responds to a client. If its request has changed the metadata, that waits until the other shards have the change.
+    pub(crate) fn respond(&mut self, router: &mut Router<'_>, origin: Origin, body: Bytes) {
+        match publishes(router.state) && self.publisher.collect(router.state) {
+            true => self.publisher.hold(router.state, origin, body),
+            false => router.respond(&origin, Ok(Some(body))),
+        }
+    }
+
+    /// On the controller, sends changed metadata, and the responses that have waited for it.
+    pub(crate) fn publish(&mut self, router: &mut Router<'_>) {
+        if publishes(router.state) {
+            for (origin, body) in self.publisher.poll(router.state) {
+                router.respond(&origin, Ok(Some(body)));
+            }
+        }
+    }
+}
+
+fn publishes(state: &State) -> bool {
+    state.is_sharded()
+        && state.config.topology.is_in_controller()
+        && state.replicas.topics.is_leader
+}
+
+/// The response to a request that has timed out is ignored.
+fn complete(router: &mut Router<'_>, token: u64, outcome: Outcome) {
+    if router.state.outbox.finish(token) {
+        router.complete(token, outcome);
+    }
+}

@@ -1,0 +1,147 @@
+//! The messages between the leaders of two shards. They name partitions by topic ID, because a recreated topic may be elsewhere.
+//!
+//! A request carries its sender's token, which the response repeats.
+
+use bytes::Bytes;
+use fencepost::partition::WriteTxnMarker;
+use fencepost::types::{
+    CoordinatorEpoch, ProducerEpoch, ProducerId, ProducerIdAndEpoch, RequestId, TransactionResult,
+    TransactionVersion, TransactionalId,
+};
+use fencepost_cluster::{ShardId, Wire, wire};
+use fencepost_storage::{FormatError, PartitionId};
+use uuid::Uuid;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ShardMessage {
+    Verify(u64, Verification),
+    /// The error code of each partition.
+    VerifyResponse(u64, Vec<i16>),
+    WriteMarker(Marker),
+    WriteMarkerResponse(u64, i16),
+    UpdateMetadata(MetadataUpdate),
+    /// The version that the shard has copied, and the placement of each topic of which it has more partitions than the update.
+    UpdateMetadataResponse(u64, Vec<(Uuid, Vec<ShardId>)>),
+}
+
+impl ShardMessage {
+    /// Whether the message reveals state that an election could lose, and so waits at the commit gate (mutants H01 to H04).
+    pub(crate) fn awaits_commit(&self) -> bool {
+        match self {
+            // It reveals only what a client has sent.
+            Self::Verify(..) => false,
+            Self::VerifyResponse(..)
+            | Self::WriteMarker(_)
+            | Self::WriteMarkerResponse(..)
+            | Self::UpdateMetadata(_)
+            | Self::UpdateMetadataResponse(..) => true,
+        }
+    }
+}
+
+/// Asks a coordinator to verify that its transaction has these partitions, or to add them (KIP-890).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Verification {
+    pub(crate) transaction: Transaction,
+    pub(crate) partitions: Vec<PartitionId>,
+}
+
+/// The transaction that a write claims to belong to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Transaction {
+    pub(crate) id: TransactionalId,
+    pub(crate) producer: ProducerIdAndEpoch,
+    pub(crate) verify_only: bool,
+}
+
+/// The marker's request ID is the sender's token.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Marker(pub(crate) PartitionId, pub(crate) WriteTxnMarker);
+
+/// The current state of all the controller's metadata, or of what has changed since a version that the receiver has acknowledged.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct MetadataUpdate {
+    /// Counts the changes in the controller's term.
+    pub(crate) version: u64,
+    /// Whether everything that it omits is deleted.
+    pub(crate) is_complete: bool,
+    pub(crate) cluster: Uuid,
+    pub(crate) transaction_version: i16,
+    pub(crate) features_epoch: i64,
+    /// `None` for a deleted topic.
+    pub(crate) topics: Vec<(Uuid, Option<TopicImage>)>,
+    /// Keys and values of the metadata log.
+    pub(crate) records: Vec<(Bytes, Option<Bytes>)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct TopicImage {
+    pub(crate) name: String,
+    pub(crate) partitions: i32,
+    pub(crate) config: Vec<(String, String)>,
+}
+
+wire!(enum ShardMessage {
+    0 => Verify(token, verification),
+    1 => VerifyResponse(token, codes),
+    2 => WriteMarker(marker),
+    3 => WriteMarkerResponse(token, code),
+    4 => UpdateMetadata(update),
+    5 => UpdateMetadataResponse(version, larger),
+});
+wire!(struct Verification { transaction, partitions });
+wire!(struct MetadataUpdate { version, is_complete, cluster, transaction_version, features_epoch, topics, records });
+wire!(struct TopicImage { name, partitions, config });
+
+impl Wire for Transaction {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.id.to_string().put(out);
+        self.producer.producer_id.get().put(out);
+        self.producer.producer_epoch.get().put(out);
+        self.verify_only.put(out);
+    }
+
+    fn take(from: &mut Bytes) -> Result<Self, FormatError> {
+        Ok(Self {
+            id: TransactionalId::new(&String::take(from)?),
+            producer: ProducerIdAndEpoch {
+                producer_id: take_valid(from, ProducerId::from_wire)?,
+                producer_epoch: take_valid(from, ProducerEpoch::from_wire)?,
+            },
+            verify_only: bool::take(from)?,
+        })
+    }
+}
+
+impl Wire for Marker {
+    fn put(&self, out: &mut Vec<u8>) {
+        let Self(partition, marker) = self;
+        partition.put(out);
+        marker.request.0.put(out);
+        marker.producer_id.get().put(out);
+        marker.producer_epoch.get().put(out);
+        (marker.result == TransactionResult::Commit).put(out);
+        marker.coordinator_epoch.get().put(out);
+        marker.transaction_version.level().put(out);
+    }
+
+    fn take(from: &mut Bytes) -> Result<Self, FormatError> {
+        let partition = PartitionId::take(from)?;
+        let marker = WriteTxnMarker {
+            request: RequestId(u64::take(from)?),
+            producer_id: take_valid(from, ProducerId::from_wire)?,
+            producer_epoch: take_valid(from, ProducerEpoch::from_wire)?,
+            result: match bool::take(from)? {
+                true => TransactionResult::Commit,
+                false => TransactionResult::Abort,
+            },
+            coordinator_epoch: take_valid(from, CoordinatorEpoch::from_wire)?,
+            transaction_version: take_valid(from, TransactionVersion::from_level)?,
+        };
+        Ok(Self(partition, marker))
+    }
+}
+
+fn take_valid<R: Wire, T>(from: &mut Bytes, parse: fn(R) -> Option<T>) -> Result<T, FormatError> {
+    parse(R::take(from)?).ok_or(FormatError::Field(std::any::type_name::<T>()))
+}
