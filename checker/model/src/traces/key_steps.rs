@@ -1,4 +1,7 @@
 //! Selects the few steps that explain a violation or a condition, by their place in the run's [`CausalGraph`].
+//!
+//! They are the faults, the step that determines the violating step's outcome, late messages whose delay changed their outcome, the
+//! marker that decides an affected record, and the nearest causes that a client can see.
 
 use super::causality::CausalGraph;
 use super::evidence::{

@@ -12,6 +12,11 @@
 //!
 //! States are numbered in the order in which a sequential search finds them, whatever the number of threads and the
 //! size of a round: shares are consecutive, and the first of equal candidates in search order is the one marked.
+//!
+//! To avoid cache misses, five fingerprints fit a cache line, lookups are batched and prefetched, a per-thread
+//! cache catches recent duplicates, and properties are checked while a new state is still in cache. The engine and the model are
+//! each one codegen unit, so their small generic functions are inlined. Waiting threads spin, because an idle virtual CPU can take
+//! milliseconds to wake.
 
 mod batch;
 mod candidates;
