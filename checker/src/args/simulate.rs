@@ -19,6 +19,9 @@ pub(crate) struct Simulate {
     /// The number of nodes: 1, or a replicated cluster of 3 to 7.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = nodes)]
     pub nodes: u8,
+    /// The number of shards, up to 8. Each has --nodes nodes.
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=8))]
+    pub shards: u8,
     /// How many seeds to run; by default those of the profile, or one with --seed.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub seeds: Option<u64>,
@@ -30,7 +33,7 @@ pub(crate) struct Simulate {
     pub profile: ProfileArg,
     /// Check this history instead of simulating: JSON lines that --history writes, or a test of your own clients and
     /// broker.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "seed", "profile", "nodes"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "seed", "profile", "nodes", "shards"])]
     pub judge: Option<PathBuf>,
     /// With --seed, and one seed: write its history here, as JSON lines in the form of Jepsen's kafka workload.
     #[arg(long, value_name = "FILE", requires = "seed", conflicts_with = "seeds")]

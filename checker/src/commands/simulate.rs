@@ -38,12 +38,43 @@ const CLUSTER_NIGHTLY: u64 = 30_000;
 /// of 5, because only those seeds stay within the model.
 const VALIDATE_EVERY: u64 = 10;
 
+#[derive(Clone, Copy, Serialize)]
+struct Size {
+    /// In each shard.
+    nodes: u8,
+    shards: u8,
+}
+
+impl Size {
+    fn is_cluster(self) -> bool {
+        self.nodes > 1 || self.shards > 1
+    }
+
+    /// `None` for a single broker.
+    fn plan(self, seed: u64) -> Option<cluster::Plan> {
+        self.is_cluster()
+            .then(|| cluster::Plan::sharded(seed, self.shards, self.nodes))
+    }
+
+    fn flags(self) -> String {
+        let flag = |name, value| {
+            if value > 1 {
+                format!(" --{name} {value}")
+            } else {
+                String::new()
+            }
+        };
+        flag("shards", self.shards) + &flag("nodes", self.nodes)
+    }
+}
+
 #[derive(Serialize)]
 struct Report {
     seeds: u64,
     #[serde(flatten)]
     counts: Counts,
-    nodes: u8,
+    #[serde(flatten)]
+    size: Size,
     #[serde(flatten)]
     replication: ReplicationCounts,
     /// Statistics of the validation against the model.
@@ -76,11 +107,17 @@ pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, F
     if let Some(path) = &args.judge {
         return history::run(path, json);
     }
+    let size = Size {
+        nodes: args.nodes,
+        shards: args.shards,
+    };
     let first = args.seed.unwrap_or(0);
     let seeds = args.seeds.unwrap_or(match (args.seed, args.profile) {
         (Some(_), _) => 1,
-        (None, ProfileArg::Default) if args.nodes > 1 => CLUSTER_DEFAULT,
-        (None, ProfileArg::Nightly) if args.nodes > 1 => CLUSTER_NIGHTLY,
+        (None, ProfileArg::Default) if size.is_cluster() => CLUSTER_DEFAULT,
+        (None, ProfileArg::Nightly) if size.is_cluster() => {
+            CLUSTER_NIGHTLY / u64::from(size.shards)
+        }
         (None, ProfileArg::Default) => DEFAULT,
         (None, ProfileArg::Nightly) => NIGHTLY,
     });
@@ -89,15 +126,15 @@ pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, F
             "{seeds} seeds starting at {first} exceed the largest seed"
         )));
     }
-    if args.nodes > 1 && args.events.is_some() {
+    if size.is_cluster() && args.events.is_some() {
         return Err(Failure::Usage(
             "--events records a single broker; for a cluster use --history".to_owned(),
         ));
     }
     if let Some(path) = &args.history {
-        let history = match args.nodes {
-            1 => simulate(&Plan::new(first), None).history,
-            nodes => cluster::simulate(&cluster::Plan::new(first, nodes)).history,
+        let history = match size.plan(first) {
+            None => simulate(&Plan::new(first), None).history,
+            Some(plan) => cluster::simulate(&plan).history,
         };
         write(path, &lines(&history))?;
     }
@@ -109,7 +146,7 @@ pub(super) fn run(args: &Simulate, json: bool, progress: bool) -> Result<Exit, F
         let _ = fencepost_simulation::simulate_watched(&plan, model.clone());
         write(path, &model.borrow().recording())?;
     }
-    let report = report(first, seeds, args.nodes, Pace::of(progress))?;
+    let report = report(first, seeds, size, Pace::of(progress))?;
     let ok = report.violations.is_empty();
     print_report(json, ok, &report, text)
 }
@@ -122,13 +159,13 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     })
 }
 
-fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failure> {
+fn report(first: u64, seeds: u64, size: Size, pace: Pace) -> Result<Report, Failure> {
     let threads = available_parallelism().map_or(1, usize::from);
     let number = usize::try_from(seeds).map_err(|error| Failure::Usage(error.to_string()))?;
     let coverage = Mutex::new(Coverage::default());
     let work = |at| {
         let seed = first + at as u64;
-        let (ran, covered) = one(seed, nodes);
+        let (ran, covered) = one(seed, size);
         *coverage.lock().unwrap_or_else(PoisonError::into_inner) += covered;
         pace.report(|| format!("seed {seed}"));
         Ok(ran)
@@ -149,7 +186,7 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
         } in it.violations
         {
             let steps = if rendered.insert(property) {
-                explain(it.seed, nodes, property)
+                explain(it.seed, size, property)
             } else {
                 vec![evidence]
             };
@@ -168,7 +205,7 @@ fn report(first: u64, seeds: u64, nodes: u8, pace: Pace) -> Result<Report, Failu
         missed: coverage.missed(),
         seeds,
         counts,
-        nodes,
+        size,
         replication,
         model,
         violations,
@@ -188,13 +225,10 @@ fn run_plan(seed: u64, plan: &Plan) -> (Outcome, ValidationStats) {
     (outcome, judged)
 }
 
-fn one(seed: u64, nodes: u8) -> (Seed, Coverage) {
-    let (outcome, judged) = match nodes {
-        1 => run_plan(seed, &Plan::new(seed)),
-        _ => (
-            cluster::simulate(&cluster::Plan::new(seed, nodes)),
-            ValidationStats::default(),
-        ),
+fn one(seed: u64, size: Size) -> (Seed, Coverage) {
+    let (outcome, judged) = match size.plan(seed) {
+        None => run_plan(seed, &Plan::new(seed)),
+        Some(plan) => (cluster::simulate(&plan), ValidationStats::default()),
     };
     let ran = Seed {
         seed,
@@ -207,19 +241,16 @@ fn one(seed: u64, nodes: u8) -> (Seed, Coverage) {
 }
 
 /// The minimised run in which a seed violates a property.
-fn explain(seed: u64, nodes: u8, name: &str) -> Vec<String> {
-    match nodes {
-        1 => single::explain(&Plan::new(seed), name, |it| run_plan(seed, it).0),
-        _ => cluster::explain(&cluster::Plan::new(seed, nodes), name),
+fn explain(seed: u64, size: Size, name: &str) -> Vec<String> {
+    match size.plan(seed) {
+        None => single::explain(&Plan::new(seed), name, |it| run_plan(seed, it).0),
+        Some(plan) => cluster::explain(&plan, name),
     }
 }
 
 fn text(report: &Report) -> String {
     let mut text = String::new();
-    let nodes = match report.nodes {
-        1 => String::new(),
-        nodes => format!(" --nodes {nodes}"),
-    };
+    let flags = report.size.flags();
     for violation in &report.violations {
         let Violation {
             seed,
@@ -231,12 +262,12 @@ fn text(report: &Report) -> String {
         for step in steps {
             let _ = writeln!(text, "  {step}");
         }
-        let _ = writeln!(text, "Reproduce: fencepost simulate{nodes} --seed {seed}\n");
+        let _ = writeln!(text, "Reproduce: fencepost simulate{flags} --seed {seed}\n");
     }
     let it = &report.counts;
-    let truncated = match report.nodes {
-        1 => format!(" ({} truncated from the journal)", count(it.cut_off)),
-        _ => String::new(),
+    let truncated = match report.size.is_cluster() {
+        false => format!(" ({} truncated from the journal)", count(it.cut_off)),
+        true => String::new(),
     };
     let seeds = |number| match number {
         1 => "1 seed".to_owned(),
@@ -260,18 +291,23 @@ fn text(report: &Report) -> String {
         count(it.cuts),
     );
     let it = &report.replication;
-    let _ = match report.nodes {
-        1 => writeln!(
+    let nodes = match report.size {
+        Size { nodes, shards: 1 } => format!("{nodes} nodes"),
+        Size { nodes: 1, shards } => format!("{shards} shards"),
+        Size { nodes, shards } => format!("{shards} shards of {nodes} nodes"),
+    };
+    let _ = match report.size.is_cluster() {
+        false => writeln!(
             text,
             "{} validated against the model: {} responses, markers and records checked, {} transactional IDs inconclusive",
             seeds(report.model.seeds),
             count(report.model.judged),
             count(report.model.given_up)
         ),
-        nodes => writeln!(
+        true => writeln!(
             text,
             "{} network partitions, {} pauses, {} corrupted files, {} disks replaced\n\
-             {nodes} nodes: {} elections, {} snapshots installed, {} membership changes, {} migrations",
+             {nodes}: {} elections, {} snapshots installed, {} membership changes, {} migrations",
             count(it.network_partitions),
             count(it.pauses),
             count(it.corruptions),
@@ -289,9 +325,15 @@ fn text(report: &Report) -> String {
 mod tests {
     use super::*;
 
+    const SINGLE: Size = Size {
+        nodes: 1,
+        shards: 1,
+    };
+
     #[test]
     fn a_cluster_report_counts_replication() {
-        let report = report(0, 6, 3, Pace::of(false)).expect("the simulation runs");
+        let report = report(0, 6, Size { nodes: 3, ..SINGLE }, Pace::of(false))
+            .expect("the simulation runs");
         let json = serde_json::to_value(&report).expect("the report serializes");
         for field in ["elections", "snapshots_installed", "commits_acknowledged"] {
             assert!(json[field].as_u64() > Some(0), "{field}: {json}");
@@ -302,14 +344,14 @@ mod tests {
     /// The seed loses acknowledged writes, as `fsync=never` allows. The model has no such step.
     #[test]
     fn validation_ends_at_a_power_loss_without_fsync() {
-        let (seed, _) = one(7_700_000_000, 1);
+        let (seed, _) = one(7_700_000_000, SINGLE);
         assert!(seed.counts.power_losses > 0 && seed.judged.judged > 0);
         assert_eq!(seed.violations, []);
     }
 
     #[test]
     fn a_single_node_report_counts_faults_and_commits() {
-        let report = report(0, 12, 1, Pace::of(false)).expect("the simulation runs");
+        let report = report(0, 12, SINGLE, Pace::of(false)).expect("the simulation runs");
         let json = serde_json::to_value(&report).expect("the report serializes");
         for field in ["seeds", "crashes", "power_losses", "commits_acknowledged"] {
             assert!(json[field].as_u64() > Some(0), "{field}: {json}");

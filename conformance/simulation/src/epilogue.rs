@@ -49,7 +49,13 @@ impl Epilogue {
             .expect(Category::Behaviour, &BEHAVIOURS);
         let until = std::mem::replace(&mut workload.shared.borrow_mut().until, Duration::MAX);
         let is_checking = |it: &Workload| it.shared.borrow().monitor.is_checking();
-        let is_fast = workload.shared.borrow().monitor.conditions.is_fast;
+        let is_fast = workload
+            .shared
+            .borrow()
+            .monitor
+            .controller()
+            .conditions
+            .is_fast;
         // After an I/O error, the broker may neither write nor compact a log until it restarts.
         let is_healthy = !world.has_disk_fault();
         if self.sends_invalid_requests && is_healthy && is_checking(workload) {
@@ -105,9 +111,13 @@ fn rebalance(workload: &mut Workload, world: &mut World) -> bool {
 fn wait_until_idle(workload: &mut Workload, world: &mut World) -> bool {
     let state = |workload: &Workload| {
         let monitor = &workload.shared.borrow().monitor;
-        let logs = monitor.reference.live().flat_map(|it| &it.logs);
+        let logs = monitor
+            .controller()
+            .reference
+            .live()
+            .flat_map(|it| &it.logs);
         let last_change = logs.map(|it| it.bounds.latest().time).max();
-        (last_change, monitor.conditions.stable_since)
+        (last_change, monitor.controller().conditions.stable_since)
     };
     (0..4).any(|_| {
         let before = state(workload);

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use fencepost_storage::Position;
 
+use crate::topology::Topology;
+
 #[derive(Debug)]
 struct Term {
     node: i32,
@@ -16,30 +18,32 @@ struct Term {
 /// Every term that had a serving leader.
 #[derive(Debug)]
 pub(crate) struct Leaders {
-    /// Node IDs run from 1 to this.
-    pub(crate) nodes: i32,
-    terms: BTreeMap<u64, Term>,
-    /// The leader that DescribeQuorum has reported for each term. It may not be serving yet.
-    described: BTreeMap<u64, i32>,
+    topology: Topology,
+    /// By shard.
+    terms: Vec<BTreeMap<u64, Term>>,
+    /// The leader that DescribeQuorum has reported for each shard and term. It may not be serving yet.
+    described: BTreeMap<(usize, u64), i32>,
     /// The first violation: a property's name and the evidence.
     pub(crate) violation: Option<(&'static str, String)>,
 }
 
 impl Leaders {
-    pub(crate) fn new(nodes: i32) -> Self {
+    pub(crate) fn new(topology: Topology) -> Self {
         Self {
-            nodes,
-            terms: BTreeMap::new(),
+            topology,
+            terms: (0..topology.shards).map(|_| BTreeMap::new()).collect(),
             described: BTreeMap::new(),
             violation: None,
         }
     }
 
-    /// The highest term and its leader; node 1 before the first election.
-    pub(crate) fn newest(&self) -> (u64, i32) {
-        self.terms
+    /// The highest term and its leader; the shard's first node before the first election.
+    pub(crate) fn newest(&self, shard: usize) -> (u64, i32) {
+        self.terms[shard]
             .last_key_value()
-            .map_or((0, 1), |(term, it)| (*term, it.node))
+            .map_or((0, self.topology.member(shard, 0)), |(term, it)| {
+                (*term, it.node)
+            })
     }
 
     pub(crate) fn violate(&mut self, property: &'static str, evidence: String) {
@@ -47,7 +51,8 @@ impl Leaders {
     }
 
     pub(crate) fn elected(&mut self, node: i32, term: u64, loaded: Position) {
-        if let Some(first) = self.terms.insert(
+        let shard = self.topology.shard_of(node);
+        if let Some(first) = self.terms[shard].insert(
             term,
             Term {
                 node,
@@ -63,31 +68,40 @@ impl Leaders {
                 ),
             );
         }
-        self.check_completeness();
+        self.check_completeness(shard);
     }
 
-    pub(crate) fn committed(&mut self, term: u64, position: Position) {
-        self.terms
+    pub(crate) fn committed(&mut self, shard: usize, term: u64, position: Position) {
+        self.terms[shard]
             .entry(term)
             .and_modify(|it| it.committed = position);
-        self.check_completeness();
+        self.check_completeness(shard);
     }
 
     /// Records a DescribeQuorum response, and returns whether it agrees with what is known of the term.
-    pub(crate) fn described(&mut self, term: u64, leader: i32) -> bool {
-        *self.described.entry(term).or_insert(leader) == leader
-            && self.terms.get(&term).is_none_or(|it| it.node == leader)
+    pub(crate) fn described(&mut self, shard: usize, term: u64, leader: i32) -> bool {
+        *self.described.entry((shard, term)).or_insert(leader) == leader
+            && self.terms[shard]
+                .get(&term)
+                .is_none_or(|it| it.node == leader)
     }
 
     /// A node sent a leader's response to a request that was sent after `term` had begun.
     pub(crate) fn responded(&mut self, node: i32, term: u64, code: i16) {
-        if term > 0 && !self.terms.range(term..).any(|(_, it)| it.node == node) {
+        let shard = self.topology.shard_of(node);
+        if term > 0
+            && !self.terms[shard]
+                .range(term..)
+                .any(|(_, it)| it.node == node)
+        {
             self.violate("stale-response", format!("node {node} responded with error code {code} to a request sent after another node had opened term {term}"));
         }
     }
 
-    fn check_completeness(&mut self) {
-        let mut pairs = self.terms.iter().zip(self.terms.iter().skip(1));
+    fn check_completeness(&mut self, shard: usize) {
+        let mut pairs = self.terms[shard]
+            .iter()
+            .zip(self.terms[shard].iter().skip(1));
         if let Some(((earlier, old), (later, new))) =
             pairs.find(|((_, old), (_, new))| new.loaded < old.committed)
         {

@@ -31,6 +31,7 @@ pub(crate) struct Swarm {
 pub(crate) enum Role {
     Writer(Guarantee),
     Administrator,
+    Recreator,
     Consumer,
     Inspector,
     Committer,

@@ -17,6 +17,7 @@ use crate::history::{self, Kind, Property, Violation, What};
 use crate::observer;
 use crate::plan::{Fault, FaultKind, Plan};
 use crate::report::Counts;
+use crate::topology::CONTROLLER;
 use crate::workload::{Brokers, DEADLINE, Workload};
 
 /// The broker's maximum downtime.
@@ -76,7 +77,9 @@ impl World {
     ) -> Self {
         let shared = &mut *workload.shared.borrow_mut();
         shared.queue.after(Duration::ZERO, ScheduledEvent::Start);
-        shared.monitor.conditions.is_fast = plan.flush <= FAST_FLUSH;
+        shared
+            .monitor
+            .assume(|it| it.is_fast = plan.flush <= FAST_FLUSH);
         if plan.flush > FAST_FLUSH {
             shared.monitor.reach(Category::Fault, "slow-disk");
         }
@@ -133,7 +136,7 @@ impl World {
         let monitor = &mut shared.monitor;
         monitor.reach(Category::Behaviour, "files checked");
         if let Err((property, evidence)) =
-            data_directory::check(&self.machine.disk, &monitor.reference, limits)
+            data_directory::check(&self.machine.disk, &monitor.controller().reference, limits)
         {
             monitor.violate(property, evidence);
         }
@@ -153,7 +156,7 @@ impl World {
             let mut shared = self.shared.borrow_mut();
             let (fault, location) = corrupt(
                 &self.machine.disk,
-                &shared.monitor.reference,
+                &shared.monitor.controller().reference,
                 &mut self.random,
             );
             shared.record(
@@ -162,7 +165,7 @@ impl World {
                 What::Fault(format!("corruption in {location}")),
             );
             shared.monitor.reach(Category::Fault, fault);
-            shared.monitor.conditions.is_corrupt = true;
+            shared.monitor.assume(|it| it.is_corrupt = true);
         }
         is_clean
     }
@@ -331,9 +334,10 @@ impl Brokers for World {
                 self.record("frozen-disk");
                 self.frozen_until = self.now() + duration;
                 let shared = &mut *self.shared.borrow_mut();
-                shared
-                    .monitor
-                    .disturb(shared.queue.millis() + duration.as_millis() as i64);
+                shared.monitor.disturb(
+                    CONTROLLER,
+                    shared.queue.millis() + duration.as_millis() as i64,
+                );
             }
         }
     }
@@ -356,12 +360,16 @@ impl World {
         let shared = &mut *shared;
         let now = shared.queue.millis();
         if let Some(position) = step.committed {
-            shared.monitor.committed(self.term, position, now);
+            shared
+                .monitor
+                .committed(CONTROLLER, self.term, position, now);
         }
         if let Some(proposal) = step.proposed {
-            shared.monitor.proposed(self.term, proposal, now);
+            shared
+                .monitor
+                .proposed(CONTROLLER, self.term, proposal, now);
         }
-        if !self.machine.has_disk_fault() && !shared.monitor.conditions.is_corrupt {
+        if !self.machine.has_disk_fault() && !shared.monitor.controller().conditions.is_corrupt {
             // Back-pressure needs no fault.
             let problems = step.problems.into_iter();
             for problem in problems.filter(|it| !it.starts_with("segment writes ")) {
@@ -418,7 +426,9 @@ impl World {
                 let mut shared = self.shared.borrow_mut();
                 let millis = shared.queue.millis();
                 self.term = leader_epoch as u64;
-                shared.monitor.elected(self.term, recovered, millis);
+                shared
+                    .monitor
+                    .elected(CONTROLLER, self.term, recovered, millis);
                 shared.record(None, Kind::Info, What::Start { leader_epoch });
                 if let Some(wait) = self.machine.after_start.take() {
                     let strikes = ScheduledEvent::Strike(self.machine.starts);
@@ -437,7 +447,13 @@ impl World {
 
     fn refuse(&mut self, says: String) {
         let property = Property::NoStart;
-        self.has_stopped = self.shared.borrow().monitor.conditions.is_corrupt;
+        self.has_stopped = self
+            .shared
+            .borrow()
+            .monitor
+            .controller()
+            .conditions
+            .is_corrupt;
         self.refused = (!self.has_stopped).then_some(Violation { property, says });
     }
 
@@ -463,7 +479,7 @@ impl World {
         shared.monitor.is_off |= how == Ending::PowerLoss && self.plan.fsync == Fsync::Never;
         shared
             .monitor
-            .disturb(shared.queue.millis() + away.as_millis() as i64);
+            .disturb(CONTROLLER, shared.queue.millis() + away.as_millis() as i64);
         if let Some(number) = ended {
             shared.network.process_ended(number, &mut shared.queue);
         }
@@ -505,8 +521,7 @@ impl World {
                 self.shared
                     .borrow_mut()
                     .monitor
-                    .conditions
-                    .has_clock_stepped = true;
+                    .assume(|it| it.has_clock_stepped = true);
                 self.machine.step_clock(millis);
             }
             FaultKind::Cut => {

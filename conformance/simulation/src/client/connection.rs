@@ -36,7 +36,7 @@ pub(super) fn with_version(frame: &Bytes, version: i16) -> Bytes {
 pub(crate) struct Connection {
     context: Context,
     id: ConnectionId,
-    node: i32,
+    pub(super) node: i32,
     /// [`Sent::term`] of the last response.
     term: Cell<u64>,
 }
@@ -55,13 +55,17 @@ pub(crate) struct PendingRequest<R>(Sent, i16, PhantomData<R>);
 
 impl Connection {
     /// Connects to the leader, or sometimes to its predecessor, as a client does after metadata from a lagging broker.
+    /// With shards, it connects to any node.
     pub(crate) fn open(context: &Context) -> Self {
+        if context.topology().is_sharded() {
+            return Self::to(context, context.any_node());
+        }
         let [leader, previous] = context.leaders.get();
         let is_stale = leader != previous && context.below(5) == 0;
         Self::to(context, if is_stale { previous } else { leader })
     }
 
-    fn to(context: &Context, node: i32) -> Self {
+    pub(super) fn to(context: &Context, node: i32) -> Self {
         let mut shared = context.shared.borrow_mut();
         let shared = &mut *shared;
         let id = shared
@@ -99,7 +103,10 @@ impl Connection {
         };
         Sent {
             until: shared.queue.now() + timeout,
-            term: shared.leaders.as_ref().map_or(0, |it| it.newest().0),
+            term: shared
+                .leaders
+                .as_ref()
+                .map_or(0, |it| it.newest(shared.topology.shard_of(self.node)).0),
         }
     }
 
@@ -151,17 +158,20 @@ impl Connection {
         Err(Cut)
     }
 
-    /// Sends Metadata to a random node of the cluster.
+    /// Sends Metadata to a random node of the cluster. With shards, it only invalidates the routes to this node.
     pub(super) async fn refresh_metadata(&self) {
         self.refresh_metadata_except(None).await;
     }
 
     async fn refresh_metadata_except(&self, failed: Option<i32>) {
         let context = &self.context;
-        let Some(nodes) = context.shared.borrow().leaders.as_ref().map(|it| it.nodes) else {
+        if context.topology().is_sharded() {
+            return context.routes.borrow_mut().retain(|_, it| *it != self.node);
+        }
+        if context.shared.borrow().leaders.is_none() {
             return;
-        };
-        let nodes = Vec::from_iter((1..=nodes).filter(|it| Some(*it) != failed));
+        }
+        let nodes = Vec::from_iter(context.topology().nodes().filter(|it| Some(*it) != failed));
         let connection = Self::to(context, nodes[context.below(nodes.len() as u64) as usize]);
         let request = MetadataRequest::default().with_topics(None);
         let sent = connection.send(CLIENT.encode(12, &request));

@@ -22,7 +22,7 @@ use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 
 use super::producer::TOPIC;
 use super::records::key;
-use super::{Connection, Context};
+use super::{Connection, Context, Target};
 use crate::history::Key;
 use crate::network::Cut;
 use crate::plan::PARTITIONS;
@@ -44,6 +44,10 @@ pub(super) struct Member {
 
 fn text(value: &str) -> StrBytes {
     StrBytes::from_string(value.to_owned())
+}
+
+pub(super) fn coordinator() -> Target {
+    Target::Group(GROUP.to_owned())
 }
 
 fn group() -> WireGroupId {

@@ -8,9 +8,11 @@ mod processor;
 mod producer;
 mod reader;
 pub(crate) mod records;
+mod routing;
 pub(crate) mod scratch;
 mod session;
 mod setup;
+pub(crate) mod survey;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -31,6 +33,7 @@ use crate::leaders::Leaders;
 use crate::monitor::Monitor;
 use crate::network::Network;
 use crate::swarm::Swarm;
+use crate::topology::Topology;
 pub(crate) use connection::Connection;
 pub(crate) use membership::Membership;
 pub(crate) use processor::process;
@@ -47,6 +50,7 @@ pub(crate) struct Shared {
     pub(crate) history: Vec<Event>,
     /// `None` for a single broker.
     pub(crate) leaders: Option<Leaders>,
+    pub(crate) topology: Topology,
     pub(crate) monitor: Monitor,
     pub(crate) swarm: Swarm,
     /// What the broker advertises, by API key.
@@ -68,6 +72,7 @@ impl Shared {
             network,
             history: Vec::new(),
             leaders: None,
+            topology: Topology::SINGLE,
             monitor: Monitor::new(swarm),
             swarm: swarm.clone(),
             api_versions: BTreeMap::new(),
@@ -81,8 +86,14 @@ impl Shared {
 
     /// A request reaches a broker process.
     pub(crate) fn deliver(&mut self, connection: ConnectionId, frame: &Bytes) {
+        // Before a migration, the single broker accepts every connection.
+        let node = self
+            .leaders
+            .as_ref()
+            .map_or(1, |_| self.network.node_of(connection));
+        let shard = self.topology.shard_of(node);
         self.monitor
-            .request(connection, frame.clone(), self.queue.millis());
+            .request(shard, connection, frame.clone(), self.queue.millis());
     }
 
     /// A broker process sends a reply.
@@ -102,6 +113,16 @@ impl Shared {
     }
 }
 
+/// What determines the node that a request goes to.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Target {
+    Any,
+    Node(i32),
+    Partition(String, i32),
+    Group(String),
+    Transaction(String),
+}
+
 /// A client's handle to the simulation. Each has its own random stream, so removing another client does not change its choices.
 #[derive(Clone, Debug)]
 pub(crate) struct Context {
@@ -112,6 +133,8 @@ pub(crate) struct Context {
     random: Rc<RefCell<Random>>,
     /// The leader in its latest metadata, and the one before.
     leaders: Rc<Cell<[i32; 2]>>,
+    /// With shards, the leaders and coordinators that it has looked up.
+    routes: Rc<RefCell<BTreeMap<Target, i32>>>,
     /// The cluster's transaction version.
     pub(crate) version: TransactionVersion,
 }
@@ -129,12 +152,21 @@ impl Context {
             number,
             random: Rc::new(RefCell::new(random)),
             leaders: Rc::new(Cell::new([1; 2])),
+            routes: Rc::default(),
             version,
         }
     }
 
     pub(crate) fn now(&self) -> Duration {
         self.shared.borrow().queue.now()
+    }
+
+    fn topology(&self) -> Topology {
+        self.shared.borrow().topology
+    }
+
+    fn any_node(&self) -> i32 {
+        1 + self.below(self.topology().size() as u64) as i32
     }
 
     /// Whether clients may still start new work.

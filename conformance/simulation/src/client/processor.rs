@@ -7,10 +7,11 @@ use std::time::Duration;
 use fencepost::client::{Call, CallError, OffsetAndMetadata};
 use fencepost::types::{Offset, TopicPartition};
 
-use super::group::{Member, SESSION_MS, committed_offsets};
+use super::group::{Member, SESSION_MS, committed_offsets, coordinator};
 use super::membership::Membership;
 use super::producer::{Finished, TOPIC, finish, sent};
 use super::records::{fetch, key, parts};
+use super::routing::Connections;
 use super::session::Session;
 use super::{Connection, Context};
 use crate::history::{Key, Kind, Polled, Txn, Value, What};
@@ -49,18 +50,27 @@ struct Work {
 impl Work {
     /// Joins the group and processes records until a rebalance or a failure.
     async fn as_member(&mut self) -> Result<(), Cut> {
-        let connection = Connection::open(&self.context);
-        let mut member = self.membership.join(&self.context, &connection).await?;
+        let (mut connections, group) = (Connections::new(&self.context), coordinator());
+        let mut member = self
+            .membership
+            .join(&self.context, connections.to(&group).await)
+            .await?;
         let mut session = match self.session.take() {
             Some(session) => session,
             None => Session::start(&self.context, &self.plan.transactional_id)
                 .await
                 .map_err(|_| Cut)?,
         };
-        let mut positions = self.assign(&connection, session.process, &member).await?;
-        while self.context.goes_on() && self.membership.is_current(&connection, &mut member).await?
+        let mut positions = self
+            .assign(connections.to(&group).await, session.process, &member)
+            .await?;
+        while self.context.goes_on()
+            && self
+                .membership
+                .is_current(connections.to(&group).await, &mut member)
+                .await?
         {
-            let fetched = fetch(&connection, &mut positions, 100).await?;
+            let fetched = fetch(&mut connections, &mut positions, 100).await?;
             if fetched.records.is_empty() {
                 self.context.pause(RETRY).await;
                 continue;
@@ -80,7 +90,9 @@ impl Work {
             };
             session = next;
             if !finished.is_committed {
-                positions = self.assign(&connection, session.process, &member).await?;
+                positions = self
+                    .assign(connections.to(&group).await, session.process, &member)
+                    .await?;
             }
         }
         self.session = Some(session);

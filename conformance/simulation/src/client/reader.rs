@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::group::committed_offsets;
+use super::Context;
+use super::group::{committed_offsets, coordinator};
 use super::processor::OUT;
 use super::producer::TOPIC;
 use super::records::{fetch, key};
-use super::{Connection, Context};
+use super::routing::{Connections, connect};
 use crate::history::{Key, Kind, What};
 use crate::plan::PARTITIONS;
 
@@ -34,7 +35,7 @@ pub(crate) async fn watch(context: Context) {
         is_committed: true,
     };
     while context.goes_on() {
-        let connection = Connection::open(&context);
+        let connection = connect(&context, &coordinator()).await;
         while context.goes_on() {
             context.record(process, Kind::Invoke, assign(BTreeMap::new()));
             let Ok(offsets) = committed_offsets(&context, &connection, &all).await else {
@@ -61,10 +62,10 @@ async fn read(context: &Context, goes_on: impl Fn(bool) -> bool) {
         is_committed: false,
     };
     context.record(process, Kind::Ok, assigned);
-    let mut connection = Connection::open(context);
+    let mut connections = Connections::open(context);
     let mut is_at_the_end = false;
     while goes_on(is_at_the_end) {
-        match fetch(&connection, &mut positions, 200).await {
+        match fetch(&mut connections, &mut positions, 200).await {
             Ok(fetched) => {
                 is_at_the_end = fetched.is_at_the_end && !fetched.has_failed;
                 if !fetched.records.is_empty() {
@@ -76,7 +77,7 @@ async fn read(context: &Context, goes_on: impl Fn(bool) -> bool) {
             Err(_) => {
                 is_at_the_end = false;
                 context.pause(RETRY).await;
-                connection = Connection::open(context);
+                connections = Connections::open(context);
             }
         }
     }

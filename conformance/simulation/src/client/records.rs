@@ -17,7 +17,8 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{FetchRequest, FetchResponse, ProduceRequest};
 
-use super::Connection;
+use super::routing::Connections;
+use super::{Connection, Target};
 use crate::history::{Key, Polled, Value};
 use crate::network::Cut;
 
@@ -105,6 +106,37 @@ pub(super) struct Fetched {
 
 /// Fetches committed records from these positions and advances them.
 pub(super) async fn fetch(
+    connections: &mut Connections,
+    positions: &mut BTreeMap<Key, i64>,
+    max_wait_ms: i32,
+) -> Result<Fetched, Cut> {
+    if !connections.context.topology().is_sharded() {
+        return fetch_from(connections.to(&Target::Any).await, positions, max_wait_ms).await;
+    }
+    let mut all = Fetched {
+        is_at_the_end: true,
+        ..Fetched::default()
+    };
+    let max_wait_ms = max_wait_ms / positions.len().max(1) as i32;
+    for (key, position) in positions {
+        let (topic, partition) = parts(key);
+        let target = Target::Partition(topic.to_owned(), partition);
+        let mut own = BTreeMap::from([(key.clone(), *position)]);
+        if let Ok(fetched) = fetch_from(connections.to(&target).await, &mut own, max_wait_ms).await
+        {
+            *position = own[key];
+            all.records.extend(fetched.records);
+            all.is_at_the_end &= fetched.is_at_the_end;
+            all.has_failed |= fetched.has_failed;
+        } else {
+            connections.close(&target);
+            all.has_failed = true;
+        }
+    }
+    Ok(all)
+}
+
+async fn fetch_from(
     connection: &Connection,
     positions: &mut BTreeMap<Key, i64>,
     max_wait_ms: i32,

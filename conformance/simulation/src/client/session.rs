@@ -1,11 +1,11 @@
-//! Drives a `TransactionManager` over a simulated connection. Batches are pipelined.
+//! Drives a `TransactionManager` over simulated connections. Batches are pipelined.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use fencepost::client::{
     Backoff, BatchId, Call, CallError, Effect, Input, Operation, ProduceBatch, ProducerConfig,
-    Request, Response, TransactionManager,
+    Request, Response, State, TransactionManager,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::{TopicPartition, TransactionResult};
@@ -14,7 +14,8 @@ use kafka_protocol::messages::ProduceRequest;
 
 use super::connection::{CLIENT, PendingRequest, Sent, with_version};
 use super::records::{FILLERS, compress, written};
-use super::{Connection, Context};
+use super::routing::Connections;
+use super::{Context, Target};
 use crate::history::{Kind, Value, What};
 use crate::network::Cut;
 
@@ -36,7 +37,7 @@ pub(super) struct Session {
     context: Context,
     pub(super) process: u32,
     transactional_id: String,
-    connection: Option<Connection>,
+    connections: Connections,
     manager: TransactionManager,
     in_flight: VecDeque<InFlight>,
     records: BTreeMap<BatchId, Vec<(Value, usize)>>,
@@ -60,7 +61,7 @@ impl Session {
             context: context.clone(),
             process: context.new_process(),
             transactional_id: transactional_id.to_owned(),
-            connection: None,
+            connections: Connections::new(context),
             manager: TransactionManager::new(ProducerConfig {
                 features: context.version,
                 coordinator_can_bump: true,
@@ -154,19 +155,26 @@ impl Session {
         {
             self.context.pause(RETRY).await;
         }
+        let code = match &input {
+            Input::BatchAnswered { code, .. } => *code,
+            Input::Answered(response) => first_code(response),
+            _ => ErrorCode::None,
+        };
         let effects = self.manager.step(input);
+        self.check_rejection(code);
         self.execute(effects).await;
     }
 
-    /// The outcome of every in-flight request is unknown.
+    /// The outcome of every in-flight request on its connection is unknown.
     async fn disconnected(&mut self, first: InFlight) {
-        self.connection = None;
+        self.connections.close(&self.target(&first));
         self.context.pause(RETRY).await;
-        let lost: Vec<InFlight> = std::iter::once(first)
-            .chain(self.in_flight.drain(..))
-            .collect();
+        let (lost, others): (VecDeque<_>, _) = std::mem::take(&mut self.in_flight)
+            .into_iter()
+            .partition(|it| self.connections.get(&self.target(it)).is_none());
+        self.in_flight = others;
         let mut effects = Vec::new();
-        for flight in lost {
+        for flight in std::iter::once(first).chain(lost) {
             effects.extend(self.manager.step(match flight {
                 InFlight::Produce(batch, _) => Input::BatchAnswered {
                     partition: batch.partition,
@@ -198,24 +206,72 @@ impl Session {
                     if backoff != Backoff::None {
                         self.context.pause(RETRY).await;
                     }
-                    let flight = self.request(request);
+                    let flight = self.request(request).await;
                     self.in_flight.push_back(flight);
                 }
                 Effect::Produce(batch) => {
-                    let asked = self.produce(&batch);
+                    let asked = self.produce(&batch).await;
                     self.in_flight.push_back(InFlight::Produce(batch, asked));
                 }
             }
         }
     }
 
-    fn connection(&mut self) -> &Connection {
-        let context = &self.context;
-        self.connection
-            .get_or_insert_with(|| Connection::open(context))
+    fn target(&self, flight: &InFlight) -> Target {
+        match flight {
+            InFlight::Request(request, _) => self.coordinator(request),
+            InFlight::Produce(batch, _) => leader(batch),
+        }
     }
 
-    fn request(&mut self, request: Request) -> InFlight {
+    fn coordinator(&self, request: &Request) -> Target {
+        match request {
+            Request::TxnOffsetCommit { member, .. } => {
+                Target::Group(member.group.as_str().to_owned())
+            }
+            _ => Target::Transaction(self.transactional_id.clone()),
+        }
+    }
+
+    /// A timeout, a successor or an expiry changes the committed transaction log first. Without that, nothing may reject the producer.
+    fn check_rejection(&self, code: ErrorCode) {
+        use ErrorCode::*;
+        let is_rejected = self.manager.state() == State::FatalError
+            || matches!(
+                code,
+                InvalidTxnState
+                    | TransactionAbortable
+                    | InvalidProducerEpoch
+                    | ProducerFenced
+                    | InvalidProducerIdMapping
+            );
+        let Some(producer) = self
+            .manager
+            .producer()
+            .filter(|_| is_rejected && self.context.topology().is_sharded())
+        else {
+            return;
+        };
+        let (monitor, id) = (
+            &mut self.context.shared.borrow_mut().monitor,
+            &self.transactional_id,
+        );
+        let mut logged = monitor
+            .shards
+            .iter()
+            .filter_map(|it| it.reference.transaction_log.get(id)?.latest().as_ref());
+        if logged.any(|it| {
+            (it.producer_id, it.producer_epoch)
+                == (producer.producer_id, Some(producer.producer_epoch))
+        }) {
+            monitor.violate(
+                "healthy-producer-rejected",
+                format!("{id} gets {code:?}, although its coordinator still has {producer:?}"),
+            );
+        }
+    }
+
+    async fn request(&mut self, request: Request) -> InFlight {
         if let Request::EndTxn { result, .. } = request {
             self.may_be_committed |= result == TransactionResult::Commit;
         }
@@ -232,10 +288,15 @@ impl Session {
         if let Some(version) = version {
             frame = frame.map(|it| with_version(&it, version));
         }
-        InFlight::Request(request, self.connection().send(frame))
+        let sent = self
+            .connections
+            .to(&self.coordinator(&request))
+            .await
+            .send(frame);
+        InFlight::Request(request, sent)
     }
 
-    fn produce(&mut self, batch: &ProduceBatch) -> PendingRequest<ProduceRequest> {
+    async fn produce(&mut self, batch: &ProduceBatch) -> PendingRequest<ProduceRequest> {
         let records = self.records.get(&batch.batch);
         let records = records.map_or(&[][..], Vec::as_slice);
         let records = written(records, self.context.time_of_day());
@@ -245,12 +306,15 @@ impl Session {
         };
         compress(&mut request, batch.batch.0 + u64::from(self.process));
         let version = wire::produce_version(batch.version);
-        self.connection().ask(version, &request)
+        self.connections
+            .to(&leader(batch))
+            .await
+            .ask(version, &request)
     }
 
     /// Waits for a response, and converts it to an input of the `TransactionManager`.
     async fn answer(&mut self, flight: &InFlight) -> Result<Input, Cut> {
-        let connection = self.connection.as_ref().ok_or(Cut)?;
+        let connection = self.connections.get(&self.target(flight)).ok_or(Cut)?;
         let response = match flight {
             InFlight::Request(request, sent) => {
                 let decode = |frame| client::decode_transactional(request, frame);
@@ -282,12 +346,27 @@ impl Session {
                 });
             }
         };
-        let code = match &response {
-            Response::Code(code) => code.code(),
-            Response::Partitions(codes) => codes.iter().next().map_or(0, |(_, code)| code.code()),
-            Response::Identity(_) => 0,
-        };
-        connection.expect_leader(code).await?;
+        connection
+            .expect_leader(first_code(&response).code())
+            .await?;
         Ok(Input::Answered(response))
+    }
+}
+
+fn leader(batch: &ProduceBatch) -> Target {
+    Target::Partition(
+        batch.partition.topic.as_str().to_owned(),
+        batch.partition.partition,
+    )
+}
+
+fn first_code(response: &Response) -> ErrorCode {
+    match response {
+        Response::Code(code) => *code,
+        Response::Partitions(codes) => codes
+            .iter()
+            .next()
+            .map_or(ErrorCode::None, |(_, code)| *code),
+        Response::Identity(_) => ErrorCode::None,
     }
 }

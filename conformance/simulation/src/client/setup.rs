@@ -7,10 +7,11 @@ use fencepost_broker::protocol::producer::topic_name;
 use kafka_protocol::messages::CreateTopicsRequest;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
-use super::group::committed_offsets;
+use super::group::{committed_offsets, coordinator};
 use super::processor::OUT;
 use super::producer::TOPIC;
 use super::reader::read_to_the_end;
+use super::routing::connect;
 use super::{Connection, Context};
 use crate::history::{Kind, What};
 use crate::plan::PARTITIONS;
@@ -71,7 +72,7 @@ pub(crate) async fn look_back(context: Context) {
     context.record(process, Kind::Invoke, assign(BTreeMap::new()));
     let all: Vec<i32> = (0..PARTITIONS).collect();
     loop {
-        let connection = Connection::open(&context);
+        let connection = connect(&context, &coordinator()).await;
         if let Ok(offsets) = committed_offsets(&context, &connection, &all).await {
             return context.record(process, Kind::Ok, assign(offsets));
         }

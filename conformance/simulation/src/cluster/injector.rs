@@ -22,10 +22,12 @@ pub(super) struct Injector {
 impl Brokers for Injector {
     fn happen(&mut self, what: ScheduledEvent) {
         if let ScheduledEvent::Fault(index) = what {
-            let (fault, (_, leader)) =
-                (self.nodes.plan.faults[index], self.nodes.leaders().newest());
+            let fault = self.nodes.plan.faults[index];
             match fault.trigger {
-                Trigger::Leader => self.inject(fault, leader),
+                Trigger::Leader(shard) => {
+                    let (_, leader) = self.nodes.leaders().newest(shard);
+                    self.inject(fault, leader);
+                }
                 Trigger::Node(node) => self.inject(fault, node),
                 _ => self.armed.push(fault),
             }
@@ -54,7 +56,12 @@ impl Injector {
         }
     }
 
-    pub(super) fn start(&self) {
+    pub(super) fn start(&mut self) {
+        let (topology, (first, delay)) = (self.nodes.plan.topology, self.nodes.plan.late_shards);
+        for node in (first..topology.shards).flat_map(|it| topology.members(it)) {
+            self.nodes
+                .schedule(self.nodes.now() + delay, node, Event::Start);
+        }
         for (index, fault) in self.nodes.plan.faults.iter().enumerate() {
             self.nodes
                 .shared
@@ -76,7 +83,7 @@ impl Injector {
     pub(super) fn lift(&mut self) {
         let nodes = &mut self.nodes;
         nodes.peers.slow_down(Duration::ZERO, Duration::ZERO, 1);
-        for node in 1..=nodes.plan.nodes {
+        for node in nodes.plan.topology.nodes() {
             nodes.machine(node).stall.0 = Duration::ZERO;
             nodes.machine(node).limit_space(None);
             nodes.schedule(nodes.now(), node, Event::Unblock);
@@ -85,15 +92,18 @@ impl Injector {
 
     pub(super) fn inject(&mut self, Fault { kind, duration, .. }: Fault, node: i32) {
         let nodes = &mut self.nodes;
-        let (until, count) = (nodes.now() + duration, nodes.plan.nodes);
-        let is_in_minority = |other: i32| (other - node).rem_euclid(count) < (count - 1) / 2;
-        let can_lose_node =
-            nodes.operator.has_all_voters() && !nodes.machines.iter().any(|it| it.is_corrupt);
-        let is_skipped = matches!(
-            kind,
-            FaultKind::Corruption | FaultKind::Wipe | FaultKind::Removal
-        ) && !can_lose_node;
-        if is_skipped {
+        let (until, topology, shard) = (
+            nodes.now() + duration,
+            nodes.plan.topology,
+            nodes.shard_of(node),
+        );
+        let is_member = |other: i32| topology.shard_of(other) == shard;
+        let is_in_minority = |other: i32| {
+            other == node
+                || is_member(other)
+                    && (other - node).rem_euclid(topology.replicas) < (topology.replicas - 1) / 2
+        };
+        if kind.loses_node() && !nodes.can_lose_node(shard) {
             return;
         }
         nodes.monitor().reach(Category::Fault, kind.name());
@@ -103,7 +113,7 @@ impl Injector {
                 nodes.machine(node).crash_during(operation, how, duration)
             }
             FaultKind::Blackout => {
-                for other in 1..=count {
+                for other in topology.nodes() {
                     let downtime = if is_in_minority(other) {
                         duration
                     } else {
@@ -120,7 +130,7 @@ impl Injector {
                 nodes.record(node, &format!("pauses for {duration:?}"));
                 nodes.machine(node).paused.get_or_insert_default();
                 nodes.schedule(until, node, Event::Resume);
-                nodes.disturb(until);
+                nodes.disturb(shard, until);
                 nodes.outcome.replication.pauses += 1;
             }
             FaultKind::Partition => {
@@ -139,7 +149,7 @@ impl Injector {
                 })
             }
             FaultKind::PartialPartition => {
-                let links = itertools::iproduct!(1..=count, 1..=count);
+                let links = itertools::iproduct!(topology.nodes(), topology.nodes());
                 let links = Vec::from_iter(
                     links.filter(|(from, to)| from != to && nodes.random.chance(35)),
                 );
@@ -168,7 +178,7 @@ impl Injector {
             FaultKind::ClockStep(millis) => {
                 nodes.record(node, &format!("the clock steps by {millis} ms"));
                 nodes.machine(node).clock_offset_ms += millis;
-                nodes.monitor().conditions.has_clock_stepped = true;
+                nodes.monitor().assume(|it| it.has_clock_stepped = true);
                 self.latest_clock_ms = self
                     .latest_clock_ms
                     .max(nodes.machine(node).clock_offset_ms);
@@ -198,11 +208,11 @@ impl Injector {
                 if nodes.shut_down(node, duration) {
                     let machine = &mut nodes.machines[node as usize - 1];
                     let location = machine.corrupt(
-                        &nodes.shared.borrow().monitor.reference,
+                        &nodes.shared.borrow().monitor.shards[shard].reference,
                         &mut nodes.random,
                         nodes.plan.swarm.is_enabled,
                     );
-                    nodes.monitor().conditions.is_corrupt = true;
+                    nodes.monitor().assume(|it| it.is_corrupt = true);
                     nodes.record(node, &format!("corruption in {location}"));
                     nodes.outcome.replication.corruptions += 1;
                 }
@@ -210,10 +220,51 @@ impl Injector {
             FaultKind::Wipe => nodes.replace_disk(node, duration),
             FaultKind::Removal => {
                 nodes.record(node, "is scheduled for removal");
-                nodes.operator.removing = Some(node);
+                nodes.operators[shard].removing = Some(node);
             }
             FaultKind::TransferLeadership => {
-                nodes.operator.preferred_leader = Some(node % count + 1)
+                nodes.operators[shard].preferred_leader = Some(topology.member(shard, node))
+            }
+            FaultKind::ShardOutage => {
+                for member in topology.members(shard) {
+                    nodes.crash(member, Ending::PowerLoss, duration);
+                }
+            }
+            FaultKind::ShardPartition { inbound, outbound } => {
+                let what = match (inbound, outbound) {
+                    (true, true) => "its shard is cut off from the others",
+                    (true, false) => "its shard cannot receive from the others",
+                    (false, _) => "its shard cannot send to the others",
+                };
+                self.partition(node, duration, what, |from, to| {
+                    is_member(from) != is_member(to)
+                        && if is_member(to) { inbound } else { outbound }
+                })
+            }
+            FaultKind::PartitionWithinShard => self.partition(
+                node,
+                duration,
+                "is cut off from its own shard",
+                |from, to| is_member(from) && is_member(to) && (from == node || to == node),
+            ),
+            FaultKind::LossyShardLinks => {
+                nodes.record(
+                    node,
+                    &format!("the links between shards are lossy for {duration:?}"),
+                );
+                nodes.peers.shards_lossy_until = until;
+            }
+            FaultKind::MetadataLag => {
+                // The controller has no copy.
+                let shard = shard.max(1);
+                nodes.record(
+                    node,
+                    &format!("the metadata of shard {shard} lags for {duration:?}"),
+                );
+                nodes
+                    .peers
+                    .lagging_until
+                    .extend(topology.members(shard).map(|it| (it, until)));
             }
         }
     }
@@ -227,9 +278,11 @@ impl Injector {
     ) {
         let nodes = &mut self.nodes;
         nodes.record(node, &format!("{what} for {duration:?}"));
-        nodes
-            .peers
-            .block(nodes.plan.nodes, nodes.now() + duration, is_blocked);
+        nodes.peers.block(
+            nodes.plan.topology.size(),
+            nodes.now() + duration,
+            is_blocked,
+        );
         nodes.outcome.replication.network_partitions += 1;
     }
 }

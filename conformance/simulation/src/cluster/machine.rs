@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencepost_broker::node::Clock;
-use fencepost_cluster::Status;
+use fencepost_cluster::{Sharding, Status};
 use fencepost_storage::replica::is_replica;
 use fencepost_storage::{Disk, Position, Random, SimDisk};
 
@@ -15,6 +15,7 @@ use crate::broker::Ending;
 use crate::event_queue::BEGIN;
 use crate::reference::Reference;
 use crate::swarm::pick;
+use crate::topology::CONTROLLER;
 
 pub(super) struct Machine {
     pub node: i32,
@@ -88,10 +89,32 @@ impl Machine {
         self.has_disk_fault = self.is_full || self.fails_at > self.disk.operations();
         let disk: Arc<dyn Disk> = Arc::new(self.disk.clone());
         if !is_replica(disk.as_ref())? {
-            let is_alone = self.joins || plan.migrates_after.is_some();
-            let voters = (1..=plan.nodes).filter(|it| !is_alone || *it == self.node);
+            let shard = plan.topology.shard_of(self.node);
+            let is_alone = self.joins || plan.migrates(shard);
+            let voters = plan
+                .topology
+                .members(shard)
+                .filter(|it| !is_alone || *it == self.node);
             let voters = voters.map(|it| (it, address(it))).collect();
-            fencepost_cluster::init(&disk, "simulated", self.node, &voters, self.joins)?;
+            let mut sharding = Sharding::default();
+            if shard == CONTROLLER {
+                sharding.shards = plan.late_shards.0 as u16;
+            } else {
+                sharding.shard = shard as u16;
+                sharding.controllers = plan
+                    .topology
+                    .members(CONTROLLER)
+                    .map(|it| (it, address(it)))
+                    .collect();
+            }
+            fencepost_cluster::init_shard(
+                &disk,
+                "simulated",
+                self.node,
+                &voters,
+                self.joins,
+                sharding,
+            )?;
         }
         self.process = Some(Process::start(
             plan,

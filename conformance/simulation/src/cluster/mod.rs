@@ -11,12 +11,14 @@
 mod injector;
 mod machine;
 mod nodes;
+mod observe;
 mod operator;
 mod outcome;
 mod peers;
 mod plan;
 pub(crate) mod process;
 mod run;
+mod sharded;
 
 pub use outcome::{Outcome, ReplicationCounts, Violation};
 pub use plan::Plan;
@@ -39,9 +41,13 @@ pub fn explain(plan: &Plan, property: &str) -> Vec<String> {
     let plan = minimise(plan.clone(), TRIES, Plan::parts, Plan::without, fails);
     let outcome = simulate(&plan);
     let version = plan.workload.transaction_version.level();
+    let shards = match plan.topology.shards {
+        1 => String::new(),
+        shards => format!("{shards} shards of "),
+    };
     let mut lines = vec![format!(
-        "{} nodes, transaction.version {version}",
-        plan.nodes
+        "{shards}{} nodes, transaction.version {version}",
+        plan.topology.replicas
     )];
     lines.extend(plan.swarm.lines());
     lines.extend(describe(&outcome.history));

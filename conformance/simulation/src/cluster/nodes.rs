@@ -1,4 +1,4 @@
-//! The running cluster: it starts and stops processes, carries their messages and observes their engines.
+//! The running cluster: it starts and stops processes, and carries their messages.
 
 use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use fencepost_broker::cluster::Input;
 use fencepost_broker::node::{self, ConnectionId};
-use fencepost_cluster::{self as engine, Lane, Status};
+use fencepost_cluster::{self as engine, Lane};
 use fencepost_storage::{Random, SimDisk};
 
 use super::machine::Machine;
@@ -23,7 +23,7 @@ use crate::client::Shared;
 use crate::event_queue::ScheduledEvent;
 use crate::history::{Kind, What};
 use crate::leaders::Leaders;
-use crate::monitor::{Monitor, proposal};
+use crate::monitor::Monitor;
 
 /// The interval of the operator's retries, and of restarts after an exit.
 pub(super) const RETRY: Duration = Duration::from_millis(300);
@@ -46,7 +46,8 @@ pub(super) struct Nodes {
     pub shared: Rc<RefCell<Shared>>,
     pub machines: Vec<Machine>,
     pub peers: Peers,
-    pub operator: Operator,
+    /// One for each shard.
+    pub operators: Vec<Operator>,
     pub random: Random,
     pub outcome: Outcome,
     /// What has just happened on which node, for the faults that wait for it.
@@ -62,16 +63,24 @@ impl Nodes {
         shared: Rc<RefCell<Shared>>,
         mut migrated: Option<SimDisk>,
     ) -> Self {
-        shared.borrow_mut().leaders = Some(Leaders::new(plan.nodes));
-        shared.borrow_mut().monitor.conditions.is_cluster = true;
-        shared.borrow_mut().monitor.conditions.has_stale_nodes = true;
-        shared.borrow_mut().monitor.conditions.is_fast = false;
+        shared.borrow_mut().leaders = Some(Leaders::new(plan.topology));
+        shared
+            .borrow_mut()
+            .monitor
+            .assume(|it| it.is_cluster = true);
+        shared
+            .borrow_mut()
+            .monitor
+            .assume(|it| it.has_stale_nodes = true);
+        shared.borrow_mut().monitor.assume(|it| it.is_fast = false);
         let mut nodes = Self {
             plan: plan.clone(),
             shared,
             machines: Vec::new(),
             peers: Peers::default(),
-            operator: Operator::default(),
+            operators: (0..plan.topology.shards)
+                .map(|_| Operator::default())
+                .collect(),
             random: plan.workload.random(5),
             outcome: Outcome::default(),
             triggers: Vec::new(),
@@ -79,21 +88,26 @@ impl Nodes {
             last_event: 0,
         };
         nodes.outcome.replication.migrations = migrated.is_some().into();
-        for node in 1..=plan.nodes {
+        for node in plan.topology.nodes() {
+            let shard = nodes.shard_of(node);
             let disk = migrated
                 .take()
                 .unwrap_or_else(|| SimDisk::new(nodes.random.number()));
-            let joins = plan.migrates_after.is_some() && node > 1;
+            let joins = plan.migrates(shard) && node > 1;
             if joins {
-                nodes.operator.add(node);
+                nodes.operators[shard].add(node);
             }
             nodes.machines.push(Machine::new(node, disk, joins));
-            nodes.schedule(nodes.now(), node, Event::Start);
+            if shard < plan.late_shards.0 {
+                nodes.schedule(nodes.now(), node, Event::Start);
+            }
         }
         if let Some((how, operation)) = plan.founding_crash {
             nodes.machine(1).crash_during(operation, how, RETRY);
         }
-        nodes.schedule(nodes.now(), 1, Event::Operate);
+        for shard in 0..plan.topology.shards {
+            nodes.schedule(nodes.now(), plan.topology.member(shard, 0), Event::Operate);
+        }
         nodes
     }
 
@@ -103,6 +117,26 @@ impl Nodes {
 
     pub(super) fn machine(&mut self, node: i32) -> &mut Machine {
         &mut self.machines[node as usize - 1]
+    }
+
+    pub(super) fn shard_of(&self, node: i32) -> usize {
+        self.plan.topology.shard_of(node)
+    }
+
+    pub(super) fn has_all_voters(&self) -> bool {
+        self.operators.iter().all(Operator::has_all_voters)
+    }
+
+    /// Whether a shard has formed, and keeps its quorum without any one node. One with a corrupt file may still stop.
+    pub(super) fn can_lose_node(&self, shard: usize) -> bool {
+        let mut members = self
+            .machines
+            .iter()
+            .filter(|it| self.shard_of(it.node) == shard);
+        self.plan.topology.replicas > 1
+            && self.leaders().newest(shard).0 > 0
+            && self.operators[shard].has_all_voters()
+            && !members.any(|it| it.is_corrupt)
     }
 
     pub(super) fn leaders(&self) -> RefMut<'_, Leaders> {
@@ -115,14 +149,14 @@ impl Nodes {
         RefMut::map(self.shared.borrow_mut(), |it| &mut it.monitor)
     }
 
-    fn millis(&self) -> i64 {
+    pub(super) fn millis(&self) -> i64 {
         self.shared.borrow().queue.millis()
     }
 
     /// Tells the monitor that the leader may not run before this time.
-    pub(super) fn disturb(&self, until: Duration) {
+    pub(super) fn disturb(&self, shard: usize, until: Duration) {
         let until = self.millis() + until.saturating_sub(self.now()).as_millis() as i64;
-        self.monitor().disturb(until + 1);
+        self.monitor().disturb(shard, until + 1);
     }
 
     pub(super) fn record(&self, node: i32, what: &str) {
@@ -235,9 +269,11 @@ impl Nodes {
             }
             Event::FreeSpace => self.machine(node).limit_space(None),
             Event::Operate => {
-                let (number, (_, leader)) = (self.random.number(), self.leaders().newest());
+                let shard = self.shard_of(node);
+                let (number, (_, leader)) = (self.random.number(), self.leaders().newest(shard));
                 if self.machine(leader).paused.is_none()
-                    && let Some(command) = self.operator.command(number, leader, &self.machines)
+                    && let Some(command) =
+                        self.operators[shard].command(number, leader, &self.machines)
                 {
                     self.turn(
                         leader,
@@ -265,8 +301,9 @@ impl Nodes {
     /// Ends the node's process, if it has one, and schedules the next start.
     pub(super) fn stop(&mut self, node: i32, how: Ending, downtime: Duration) {
         self.close_connections(node);
-        if self.leaders().newest().1 == node {
-            self.disturb(self.now());
+        let shard = self.shard_of(node);
+        if self.leaders().newest(shard).1 == node {
+            self.disturb(shard, self.now());
         }
         let (until, machine) = (self.now() + downtime, self.machine(node));
         let torn = machine.disk.torn();
@@ -306,12 +343,13 @@ impl Nodes {
     pub(super) fn replace_disk(&mut self, node: i32, downtime: Duration) {
         self.record(node, "gets an empty disk");
         self.stop(node, Ending::Killed, downtime);
+        let shard = self.shard_of(node);
         // A start-up script may well repeat the founders' `cluster init`.
-        let joins = self.plan.migrates_after.is_some() || self.random.chance(50);
+        let joins = self.plan.migrates(shard) || self.random.chance(50);
         let mut machine = Machine::new(node, SimDisk::new(self.random.number()), joins);
         machine.clock_offset_ms = self.machine(node).clock_offset_ms;
         *self.machine(node) = machine;
-        self.operator.add(node);
+        self.operators[shard].add(node);
         self.outcome.replication.disks_replaced += 1;
     }
 
@@ -394,94 +432,6 @@ impl Nodes {
         }
         if has_stopped {
             self.shut_down(node, RETRY);
-        }
-    }
-
-    /// Watches what the member and the engine send each other.
-    fn observe(&mut self, node: i32, turn: &Turn) {
-        let trigger = match turn {
-            Turn::Engine(engine::Input::Propose { term, group }) => {
-                self.machine(node).proposed = group.as_ref().map(|it| (*term, it.last()));
-                if let Some(group) = group {
-                    let now = self.millis();
-                    self.monitor().proposed(*term, proposal(group), now);
-                }
-                group.is_some().then_some(Trigger::Proposal)
-            }
-            Turn::Member(Input::Engine(event)) => self.observe_engine(node, event),
-            _ => None,
-        };
-        self.triggers.extend(trigger.map(|it| (it, node)));
-    }
-
-    fn observe_engine(&mut self, node: i32, event: &engine::Event) -> Option<Trigger> {
-        match event {
-            engine::Event::Elected(term, state) => {
-                self.record(node, &format!("leads term {term}"));
-                // A paused leader may finish loading after its successor.
-                if *term > self.leaders().newest().0 {
-                    let leader_epoch = state.recovered.leader_epoch.get();
-                    self.shared
-                        .borrow_mut()
-                        .record(None, Kind::Info, What::Start { leader_epoch });
-                }
-                self.leaders().elected(node, *term, state.journal.last());
-                let now = self.millis();
-                self.monitor().elected(*term, state.journal.last(), now);
-                self.machine(node).durable_term = self.machine(node).durable_term.max(*term);
-                self.outcome.replication.elections += 1;
-                Some(Trigger::Elected)
-            }
-            engine::Event::Committed => {
-                let (term, position) = self.machine(node).proposed.take()?;
-                self.leaders().committed(term, position);
-                let now = self.millis();
-                self.monitor().committed(term, position, now);
-                Some(Trigger::Commit)
-            }
-            engine::Event::Installed(_) => {
-                self.record(node, "installs a snapshot");
-                self.outcome.replication.snapshots_installed += 1;
-                Some(Trigger::SnapshotInstalled)
-            }
-            engine::Event::Completed(number, result) => {
-                let change = self.operator.completed(*number, result)?;
-                self.record(node, &change);
-                self.outcome.replication.membership_changes += 1;
-                None
-            }
-            engine::Event::Deposed => Some(Trigger::Deposed),
-            engine::Event::Status(status) => self.observe_status(node, status),
-            engine::Event::Applied(_)
-            | engine::Event::Received(..)
-            | engine::Event::FromShard(..) => None,
-        }
-    }
-
-    fn observe_status(&mut self, node: i32, status: &Status) -> Option<Trigger> {
-        let machine = self.machine(node);
-        machine.reported_term = status.term;
-        let (durable, before) = (
-            machine.durable_term,
-            std::mem::replace(&mut machine.status, status.clone()),
-        );
-        if status.term < durable {
-            self.leaders().violate(
-                "vote-lost",
-                format!(
-                    "node {node} is in term {} after fsyncing its vote in term {durable}",
-                    status.term
-                ),
-            );
-        }
-        let members =
-            |status: &Status| Vec::from_iter(status.replicas.iter().map(|it| (it.id, it.is_voter)));
-        if status.term > before.term {
-            Some(Trigger::NewTerm)
-        } else {
-            // One change takes up to three entries, on each node.
-            (members(status) != members(&before) && self.random.chance(30))
-                .then_some(Trigger::MembershipChange)
         }
     }
 }

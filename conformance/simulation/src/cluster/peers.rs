@@ -22,6 +22,10 @@ pub(super) struct Peers {
     /// Until when each directed link drops everything.
     blocked: BTreeMap<(i32, i32), Duration>,
     pub lossy_until: Duration,
+    /// As `lossy_until`, between shards only.
+    pub shards_lossy_until: Duration,
+    /// Until when bulk messages from other shards to each node are delayed.
+    pub lagging_until: BTreeMap<i32, Duration>,
     slow: Slow,
 }
 
@@ -66,6 +70,28 @@ impl Peers {
     ) -> Vec<Duration> {
         if self.blocked.get(&link).is_some_and(|until| now < *until) {
             return Vec::new();
+        }
+        if let Some(until) = self
+            .lagging_until
+            .get(&link.1)
+            .filter(|it| lane == Lane::ShardBulk && now < **it)
+        {
+            return vec![*until + soon(random, 100_000)];
+        }
+        if now < self.shards_lossy_until && matches!(lane, Lane::Shard | Lane::ShardBulk) {
+            // A loss stalls a transaction for a timeout, and late copies matter only while transactions run.
+            let longest_micros: &[u64] = match random.below(20) {
+                0 => &[],
+                1 => &[2_000_000],
+                2..5 => &[30_000],
+                5..10 => &[1000, 300_000],
+                10..14 => &[1000, 3_000_000],
+                _ => &[1000],
+            };
+            return longest_micros
+                .iter()
+                .map(|it| now + soon(random, *it))
+                .collect();
         }
         if now < self.slow.until {
             let busy_until = self.slow.busy_until.entry((link, lane)).or_default();

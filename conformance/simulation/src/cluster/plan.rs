@@ -7,6 +7,7 @@ use fencepost_storage::{Fsync, Random};
 
 use crate::broker::Ending;
 use crate::swarm::{Swarm, pick};
+use crate::topology::{CONTROLLER, Topology};
 use crate::{plan, shrink};
 
 /// The choices of one run.
@@ -16,7 +17,9 @@ pub struct Plan {
     pub(super) swarm: Swarm,
     /// A lasting condition under which a transaction must still commit.
     pub(super) degradation: Option<Degradation>,
-    pub(super) nodes: i32,
+    pub(super) topology: Topology,
+    /// The shards from this one on join a running cluster, after this time.
+    pub(super) late_shards: (usize, Duration),
     /// If set, node 1 serves alone for this long, then migrates its directory and the others join it.
     pub(super) migrates_after: Option<Duration>,
     /// Interrupts `cluster init`, the first start or the first election of node 1 after this many disk operations.
@@ -39,9 +42,14 @@ pub(super) struct Fault {
 /// Selects the moment and the node. Random times would rarely hit the short windows in which replication bugs show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Trigger {
-    Leader,
+    /// The leader of this shard.
+    Leader(usize),
     Node(i32),
     Proposal,
+    MarkerProposal,
+    /// A leader proposes to create or delete a topic.
+    TopicProposal,
+
     Commit,
     /// A node sees a higher term, so it is about to vote or to truncate its log.
     NewTerm,
@@ -90,6 +98,19 @@ pub(super) enum FaultKind {
     /// The operator removes the node and adds it again.
     Removal,
     TransferLeadership,
+    /// Every node of this node's shard loses power.
+    ShardOutage,
+    /// Drops the messages from other shards to this node's, those in the other direction, or both.
+    ShardPartition {
+        inbound: bool,
+        outbound: bool,
+    },
+    /// Separates this node from its own shard only, so that other shards still receive from a deposed leader.
+    PartitionWithinShard,
+    /// Messages between shards are lost, delayed, reordered and duplicated.
+    LossyShardLinks,
+    /// The controller's metadata reaches this node's shard only when the fault ends.
+    MetadataLag,
 }
 
 impl FaultKind {
@@ -117,6 +138,19 @@ impl FaultKind {
         "leadership-transfer",
     ];
 
+    pub(super) const SHARD_NAMES: [&str; 5] = [
+        "shard-outage",
+        "shard-partition",
+        "partition-within-shard",
+        "lossy-shard-links",
+        "metadata-lag",
+    ];
+
+    /// Whether it takes away a replica, which a shard of one node cannot survive.
+    pub(super) fn loses_node(self) -> bool {
+        matches!(self, Self::Corruption | Self::Wipe | Self::Removal)
+    }
+
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Crash(Ending::Killed, _) => "kill",
@@ -140,6 +174,11 @@ impl FaultKind {
             Self::Wipe => "wipe",
             Self::Removal => "removal",
             Self::TransferLeadership => "leadership-transfer",
+            Self::ShardOutage => "shard-outage",
+            Self::ShardPartition { .. } => "shard-partition",
+            Self::PartitionWithinShard => "partition-within-shard",
+            Self::LossyShardLinks => "lossy-shard-links",
+            Self::MetadataLag => "metadata-lag",
         }
     }
 }
@@ -257,12 +296,21 @@ impl Plan {
             clock_rates: (0..nodes)
                 .map(|_| (100 - skew + random.below(2 * skew + 1)) as u32)
                 .collect(),
-            nodes: nodes.into(),
+            topology: Topology {
+                shards: 1,
+                replicas: nodes.into(),
+            },
+            late_shards: (1, Duration::ZERO),
             swarm: Swarm::default(),
             degradation: None,
             engine,
             workload,
         }
+    }
+
+    /// Whether a shard begins as a single broker.
+    pub(super) fn migrates(&self, shard: usize) -> bool {
+        shard == CONTROLLER && self.migrates_after.is_some()
     }
 
     pub(super) fn parts(&self) -> usize {
@@ -288,10 +336,10 @@ fn ending(random: &mut Random) -> Ending {
     )
 }
 
-fn fault(random: &mut Random, time: Duration, nodes: u8) -> Fault {
+pub(super) fn fault(random: &mut Random, time: Duration, nodes: u8) -> Fault {
     use {FaultKind::*, Trigger::*};
     let trigger = match random.below(100) {
-        0..35 => pick(random, &[Leader, Proposal, Commit]),
+        0..35 => pick(random, &[Leader(CONTROLLER), Proposal, Commit]),
         35..60 => Node(1 + random.below(nodes.into()) as i32),
         _ => pick(
             random,

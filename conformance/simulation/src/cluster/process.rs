@@ -96,6 +96,11 @@ impl Process {
         let mut random = Random::new(number);
         (node_config.seed, engine_config.seed) = (random.number(), random.number());
         node_config.advertised.0 = format!("node-{node}");
+        if plan.topology.is_sharded() && plan.swarm.sizes.is_none() && plan.migrates_after.is_none()
+        {
+            node_config.coordinator.transaction_log_partitions = plan.topology.shards as i32;
+            node_config.coordinator.offsets_partitions = plan.topology.shards as i32;
+        }
         let clock_rate = plan.clock_rates[node as usize - 1];
         let (replica, mut store, state) =
             engine::open(disk, settings.storage, Config::new(), engine_config)?;

@@ -21,18 +21,13 @@ use crate::{client, panics};
 const DEGRADED_DEADLINE: Duration = Duration::from_secs(20);
 
 pub(super) const VOTER_REPLACED: &str = "voter removed and added by request";
+const LATE_SHARD: &str = "records on a shard that joined later";
 
 /// Runs a plan. A panic in a node is reported as a violation.
 #[must_use]
 pub fn simulate(plan: &Plan) -> Outcome {
     let mut workload = Workload::new(&plan.workload, &plan.swarm);
-    {
-        let shared = workload.shared.borrow();
-        let mut coverage = shared.monitor.coverage.borrow_mut();
-        coverage.expect(Category::Fault, &FaultKind::NAMES);
-        coverage.expect(Category::Behaviour, &DEGRADATIONS.map(|it| it.name));
-        coverage.expect(Category::Behaviour, &[VOTER_REPLACED]);
-    }
+    prepare(plan, &mut workload.shared.borrow_mut());
     let mut outcome = Outcome::default();
     let result = panics::caught(|| {
         let mut cluster = found(plan, &mut workload)?;
@@ -76,6 +71,26 @@ pub fn simulate(plan: &Plan) -> Outcome {
     outcome
 }
 
+fn prepare(plan: &Plan, shared: &mut client::Shared) {
+    shared.topology = plan.topology;
+    (1..plan.topology.shards).for_each(|_| shared.monitor.add_shard());
+    let coverage = shared.monitor.coverage.get_mut();
+    if plan.topology.replicas > 1 {
+        coverage.expect(Category::Fault, &FaultKind::NAMES);
+        coverage.expect(Category::Behaviour, &DEGRADATIONS.map(|it| it.name));
+        coverage.expect(Category::Behaviour, &[VOTER_REPLACED]);
+    }
+    if plan.topology.is_sharded() {
+        coverage.expect(Category::Fault, &FaultKind::SHARD_NAMES);
+        coverage.expect(Category::Behaviour, &[LATE_SHARD]);
+    }
+}
+
+/// The shard on which the phases that concern only one act.
+fn chosen_shard(plan: &Plan) -> usize {
+    plan.workload.random(10).below(plan.topology.shards as u64) as usize
+}
+
 fn progress(is_made: bool, otherwise: &str) -> Result<(), Violation> {
     is_made.then_some(()).ok_or_else(|| Violation {
         property: "no-progress",
@@ -116,14 +131,68 @@ fn exercise(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Viola
         workload.shared.borrow().busy == 0,
         "a client does not finish after the faults have ended",
     )?;
+    let is_sharded = cluster.nodes.plan.topology.is_sharded();
+    if is_sharded {
+        settle(workload, cluster)?;
+    }
     workload.quiesce(cluster);
     // A crash may still be waiting for its disk operation.
     progress(
         workload.commits(cluster, "last", 2, DEADLINE),
         "no transaction commits after the faults have ended",
     )?;
+    if is_sharded {
+        survey(workload, cluster)?;
+    }
     let degradation = cluster.nodes.plan.degradation;
     degradation.map_or(Ok(()), |it| degrade(workload, cluster, it))
+}
+
+/// Requires that every transaction ends, and that every shard copies the metadata.
+fn settle(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
+    let deadline = workload.now() + DEADLINE;
+    loop {
+        let Some((property, evidence)) = cluster.nodes.monitor().unsettled() else {
+            return Ok(());
+        };
+        let is_checking = cluster.nodes.monitor().is_checking();
+        // After a violation, the reference model is outdated.
+        if !is_checking {
+            return Ok(());
+        }
+        if workload.now() > deadline || !workload.run_for(cluster, Duration::from_millis(200)) {
+            return Err(Violation { property, evidence });
+        }
+    }
+}
+
+fn survey(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
+    if !cluster.nodes.monitor().is_checking() {
+        return Ok(());
+    }
+    progress(
+        workload.run_client(cluster, client::survey::await_agreement, 330),
+        "the nodes do not agree on the true leaders, epochs and replicas",
+    )?;
+    workload.run_client(cluster, client::survey::create_topic, 331);
+    settle(workload, cluster)?;
+    progress(
+        workload.run_client(cluster, client::survey::await_agreement, 332),
+        "the nodes do not agree on a new topic",
+    )?;
+    let mut monitor = cluster.nodes.monitor();
+    let late = &monitor.shards[cluster.nodes.plan.late_shards.0..];
+    let topics = late
+        .iter()
+        .flat_map(|it| &it.reference.topics)
+        .filter(|it| !it.is_internal());
+    if topics
+        .flat_map(|it| &it.logs)
+        .any(|it| !it.batches.is_empty())
+    {
+        monitor.reach(Category::Behaviour, LATE_SHARD);
+    }
+    Ok(())
 }
 
 /// Requires a commit while the links or the leader's disk are impaired.
@@ -134,15 +203,16 @@ fn degrade(
 ) -> Result<(), Violation> {
     // With a second impaired node there may be no quorum.
     workload.run_until(cluster, workload.now() + DEADLINE, |_, it| {
-        it.nodes.operator.has_all_voters()
+        it.nodes.has_all_voters()
     });
     if cluster.nodes.machines.iter().any(|it| it.is_corrupt) {
         return Ok(());
     }
-    let (_, leader) = cluster.nodes.leaders().newest();
+    let shard = chosen_shard(&cluster.nodes.plan);
+    let (_, leader) = cluster.nodes.leaders().newest(shard);
     let fault = Fault {
         at: Duration::ZERO,
-        trigger: Trigger::Leader,
+        trigger: Trigger::Leader(shard),
         kind,
         duration: DEGRADED_DEADLINE,
     };
@@ -168,19 +238,31 @@ fn degrade(
     Ok(())
 }
 
-/// Makes each node the leader in turn. Compaction makes their files differ, so what counts is what a consumer reads.
+/// Makes each node the leader of its shard in turn.
+/// Compaction makes their files differ, so what counts is what a consumer reads.
 fn compare_replicas(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
     let mut first = None;
     // No topic has changed for several seconds.
-    cluster.nodes.monitor().conditions.has_stale_nodes = false;
-    for node in 1..=cluster.nodes.plan.nodes {
-        cluster.nodes.operator.preferred_leader = Some(node);
+    cluster
+        .nodes
+        .monitor()
+        .assume(|it| it.has_stale_nodes = false);
+    let topology = cluster.nodes.plan.topology;
+    for node in 1..=topology.replicas {
+        for (shard, operator) in cluster.nodes.operators.iter_mut().enumerate() {
+            operator.preferred_leader = Some(topology.member(shard, node - 1));
+        }
         let leads = |it: &Injector| {
-            it.nodes.operator.has_all_voters() && it.nodes.operator.preferred_leader.is_none()
+            it.nodes.has_all_voters()
+                && it
+                    .nodes
+                    .operators
+                    .iter()
+                    .all(|it| it.preferred_leader.is_none())
         };
         workload.run_until(cluster, workload.now() + DEADLINE, |_, it| leads(it));
         progress(
-            cluster.nodes.operator.has_all_voters(),
+            cluster.nodes.has_all_voters(),
             "a membership change does not complete",
         )?;
         progress(
@@ -219,12 +301,10 @@ fn compare_replicas(workload: &mut Workload, cluster: &mut Injector) -> Result<(
 
 fn replace_voter(workload: &mut Workload, cluster: &mut Injector) -> Result<(), Violation> {
     let nodes = &cluster.nodes;
-    // A node with a corrupt file may still stop, and the remaining voter would have no quorum.
-    let is_healthy =
-        nodes.operator.has_all_voters() && !nodes.machines.iter().any(|it| it.is_corrupt);
-    if is_healthy && nodes.plan.swarm.has(Role::QuorumAdministrator) {
+    let shard = chosen_shard(&nodes.plan);
+    if nodes.can_lose_node(shard) && nodes.plan.swarm.has(Role::QuorumAdministrator) {
         progress(
-            workload.run_client(cluster, client::scratch::replace_voter, 320),
+            workload.run_client(cluster, |it| client::scratch::replace_voter(it, shard), 320),
             "a voter cannot be removed and added again",
         )?;
         cluster

@@ -4,12 +4,16 @@
 //! - Every response must follow from a state that the committed journal had between the request's arrival and the response.
 //!
 //! So clients need no expectations of their own, and may send any request in any version. Times are in wall-clock milliseconds.
+//! Each shard has its own journal and reference model. [`coordinators`] and [`metadata_copy`] relate them to each other.
 
 mod acls;
+mod coordinators;
 mod credentials;
+mod entries;
 mod fetch;
 mod journal;
 mod lookups;
+mod metadata_copy;
 mod offsets;
 mod produce;
 mod records;
@@ -28,19 +32,20 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use fencepost_broker::node::{ConnectionId, Reply};
-use fencepost_storage::{Entry, METADATA_TOPIC_ID, Metadata, PartitionId, Position};
+use fencepost_storage::{Entry, Metadata, Position};
 
 use crate::coverage::{Category, Coverage};
-use crate::reference::{Batch, OFFSETS_TOPIC, Reference, SecurityChange, TRANSACTIONS_TOPIC};
+use crate::reference::{Batch, Reference};
 use crate::swarm::{Role, Swarm};
+use crate::topology::CONTROLLER;
 use fetch::FetchSession;
 use journal::{JOURNAL_ENTRIES, Journal, Proposed, entry_type};
 pub(crate) use journal::{Proposal, proposal};
 pub(crate) use request::INVALID_CLIENT;
 use request::{Body, Request};
 use transactions::Transactions;
-pub(crate) use view::{Conditions, EARLY, Failure, LATE, SLACK, WRONG_RESPONSE, ensure};
-use view::{UNREQUESTED, Verdict, View};
+pub(crate) use view::{Conditions, EARLY, Failure, LATE, SLACK, Shard, WRONG_RESPONSE, ensure};
+use view::{Verdict, View};
 
 const BEHAVIOURS: [&str; 16] = [
     "ACL deleted",
@@ -72,14 +77,14 @@ struct Connection {
 
 #[derive(Debug)]
 pub(crate) struct Monitor {
-    pub reference: Reference,
-    pub conditions: Conditions,
+    pub shards: Vec<Shard>,
     pub coverage: RefCell<Coverage>,
     /// The first violation. Nothing is checked after it, because the reference may no longer be the broker's state.
     pub violation: Option<Failure>,
     /// Set if nothing is to be checked, as after a power loss with `fsync=never`.
     pub is_off: bool,
-    journal: Journal,
+    /// One for each shard.
+    journals: Vec<Journal>,
     connections: BTreeMap<ConnectionId, Connection>,
     unresolved: BTreeMap<u64, Request>,
     last_request: u64,
@@ -89,9 +94,11 @@ pub(crate) struct Monitor {
 
 /// Borrows the fields that the checks read, leaving the others free to change.
 macro_rules! view {
-    ($monitor:ident, $conditions:expr, $now:expr) => {
+    ($monitor:ident, $shard:expr, $conditions:expr, $now:expr) => {
         View {
-            reference: &$monitor.reference,
+            shards: &$monitor.shards,
+            shard: $shard,
+            reference: &$monitor.shards[$shard].reference,
             conditions: $conditions.clone(),
             unresolved: &$monitor.unresolved,
             coverage: &$monitor.coverage,
@@ -105,7 +112,7 @@ impl Monitor {
         let mut coverage = Coverage::default();
         coverage.expect(Category::JournalEntry, &JOURNAL_ENTRIES);
         coverage.expect(Category::Behaviour, &BEHAVIOURS);
-        Self {
+        let controller = Shard {
             reference: Reference::new(),
             conditions: Conditions {
                 expiry: swarm.expiry(),
@@ -120,16 +127,49 @@ impl Monitor {
                 term_start: Position(0),
                 stable_since: 0,
             },
+        };
+        Self {
+            shards: vec![controller],
             coverage: RefCell::new(coverage),
             violation: None,
             is_off: false,
-            journal: Journal::new(),
+            journals: vec![Journal::new()],
             connections: BTreeMap::new(),
             unresolved: BTreeMap::new(),
             last_request: 0,
             transactions: Transactions::default(),
             joined: offsets::Joined::new(),
         }
+    }
+
+    /// Must be called before any broker starts.
+    pub(crate) fn add_shard(&mut self) {
+        self.shards.push(Shard {
+            reference: Reference::new(),
+            conditions: self.controller().conditions.clone(),
+        });
+        self.journals.push(Journal::new());
+        self.coverage
+            .get_mut()
+            .expect(Category::Behaviour, &coordinators::BEHAVIOURS);
+    }
+
+    pub(crate) fn controller(&self) -> &Shard {
+        &self.shards[CONTROLLER]
+    }
+
+    /// Changes the conditions of every shard.
+    pub(crate) fn assume(&mut self, change: impl Fn(&mut Conditions)) {
+        self.shards
+            .iter_mut()
+            .for_each(|it| change(&mut it.conditions));
+    }
+
+    /// What the shards have yet to finish: a transaction, or a copy of the metadata.
+    pub(crate) fn unsettled(&self) -> Option<Failure> {
+        metadata_copy::check_converged(&self.shards)
+            .and_then(|()| self.transactions.coordinators.check_finished())
+            .err()
     }
 
     pub(crate) fn is_checking(&self) -> bool {
@@ -142,12 +182,22 @@ impl Monitor {
         }
     }
 
-    fn conclude(&mut self, verdict: Verdict, now: i64, subject: impl FnOnce() -> String) {
+    fn conclude(
+        &mut self,
+        shard: usize,
+        verdict: Verdict,
+        now: i64,
+        subject: impl FnOnce() -> String,
+    ) {
         if let Err((property, evidence)) = verdict {
             let seconds = (now - crate::event_queue::BEGIN.as_millis()) as f64 / 1000.0;
+            let place = match self.shards.len() {
+                1 => String::new(),
+                _ => format!(" on shard {shard}"),
+            };
             self.violate(
                 property,
-                format!("at {seconds:.3} s, {}: {evidence}", subject()),
+                format!("at {seconds:.3} s{place}, {}: {evidence}", subject()),
             );
         }
     }
@@ -157,17 +207,18 @@ impl Monitor {
     }
 
     /// The leader may not act until this time.
-    pub(crate) fn disturb(&mut self, until: i64) {
-        self.conditions.stable_since = self.conditions.stable_since.max(until);
+    pub(crate) fn disturb(&mut self, shard: usize, until: i64) {
+        self.shards[shard].conditions.stable_since =
+            self.shards[shard].conditions.stable_since.max(until);
     }
 
     /// A leader has loaded the journal up to `loaded`. The entries after it are lost.
-    pub(crate) fn elected(&mut self, term: u64, loaded: Position, now: i64) {
-        if term <= self.journal.term() {
+    pub(crate) fn elected(&mut self, shard: usize, term: u64, loaded: Position, now: i64) {
+        if term <= self.journals[shard].term() {
             return;
         }
-        self.committed(self.journal.term(), loaded, now);
-        let committed = self.journal.committed();
+        self.committed(shard, self.journals[shard].term(), loaded, now);
+        let committed = self.journals[shard].committed();
         if loaded != committed {
             self.violate(
                 "committed-entry-lost",
@@ -177,42 +228,57 @@ impl Monitor {
                 ),
             );
         }
-        self.journal.begin_term(term, now);
-        self.conditions.leader_epoch = term as i32 - 1;
-        self.conditions.term_start = loaded;
-        self.disturb(now);
+        self.journals[shard].begin_term(term, now);
+        self.shards[shard].conditions.leader_epoch = term as i32 - 1;
+        self.shards[shard].conditions.term_start = loaded;
+        self.disturb(shard, now);
     }
 
-    pub(crate) fn proposed(&mut self, term: u64, proposal: Proposal, now: i64) {
-        self.journal.propose(term, proposal, &self.conditions, now);
+    pub(crate) fn proposed(&mut self, shard: usize, term: u64, proposal: Proposal, now: i64) {
+        self.journals[shard].propose(term, proposal, &self.shards[shard].conditions, now);
     }
 
-    pub(crate) fn committed(&mut self, term: u64, up_to: Position, now: i64) {
-        while let Some(proposed) = self.journal.commit_next(term, up_to, now) {
+    pub(crate) fn committed(&mut self, shard: usize, term: u64, up_to: Position, now: i64) {
+        while let Some(proposed) = self.journals[shard].commit_next(term, up_to, now) {
             let (position, name) = (proposed.position, entry_type(&proposed.entry));
             self.reach(Category::JournalEntry, name);
             if self.is_checking() {
-                let verdict = self.apply(proposed, now);
-                self.conclude(verdict, now, || {
+                let verdict = self.apply(shard, proposed, now);
+                self.conclude(shard, verdict, now, || {
                     format!("journal entry {} ({name})", position.0)
                 });
             }
         }
     }
 
-    fn apply(&mut self, proposed: Proposed, now: i64) -> Verdict {
+    fn apply(&mut self, shard: usize, proposed: Proposed, now: i64) -> Verdict {
         match proposed.entry.clone() {
             Entry::Batch { at, batch } => {
                 let batch = Batch::new(batch);
-                let transaction = self.check_batch(&proposed, at, &batch)?;
-                self.reference
+                let view = view!(self, shard, proposed.conditions, proposed.times.1);
+                let transaction = entries::check_batch(
+                    &view,
+                    &mut self.transactions,
+                    &self.joined,
+                    &proposed,
+                    at,
+                    &batch,
+                )?;
+                self.shards[shard]
+                    .reference
                     .append(at, batch, transaction, proposed.position, now);
             }
             Entry::Metadata(change) => {
-                let view = view!(self, proposed.conditions, proposed.times.1);
-                topics::changed(&view, &change)?;
+                let view = view!(self, shard, proposed.conditions, proposed.times.1);
+                match shard {
+                    CONTROLLER => topics::changed(&view, &change)?,
+                    _ => metadata_copy::changed(&view, &change)?,
+                }
                 if let Metadata::LogStart { at, offset } = change {
-                    let (topic, log) = self.reference.log(at).ok_or_else(|| unknown(at))?;
+                    let (topic, log) = self.shards[shard]
+                        .reference
+                        .log(at)
+                        .ok_or_else(|| entries::unknown(at))?;
                     retention::advanced(
                         &view,
                         topic,
@@ -221,77 +287,23 @@ impl Monitor {
                         (offset.get(), proposed.settled),
                     )?;
                 }
-                self.reference.change(change, proposed.position, now);
+                self.shards[shard]
+                    .reference
+                    .change(change, proposed.position, now);
             }
         }
         Ok(())
     }
 
-    /// Returns the number of the batch's transaction.
-    fn check_batch(
-        &mut self,
-        proposed: &Proposed,
-        at: PartitionId,
-        batch: &Batch,
-    ) -> Verdict<Option<usize>> {
-        let view = view!(self, proposed.conditions, proposed.times.1);
-        let (topic, log) = self.reference.log(at).ok_or_else(|| unknown(at))?;
-        let (name, end, epoch) = (
-            &topic.name,
-            log.bounds.latest().end,
-            view.conditions.leader_epoch,
-        );
-        ensure!(
-            (batch.base(), batch.leader_epoch()) == (end, epoch),
-            UNREQUESTED,
-            "{name}-{} is at offset {end} and epoch {epoch}, but the batch has {} and {}",
-            at.partition,
-            batch.base(),
-            batch.leader_epoch()
-        );
-        let has_broker_time = topic.is_internal() || batch.raw.header().is_control;
-        let is_timely = (proposed.times.0..=proposed.times.1).contains(&batch.max_timestamp());
-        ensure!(
-            !has_broker_time || is_timely || view.conditions.has_clock_stepped,
-            UNREQUESTED,
-            "a batch for {name} has the timestamp {}, outside {:?}",
-            batch.max_timestamp(),
-            proposed.times
-        );
-        let (request, added) = match (batch.marker(), name.as_str()) {
-            (Some(commits), _) => {
-                return self
-                    .transactions
-                    .marked(&view, log, batch, commits)
-                    .map(|()| None);
-            }
-            (None, TRANSACTIONS_TOPIC) => {
-                return self.transactions.logged(&view, batch).map(|()| None);
-            }
-            (None, OFFSETS_TOPIC) => (offsets::appended(&view, &self.joined, batch)?, None),
-            (None, _) if at.topic == METADATA_TOPIC_ID => {
-                return check_metadata_batch(&view, batch).map(|()| None);
-            }
-            (None, _) if topic.is_internal() => (None, None),
-            (None, _) => {
-                let request = produce::appended(&view, topic, at.partition, log, batch)?;
-                // KIP-890: from version 12, Produce adds its partitions.
-                (
-                    Some(request),
-                    (request.version < 12).then(|| (name.clone(), at.partition)),
-                )
-            }
-        };
-        request.map_or(Ok(None), |it| {
-            self.transactions
-                .appended(&view, it, added)
-                .map(|()| it.transaction)
-        })
-    }
-
     /// A request has reached a broker.
-    pub(crate) fn request(&mut self, connection: ConnectionId, frame: Bytes, now: i64) {
-        let mut request = Request::decode(frame, now, self.journal.committed());
+    pub(crate) fn request(
+        &mut self,
+        receiver: usize,
+        connection: ConnectionId,
+        frame: Bytes,
+        now: i64,
+    ) {
+        let mut request = Request::decode(frame, receiver, now, |it| self.journals[it].committed());
         request.transaction = self.transactions.requested(&request);
         if let Body::Join(group) = &request.body {
             self.joined.insert(group.clone());
@@ -317,51 +329,45 @@ impl Monitor {
             .requests
             .pop_front()
             .and_then(|it| self.unresolved.remove(&it));
-        let request = request.expect("a reply has a request");
+        let mut request = request.expect("a reply has a request");
+        let shard = request.shard;
         if let Reply::Frame(frame) = reply
             && is_checking
         {
             self.coverage
                 .get_mut()
                 .reach_version(request.key as i16, request.version);
-            let view = view!(self, self.conditions, now);
-            let verdict = response::check(
-                &view,
-                &mut self.transactions,
-                &mut state.session,
-                &request,
-                frame,
-            );
-            self.conclude(verdict, now, || {
+            let mut check = |it: &Request| {
+                let view = view!(self, it.shard, self.shards[it.shard].conditions, now);
+                response::check(&view, &mut self.transactions, &mut state.session, it, frame)
+            };
+            let mut verdict = check(&request);
+            if let Some(copy) = request.copy.filter(|_| verdict.is_err()) {
+                (request.shard, request.since) = copy;
+                verdict = check(&request);
+            }
+            self.conclude(shard, verdict, now, || {
                 format!("{:?} v{}", request.key, request.version)
             });
         }
-        produce::resolved(&view!(self, self.conditions, now), &request);
+        produce::resolved(
+            &view!(self, shard, self.shards[shard].conditions, now),
+            &request,
+        );
     }
 
     /// Checks that everything has expired that should have. No client has been active since `quiet_since`.
     pub(crate) fn check_deadlines(&mut self, quiet_since: i64, now: i64) {
-        // What the leader has appended may not be committed yet.
-        let oldest = self.journal.uncommitted_since().unwrap_or(now);
-        let view = view!(self, self.conditions, oldest);
-        let verdict = self
-            .transactions
-            .check_deadlines(&view)
-            .and_then(|()| offsets::check_deadlines(&view, &self.joined))
-            .and_then(|()| retention::check_deadlines(&view, quiet_since));
-        self.conclude(verdict, now, || "after the workload".to_owned());
+        for shard in 0..self.shards.len() {
+            // What the leader has appended may not be committed yet.
+            let oldest = self.journals[shard].uncommitted_since().unwrap_or(now);
+            let view = view!(self, shard, self.shards[shard].conditions, oldest);
+            let verdict = self
+                .transactions
+                .check_deadlines(&view)
+                .and_then(|()| offsets::check_deadlines(&view, &self.joined))
+                .and_then(|()| retention::check_deadlines(&view, quiet_since));
+            self.conclude(shard, verdict, now, || "after the workload".to_owned());
+        }
     }
-}
-
-fn check_metadata_batch(view: &View<'_>, batch: &Batch) -> Verdict {
-    let mut changes = batch.records().iter().filter_map(SecurityChange::decode);
-    changes.try_for_each(|change| match change {
-        SecurityChange::AclCreated(acl) => acls::logged(view, &acl, true),
-        SecurityChange::AclDeleted(acl) => acls::logged(view, &acl, false),
-        SecurityChange::Credential(key, value) => credentials::logged(view, &(key, value)),
-    })
-}
-
-fn unknown(at: PartitionId) -> Failure {
-    (UNREQUESTED, format!("{at:?} does not exist"))
 }

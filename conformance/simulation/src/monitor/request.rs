@@ -10,6 +10,7 @@ use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Decodable, StrBytes};
 
 use crate::reference::{Batch, Committed, OffsetKey, Producer, TopicRef};
+use crate::topology::CONTROLLER;
 
 /// The client ID of requests that must have no effect. Their sender checks the responses.
 pub(crate) const INVALID_CLIENT: &str = "invalid";
@@ -19,9 +20,13 @@ pub(super) struct Request {
     pub key: ApiKey,
     pub version: i16,
     pub body: Body,
+    /// The shard that must serve it.
+    pub shard: usize,
     pub arrived: i64,
     /// The committed position when it arrived. The response must reflect that state or a later one.
     pub since: Position,
+    /// The receiving shard and its committed position, if it may respond from its copy of the metadata.
+    pub copy: Option<(usize, Position)>,
     /// The number of the transaction that it belongs to.
     pub transaction: Option<usize>,
 }
@@ -80,9 +85,19 @@ pub(super) enum Body {
 impl Request {
     /// # Panics
     /// If a simulated client has sent a malformed header.
-    pub(super) fn decode(frame: Bytes, arrived: i64, since: Position) -> Self {
+    pub(super) fn decode(
+        frame: Bytes,
+        receiver: usize,
+        arrived: i64,
+        committed: impl Fn(usize) -> Position,
+    ) -> Self {
         let (head, body) = split(frame).expect("a valid request");
         let key = ApiKey::try_from(head.api_key).expect("a known API");
+        let shard = if changes_metadata(key) || reads_metadata(key) {
+            CONTROLLER
+        } else {
+            receiver
+        };
         Self {
             key,
             version: head.version,
@@ -90,11 +105,37 @@ impl Request {
                 INVALID_CLIENT => Body::Invalid,
                 _ => Body::decode(key, head.version, body).unwrap_or(Body::Other),
             },
+            shard,
             arrived,
-            since,
+            since: committed(shard),
+            copy: (reads_metadata(key) && receiver != shard)
+                .then(|| (receiver, committed(receiver))),
             transaction: None,
         }
     }
+}
+
+fn changes_metadata(key: ApiKey) -> bool {
+    use ApiKey::*;
+    matches!(
+        key,
+        CreateTopics
+            | CreatePartitions
+            | DeleteTopics
+            | AlterConfigs
+            | IncrementalAlterConfigs
+            | CreateAcls
+            | DeleteAcls
+            | AlterUserScramCredentials
+    )
+}
+
+fn reads_metadata(key: ApiKey) -> bool {
+    use ApiKey::*;
+    matches!(
+        key,
+        DescribeConfigs | DescribeAcls | DescribeUserScramCredentials
+    )
 }
 
 impl Body {

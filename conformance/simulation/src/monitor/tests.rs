@@ -1,10 +1,12 @@
 use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 use fencepost_broker::protocol::client::Encoder;
+use fencepost_storage::PartitionId;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ProduceRequest, TopicName};
 use uuid::Uuid;
 
+use super::view::UNREQUESTED;
 use super::*;
 
 const AT: PartitionId = PartitionId {
@@ -26,8 +28,13 @@ fn batch(offset: u64) -> fencepost::batch::RecordBatch {
 
 fn commit(monitor: &mut Monitor, offset: u64) {
     let (batch, position) = (batch(offset), Position(offset + 1));
-    monitor.proposed(1, (vec![Entry::Batch { at: AT, batch }], position), 0);
-    monitor.committed(1, position, 0);
+    monitor.proposed(
+        CONTROLLER,
+        1,
+        (vec![Entry::Batch { at: AT, batch }], position),
+        0,
+    );
+    monitor.committed(CONTROLLER, 1, position, 0);
 }
 
 #[test]
@@ -39,16 +46,18 @@ fn a_request_and_its_retry_justify_one_append_each() {
         partitions: 1,
         config: Default::default(),
     };
-    monitor.reference.change(topic, Position(0), 0);
-    monitor.elected(1, Position(0), 0);
+    monitor.shards[CONTROLLER]
+        .reference
+        .change(topic, Position(0), 0);
+    monitor.elected(CONTROLLER, 1, Position(0), 0);
     let data = PartitionProduceData::default().with_records(Some(batch(0).bytes().clone()));
     let topic = TopicProduceData::default()
         .with_name(TopicName("topic".into()))
         .with_partition_data(vec![data]);
     let request = ProduceRequest::default().with_topic_data(vec![topic]);
     let frame = Encoder("test").encode(9, &request).expect("a request");
-    monitor.request(ConnectionId(1), frame.clone(), 0);
-    monitor.request(ConnectionId(2), frame, 0);
+    monitor.request(CONTROLLER, ConnectionId(1), frame.clone(), 0);
+    monitor.request(CONTROLLER, ConnectionId(2), frame, 0);
     commit(&mut monitor, 0);
     monitor.reply(ConnectionId(1), &Reply::Nothing, 0);
     commit(&mut monitor, 1);

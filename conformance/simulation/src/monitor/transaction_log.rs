@@ -22,7 +22,7 @@ const STATES: [&str; 8] = [
     "PrepareEpochFence",
 ];
 
-fn state_name(value: &TransactionLogValue) -> &'static str {
+pub(super) fn state_name(value: &TransactionLogValue) -> &'static str {
     STATES[value.transaction_status as usize]
 }
 

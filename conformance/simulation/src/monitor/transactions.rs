@@ -9,6 +9,7 @@ use kafka_protocol::messages::{
     InitProducerIdResponse,
 };
 
+use super::coordinators::{Coordinators, Transition};
 use super::request::{Body, Request};
 use super::view::{
     EARLY, LATE, SLACK, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure,
@@ -21,7 +22,7 @@ const LONGEST_TIMEOUT_MS: i64 = 4000;
 
 /// When a transactional ID becomes idle with a record that is appended at `time`. As in Kafka, a completion has the time at which
 /// its markers were first sent, however much later it is appended.
-fn idle_since(value: &[u8], time: i64) -> i64 {
+fn idle_since(view: &View<'_>, value: &[u8], time: i64) -> i64 {
     /// CompleteCommit and CompleteAbort.
     const COMPLETE: [i8; 2] = [4, 5];
     let value = TransactionLogValue::decode(value).expect("a value can be decoded");
@@ -29,9 +30,17 @@ fn idle_since(value: &[u8], time: i64) -> i64 {
         true => value
             .last_update_timestamp
             .as_millis()
-            .clamp(time - SLACK, time),
+            .clamp(if view.is_sharded() { 0 } else { time - SLACK }, time),
         false => time,
     }
+}
+
+#[derive(Debug)]
+struct Idle {
+    shard: usize,
+    since: i64,
+    /// It cannot expire before this time, because markers were outstanding.
+    completed: i64,
 }
 
 /// What InitProducerId requested.
@@ -73,12 +82,13 @@ impl Transaction {
 
 #[derive(Debug, Default)]
 pub(super) struct Transactions {
+    pub coordinators: Coordinators,
     sessions: BTreeMap<Producer, Session>,
     current: BTreeMap<Producer, usize>,
     all: Vec<Transaction>,
     idempotent_ids: BTreeSet<i64>,
-    /// When each unexpired transactional ID was last logged.
-    logged: BTreeMap<String, i64>,
+    /// The unexpired transactional IDs.
+    logged: BTreeMap<String, Idle>,
     two_phase_ids: BTreeSet<String>,
 }
 
@@ -178,7 +188,7 @@ impl Transactions {
         } else if self.current.get(&producer) == Some(&number) {
             self.current.remove(&producer);
         }
-        // The broker writes all markers in the step that decides.
+        // The broker writes the markers of its own shard in the step that decides.
         let is_open = open_batches(view).any(|it| it.transaction == Some(number));
         ensure!(
             !is_open,
@@ -200,7 +210,9 @@ impl Transactions {
             return Ok(());
         };
         let transaction = &mut self.all[number];
-        let is_open = transaction.result.is_none()
+        // A batch may reach one shard after the abort marker has reached another.
+        let may_overtake = view.is_sharded() && transaction.result == Some(false);
+        let is_open = (transaction.result.is_none() || may_overtake)
             && partition.is_none_or(|it| transaction.added.contains(&it));
         ensure!(
             is_open,
@@ -220,7 +232,10 @@ impl Transactions {
         commits: bool,
     ) -> Verdict {
         let state = marker.producer().and_then(|it| log.producers.get(&it.0));
-        let time = marker.max_timestamp();
+        // Without shards, a marker is written in the step that decides.
+        let decision = marker
+            .producer()
+            .and_then(|it| self.coordinators.last_transition(it.0));
         for number in state
             .iter()
             .flat_map(|it| &it.open)
@@ -230,19 +245,22 @@ impl Transactions {
             let is_first = transaction.result.is_none();
             transaction.decide(commits)?;
             let Session { id, timeout_ms } = &transaction.session;
+            let Transition {
+                time,
+                conditions,
+                is_fenced,
+            } = decision
+                .clone()
+                .unwrap_or_else(|| Transition::new(view, id, marker.max_timestamp()));
             let age = time - transaction.began;
             ensure!(
                 !transaction
                     .deadline()
-                    .is_some_and(|it| view.is_overdue(it, time)),
+                    .is_some_and(|it| conditions.is_overdue(it, time)),
                 LATE,
                 "a transaction of {id} with a timeout of {timeout_ms:?} ms ends after {age} ms"
             );
-            let fences = |it: &Body| matches!(it, Body::Init(it) if !it.keep_prepared_txn && it.transactional_id.as_ref().is_some_and(|it| it.as_str() == id));
-            if !is_first
-                || transaction.requested.contains(&commits)
-                || !commits && view.is_requested(fences)
-            {
+            if !is_first || transaction.requested.contains(&commits) || !commits && is_fenced {
                 continue;
             }
             ensure!(
@@ -271,9 +289,16 @@ impl Transactions {
         for record in batch.records() {
             let id = transactional_id(record);
             if let Some(value) = &record.value {
-                self.logged.insert(id, idle_since(value, time));
+                self.logged.insert(
+                    id,
+                    Idle {
+                        shard: view.shard,
+                        since: idle_since(view, value, time),
+                        completed: time,
+                    },
+                );
             } else if let Some(last) = self.logged.remove(&id) {
-                let idle = time - last;
+                let idle = time - last.since;
                 ensure!(
                     !self.open(view).any(|it| it.session.id == id),
                     EARLY,
@@ -285,7 +310,7 @@ impl Transactions {
                     "{id} expires after {idle} of {limit} ms"
                 );
                 ensure!(
-                    !view.is_overdue(last + limit, time),
+                    !view.is_overdue(last.completed.max(last.since + limit), time),
                     LATE,
                     "{id} expires after {idle} instead of {limit} ms"
                 );
@@ -361,13 +386,13 @@ impl Transactions {
         for (id, last) in self
             .logged
             .iter()
-            .filter(|it| !self.two_phase_ids.contains(it.0))
+            .filter(|it| it.1.shard == view.shard && !self.two_phase_ids.contains(it.0))
         {
             ensure!(
-                !view.is_overdue(last + limit, view.now),
+                !view.is_overdue(last.completed.max(last.since + limit), view.now),
                 LATE,
                 "{id} has not expired after {} ms",
-                view.now - last
+                view.now - last.since
             );
         }
         Ok(())

@@ -11,6 +11,7 @@ use super::request::{Body, Request};
 use crate::coverage::{Category, Coverage};
 use crate::reference::{Log, Partition, Reference, Topic, TopicRef};
 use crate::swarm::Expiry;
+use crate::topology::CONTROLLER;
 
 /// A property's name and the evidence.
 pub(crate) type Failure = (&'static str, String);
@@ -59,7 +60,23 @@ pub(crate) struct Conditions {
     pub stable_since: i64,
 }
 
+impl Conditions {
+    pub(super) fn is_overdue(&self, deadline: i64, time: i64) -> bool {
+        !self.has_clock_stepped && time > deadline.max(self.stable_since) + SLACK
+    }
+}
+
+/// What is known of one shard.
+#[derive(Debug)]
+pub(crate) struct Shard {
+    pub reference: Reference,
+    pub conditions: Conditions,
+}
+
 pub(super) struct View<'a> {
+    pub shards: &'a [Shard],
+    /// The shard whose journal entry or response is checked. The next two fields are its own.
+    pub shard: usize,
     pub reference: &'a Reference,
     pub conditions: Conditions,
     /// The requests that have reached a broker and have no response. Only they can cause a journal entry.
@@ -76,9 +93,23 @@ impl<'a> View<'a> {
             .reach(Category::Behaviour, behaviour);
     }
 
-    /// The newest first.
+    pub(super) fn is_sharded(&self) -> bool {
+        self.shards.len() > 1
+    }
+
+    /// Whether the controller has deleted a topic. A shard that still has it gets no more markers for it.
+    pub(super) fn is_deleted(&self, topic: &Topic) -> bool {
+        let mut topics = self.shards[CONTROLLER].reference.topics.iter();
+        topics.any(|it| it.id == topic.id && it.deleted.is_some())
+    }
+
+    /// Those for this shard, the newest first.
     pub(super) fn requests(&self) -> impl Iterator<Item = &'a Request> + use<'a> {
-        self.unresolved.values().rev()
+        let shard = self.shard;
+        self.unresolved
+            .values()
+            .rev()
+            .filter(move |it| it.shard == shard)
     }
 
     pub(super) fn is_requested(&self, matches: impl Fn(&Body) -> bool) -> bool {
@@ -87,8 +118,7 @@ impl<'a> View<'a> {
 
     /// Whether a leader that acts only at `time` has missed this deadline.
     pub(super) fn is_overdue(&self, deadline: i64, time: i64) -> bool {
-        !self.conditions.has_clock_stepped
-            && time > deadline.max(self.conditions.stable_since) + SLACK
+        self.conditions.is_overdue(deadline, time)
     }
 
     /// Checks that a partition's error code agrees with its existence. Returns it if it has existed throughout the request.

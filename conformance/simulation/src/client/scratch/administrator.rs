@@ -90,6 +90,15 @@ pub(super) async fn run(mut caller: Caller) {
     }
 }
 
+/// Deletes topics under open transactions and creates them again, often on another shard.
+pub(super) async fn recreate(mut caller: Caller) {
+    while caller.rest(600).await {
+        let names = [caller.pick(&TOPICS)];
+        delete(&mut caller, &names).await;
+        create(&mut caller, &names, false).await;
+    }
+}
+
 async fn create(caller: &mut Caller, names: &[&str], validate_only: bool) {
     let topics = names.iter().map(|name| {
         let configs = configs(caller, TOPIC_CONFIGS)
@@ -147,7 +156,8 @@ async fn grow(caller: &mut Caller, names: &[&str], validate_only: bool) {
 }
 
 async fn delete_records(caller: &mut Caller) {
-    let topics = caller.partitions(3).into_iter().map(|(name, indexes)| {
+    let partitions = caller.route_partitions(caller.partitions(3)).await;
+    let topics = partitions.into_iter().map(|(name, indexes)| {
         let partitions = indexes.into_iter().map(|index| {
             let offset = if caller.chance(10) {
                 -1

@@ -1,5 +1,6 @@
 //! A reconnecting client that chooses a version for each request.
 
+use std::cell::Ref;
 use std::ops::RangeBounds;
 use std::time::Duration;
 
@@ -9,7 +10,9 @@ use kafka_protocol::messages::{GroupId, TopicName};
 use kafka_protocol::protocol::{Request, StrBytes};
 use uuid::Uuid;
 
-use crate::client::{Connection, Context};
+use crate::client::routing::{connect, locate};
+use crate::client::{Connection, Context, Target};
+use crate::monitor::Shard;
 
 pub(super) const TOPICS: [&str; 3] = ["scratch-a", "scratch-b", "scratch-c"];
 /// Groups without members.
@@ -18,6 +21,8 @@ pub(super) const MOST_PARTITIONS: i32 = 3;
 const RETRY: Duration = Duration::from_millis(60);
 /// The attempts at a request once the workload has ended.
 const LAST_ATTEMPTS: usize = 4;
+/// The attempts at a request for partitions of one shard. They may have been created again on different ones.
+const PARTITION_ATTEMPTS: usize = 10;
 
 /// Partitions, grouped by topic.
 pub(super) type Selection = Vec<(&'static str, Vec<i32>)>;
@@ -64,6 +69,9 @@ pub(super) fn worst(codes: impl Iterator<Item = i16>) -> i16 {
 pub(super) struct Caller {
     pub context: Context,
     connection: Option<Connection>,
+    target: Target,
+    /// The node that it last selected.
+    node: i32,
 }
 
 impl Caller {
@@ -71,6 +79,8 @@ impl Caller {
         Self {
             context,
             connection: None,
+            target: Target::Any,
+            node: 1,
         }
     }
 
@@ -102,6 +112,7 @@ impl Caller {
         let exists = |(name, index): &(&str, i32)| {
             shared
                 .monitor
+                .controller()
                 .reference
                 .live()
                 .any(|it| it.name == *name && it.logs.len() > *index as usize)
@@ -130,6 +141,7 @@ impl Caller {
         let shared = self.context.shared.borrow();
         let mut ids = shared
             .monitor
+            .controller()
             .reference
             .topics
             .iter()
@@ -143,7 +155,7 @@ impl Caller {
 
     /// A value for `current_leader_epoch`: none, the latest or, rarely, a wrong one.
     pub(super) fn leader_epoch(&self) -> i32 {
-        let epoch = self.context.shared.borrow().monitor.conditions.leader_epoch;
+        let epoch = self.shard().conditions.leader_epoch;
         match self.context.below(20) {
             0 => epoch - 1,
             1 => epoch + 1,
@@ -154,8 +166,8 @@ impl Caller {
 
     /// An offset in or just outside a partition's log.
     pub(super) fn offset_in(&self, name: &str, partition: i32) -> i64 {
-        let shared = self.context.shared.borrow();
-        let topic = shared.monitor.reference.live().find(|it| it.name == name);
+        let shard = self.shard();
+        let topic = shard.reference.live().find(|it| it.name == name);
         let bounds = topic
             .and_then(|it| it.logs.get(partition as usize))
             .map(|it| *it.bounds.latest())
@@ -183,9 +195,72 @@ impl Caller {
             .violate(property, evidence);
     }
 
-    pub(super) fn connection(&mut self) -> &Connection {
-        self.connection
-            .get_or_insert_with(|| Connection::open(&self.context))
+    pub(super) fn is_sharded(&self) -> bool {
+        self.context.topology().is_sharded()
+    }
+
+    /// The shard that its requests go to.
+    pub(super) fn shard(&self) -> Ref<'_, Shard> {
+        Ref::map(self.context.shared.borrow(), |it| {
+            &it.monitor.shards[it.topology.shard_of(self.node)]
+        })
+    }
+
+    /// Selects the node for the following requests.
+    pub(super) async fn route(&mut self, target: Target) {
+        if let Some(node) = locate(&self.context, &target).await {
+            self.connection.take_if(|it| it.node != node);
+            self.node = node;
+        }
+        self.target = target;
+    }
+
+    /// Selects the node of a random item, and returns the items that it serves.
+    pub(super) async fn route_some<T>(
+        &mut self,
+        items: Vec<T>,
+        target: impl Fn(&T) -> Target,
+    ) -> Vec<T> {
+        if !self.is_sharded() {
+            return items;
+        }
+        let chosen = target(&items[self.context.below(items.len() as u64) as usize]);
+        self.route(chosen.clone()).await;
+        let routes = self.context.routes.borrow();
+        let is_served = |it: Target| {
+            it == chosen
+                || routes
+                    .get(&chosen)
+                    .is_some_and(|node| routes.get(&it) == Some(node))
+        };
+        items
+            .into_iter()
+            .filter(|it| is_served(target(it)))
+            .collect()
+    }
+
+    /// As [`Self::route_some`].
+    pub(super) async fn route_partitions(&mut self, mut selection: Selection) -> Selection {
+        let all = selection
+            .iter()
+            .flat_map(|(name, indexes)| indexes.iter().map(|it| (*name, *it)));
+        let served = self
+            .route_some(all.collect(), |it| Target::Partition(it.0.to_owned(), it.1))
+            .await;
+        selection.retain_mut(|(name, indexes)| {
+            indexes.retain(|it| served.contains(&(*name, *it)));
+            !indexes.is_empty()
+        });
+        selection
+    }
+
+    pub(super) async fn connection(&mut self) -> &Connection {
+        let connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => connect(&self.context, &self.target).await,
+        };
+        self.node = connection.node;
+        self.connection.insert(connection)
     }
 
     pub(super) async fn disconnect(&mut self) {
@@ -198,7 +273,7 @@ impl Caller {
         if code == ResponseError::ConcurrentTransactions.code() {
             self.context.pause(RETRY).await;
         } else if is_retriable(code) {
-            self.connection().refresh_metadata().await;
+            self.connection().await.refresh_metadata().await;
             self.disconnect().await;
         }
         is_retriable(code)
@@ -210,7 +285,7 @@ impl Caller {
         version: i16,
         request: &R,
     ) -> Option<R::Response> {
-        let response = self.connection().call(version, request).await.ok();
+        let response = self.connection().await.call(version, request).await.ok();
         if response.is_none() {
             self.disconnect().await;
         }
@@ -238,11 +313,16 @@ impl Caller {
 
 /// Limits the retries after the end of the workload.
 #[derive(Default)]
-pub(super) struct Attempts(usize);
+pub(super) struct Attempts {
+    all: usize,
+    late: usize,
+}
 
 impl Attempts {
     pub(super) fn another(&mut self, caller: &Caller) -> bool {
-        self.0 += usize::from(!caller.context.goes_on());
-        self.0 <= LAST_ATTEMPTS
+        self.all += 1;
+        self.late += usize::from(!caller.context.goes_on());
+        let may_have_moved = caller.is_sharded() && matches!(caller.target, Target::Partition(..));
+        self.late <= LAST_ATTEMPTS && (!may_have_moved || self.all <= PARTITION_ATTEMPTS)
     }
 }

@@ -15,6 +15,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::caller::{
     Caller, GROUPS, Selection, TOPICS, all_partitions, group_id, text, topic_name, worst,
 };
+use crate::client::Target;
 
 /// Often the same partition, so that commits meet.
 pub(super) fn commit_partitions(caller: &Caller) -> Selection {
@@ -77,6 +78,7 @@ pub(super) fn commit_code(response: &OffsetCommitResponse) -> i16 {
 pub(super) async fn run(mut caller: Caller) {
     while caller.rest(150).await {
         let group = caller.pick(&GROUPS);
+        caller.route(Target::Group(group.to_owned())).await;
         match caller.context.below(100) {
             0..35 => {
                 let version = caller.version::<OffsetCommitRequest>(..);
@@ -102,8 +104,11 @@ pub(super) async fn run(mut caller: Caller) {
                     .await;
             }
             41..45 => {
-                let request = DeleteGroupsRequest::default()
-                    .with_groups_names(vec![group_id("unknown"), group_id(group)]);
+                let groups = vec![group_id("unknown"), group_id(group)];
+                let groups = caller
+                    .route_some(groups, |it| Target::Group(it.to_string()))
+                    .await;
+                let request = DeleteGroupsRequest::default().with_groups_names(groups);
                 let code =
                     |it: &DeleteGroupsResponse| worst(it.results.iter().map(|it| it.error_code));
                 caller
@@ -120,6 +125,7 @@ pub(super) async fn run(mut caller: Caller) {
 
 pub(super) async fn fetch_everything(caller: &mut Caller) {
     for group in GROUPS {
+        caller.route(Target::Group(group.to_owned())).await;
         fetch(caller, group, &all_partitions()).await;
     }
 }
@@ -149,7 +155,7 @@ async fn fetch(caller: &mut Caller, group: &str, partitions: &Selection) {
     } else {
         let groups = GROUPS
             .into_iter()
-            .filter(|it| *it == group || caller.chance(60));
+            .filter(|it| *it == group || !caller.is_sharded() && caller.chance(60));
         request.with_groups(
             groups
                 .map(|it| {

@@ -12,6 +12,7 @@ use kafka_protocol::messages::{FetchRequest, FetchResponse, TopicName};
 use uuid::Uuid;
 
 use super::caller::{Attempts, Caller, TOPICS, topic_name, worst};
+use crate::client::Target;
 use crate::reference::Topic;
 
 const SESSION_VERSION: i16 = 7;
@@ -155,7 +156,11 @@ pub(super) async fn run(mut caller: Caller) {
                 .remove(caller.context.below(consumer.assignment.len() as u64) as usize);
         }
         if consumer.assignment.is_empty() || caller.chance(25) {
-            for (name, indexes) in caller.partitions(4) {
+            if caller.is_sharded() {
+                // The new partitions may have another leader.
+                consumer = Consumer::new(&caller);
+            }
+            for (name, indexes) in caller.route_partitions(caller.partitions(4)).await {
                 for index in indexes {
                     let max_bytes = caller.pick(&[0, 1, 200, 1000, 5000, 1 << 20, 1 << 20]);
                     consumer.seek(
@@ -185,20 +190,34 @@ pub(super) async fn run(mut caller: Caller) {
 
 /// Reads every scratch partition from its start until a fetch returns nothing. After corruption, it reads the other topics too.
 pub(super) async fn read_everything(caller: &mut Caller) {
+    for shard in 0..caller.context.topology().shards {
+        read_shard(caller, shard).await;
+    }
+}
+
+async fn read_shard(caller: &mut Caller, shard: usize) {
+    let mut target = Target::Any;
     let mut consumer = Consumer::new(caller);
     let context = caller.context.clone();
-    let is_corrupt = context.shared.borrow().monitor.conditions.is_corrupt;
-    let is_read =
-        |it: &&Topic| TOPICS.contains(&it.name.as_str()) || is_corrupt && !it.is_internal();
-    for topic in context
+    let is_corrupt = context
         .shared
         .borrow()
         .monitor
+        .controller()
+        .conditions
+        .is_corrupt;
+    let is_read =
+        |it: &&Topic| TOPICS.contains(&it.name.as_str()) || is_corrupt && !it.is_internal();
+    for topic in context.shared.borrow().monitor.shards[shard]
         .reference
         .live()
         .filter(is_read)
     {
         for (index, log) in (0..).zip(&topic.logs) {
+            if caller.is_sharded() && log.batches.is_empty() {
+                continue;
+            }
+            target = Target::Partition(topic.name.clone(), index);
             consumer.seek(
                 caller,
                 (&topic.name, index),
@@ -207,6 +226,7 @@ pub(super) async fn read_everything(caller: &mut Caller) {
             );
         }
     }
+    caller.route(target).await;
     // A response that took longer than the request timeout to arrive would be requested for ever.
     let time_per_byte = context.shared.borrow().swarm.link.1;
     let max_bytes = LONGEST_TRANSFER

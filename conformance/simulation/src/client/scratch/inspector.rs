@@ -10,10 +10,11 @@ use kafka_protocol::messages::*;
 
 use super::caller::{Caller, Selection, all_partitions, text, topic_name, worst};
 use super::transactional::{MOST_IDS, transactional_id};
+use crate::client::Target;
 
 pub(super) async fn run(mut caller: Caller) {
     while caller.rest(100).await {
-        let partitions = caller.partitions(5);
+        let partitions = caller.route_partitions(caller.partitions(5)).await;
         match caller.context.below(100) {
             0..35 => list_offsets(&mut caller, &partitions).await,
             35..40 => describe_page(&mut caller, &partitions).await,
@@ -28,7 +29,7 @@ pub(super) async fn run(mut caller: Caller) {
 }
 
 pub(super) async fn inspect_everything(caller: &mut Caller) {
-    let partitions = all_partitions();
+    let partitions = caller.route_partitions(all_partitions()).await;
     for _ in 0..3 {
         list_offsets(caller, &partitions).await;
     }
@@ -42,11 +43,8 @@ pub(super) async fn inspect_everything(caller: &mut Caller) {
 
 /// The timestamp of a random record, or the millisecond after it.
 fn timestamp_in(caller: &Caller, name: &str, index: i32) -> i64 {
-    let (offset, shared) = (
-        caller.offset_in(name, index),
-        caller.context.shared.borrow(),
-    );
-    let topic = shared.monitor.reference.live().find(|it| it.name == name);
+    let (offset, shard) = (caller.offset_in(name, index), caller.shard());
+    let topic = shard.reference.live().find(|it| it.name == name);
     let appended = topic.and_then(|it| it.logs.get(index as usize)?.from(offset).first());
     appended.map_or(0, |it| {
         caller.pick(it.batch.records()).timestamp + caller.pick(&[0, 1])
@@ -97,13 +95,7 @@ async fn list_offsets(caller: &mut Caller, partitions: &Selection) {
 }
 
 async fn find_epoch_ends(caller: &mut Caller, partitions: &Selection) {
-    let latest = caller
-        .context
-        .shared
-        .borrow()
-        .monitor
-        .conditions
-        .leader_epoch;
+    let latest = caller.shard().conditions.leader_epoch;
     let topics = partitions.iter().map(|(name, indexes)| {
         let partitions = indexes.iter().map(|index| {
             OffsetForLeaderPartition::default()
@@ -148,7 +140,10 @@ async fn describe_producers(caller: &mut Caller, partitions: &Selection) {
 async fn describe_transactions(caller: &mut Caller) {
     let basic = ["producer-0", "processor-0"].map(|it| text(it).into());
     let ids = (0..MOST_IDS).map(transactional_id).chain(basic);
-    let request = DescribeTransactionsRequest::default().with_transactional_ids(ids.collect());
+    let ids = caller
+        .route_some(ids.collect(), |it| Target::Transaction(it.to_string()))
+        .await;
+    let request = DescribeTransactionsRequest::default().with_transactional_ids(ids);
     let version = caller.version::<DescribeTransactionsRequest>(..);
     caller
         .call(version, &request, |it| {

@@ -11,6 +11,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::caller::{Caller, group_id, text, topic_name};
 use super::committer::{commit_code, commit_request};
+use crate::client::Target;
 use crate::client::group::{SESSION_MS, subscription};
 use crate::client::producer::TOPIC;
 use crate::coverage::Category;
@@ -51,6 +52,7 @@ pub(super) async fn run(mut caller: Caller) {
             },
             renewed: (now(&caller), 0),
         };
+        caller.route(Target::Group(member.group.clone())).await;
         let code = if is_classic {
             member.join(&mut caller).await
         } else {
@@ -197,7 +199,7 @@ impl Member {
                 .await;
             let sent = now(caller);
             let code = self.heartbeat(caller).await?;
-            let conditions = caller.context.shared.borrow().monitor.conditions.clone();
+            let conditions = caller.shard().conditions.clone();
             let is_timed = !conditions.has_clock_stepped && conditions.stable_since < joined;
             let (least, most) = (sent - self.renewed.1, now(caller) - self.renewed.0);
             if code == 0 && is_timed && (has_left || least > session + SLACK) {

@@ -27,6 +27,7 @@ pub(crate) async fn run(context: Context, role: Role) {
         Role::Writer(Guarantee::Transactional) => transactional::run(caller, false).await,
         Role::Writer(Guarantee::TwoPhase) => transactional::run(caller, true).await,
         Role::Administrator => administrator::run(caller).await,
+        Role::Recreator => administrator::recreate(caller).await,
         Role::Consumer => consumer::run(caller).await,
         Role::Inspector => inspector::run(caller).await,
         Role::Committer => committer::run(caller).await,
@@ -47,15 +48,7 @@ pub(crate) async fn set_up(context: Context) {
 /// Reads all scratch partitions, offsets and descriptions, so that the monitor compares them with the journal.
 pub(crate) async fn audit(context: Context) {
     // A follower responds to Metadata itself.
-    let nodes = context
-        .shared
-        .borrow()
-        .leaders
-        .as_ref()
-        .map_or(1, |it| it.nodes);
-    context
-        .leaders
-        .set([1 + context.below(nodes as u64) as i32; 2]);
+    context.leaders.set([context.any_node(); 2]);
     let mut caller = Caller::new(context);
     inspector::list_topics(&mut caller).await;
     consumer::read_everything(&mut caller).await;
@@ -65,6 +58,6 @@ pub(crate) async fn audit(context: Context) {
 }
 
 /// Removes a voter and adds it again.
-pub(crate) async fn replace_voter(context: Context) {
-    quorum::replace_voter(&mut Caller::new(context)).await;
+pub(crate) async fn replace_voter(context: Context, shard: usize) {
+    quorum::replace_voter(&mut Caller::new(context), shard).await;
 }

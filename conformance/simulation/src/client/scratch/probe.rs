@@ -88,7 +88,7 @@ pub(super) async fn run(mut caller: Caller) {
     let versions = Vec::from_iter(versions);
     while caller.rest(100).await {
         let (api, version) = caller.pick(&versions);
-        let connection = caller.connection();
+        let connection = caller.connection().await;
         let sent = connection.send((api.encode)(version));
         match connection
             .response(&sent, |it| Ok((api.decode)(version, it)))

@@ -7,7 +7,9 @@ use kafka_protocol::ResponseError::{self, *};
 use kafka_protocol::messages::*;
 
 use super::caller::{Caller, text, topic_name};
+use crate::client::Target;
 use crate::monitor::WRONG_RESPONSE;
+use crate::topology::CONTROLLER;
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// No cluster has this many nodes.
@@ -25,40 +27,50 @@ struct Quorum {
 /// `None` for a single broker.
 fn nodes(caller: &Caller) -> Option<i32> {
     let shared = caller.context.shared.borrow();
-    shared.leaders.as_ref().map(|it| it.nodes)
+    shared.leaders.as_ref().map(|_| shared.topology.replicas)
 }
 
-fn any_node(caller: &Caller) -> i32 {
-    1 + caller.context.below(nodes(caller).unwrap_or(1) as u64) as i32
+fn any_member(caller: &Caller, shard: usize) -> i32 {
+    let index = caller.context.below(nodes(caller).unwrap_or(1) as u64);
+    caller.context.topology().member(shard, index as i32)
 }
 
 /// Sends the next request to a random node, which must forward it unless it leads. A removed node would let it time out.
 async fn reconnect(caller: &mut Caller, removed: Option<i32>) {
     caller.disconnect().await;
-    let members = (1..=nodes(caller).unwrap_or(1)).filter(|it| Some(*it) != removed);
+    let last = nodes(caller).map_or(1, |_| caller.context.topology().size());
+    let members = (1..=last).filter(|it| Some(*it) != removed);
     let node = caller.pick(&Vec::from_iter(members));
     caller.context.leaders.set([node; 2]);
+    caller.route(Target::Node(node)).await;
 }
 
 /// It changes no voter, because the faults assume that the cluster can lose a node.
 pub(super) async fn run(mut caller: Caller) {
     while caller.rest(400).await {
         reconnect(&mut caller, None).await;
-        let quorum = describe(&mut caller).await;
+        let shard = if caller.is_sharded() {
+            caller
+                .context
+                .below(caller.context.topology().shards as u64) as usize
+        } else {
+            CONTROLLER
+        };
+        let quorum = describe(&mut caller, shard).await;
         match (quorum, nodes(&caller)) {
             (Some(quorum), Some(_)) if caller.chance(15) => {
-                transfer(&mut caller, quorum.epoch).await;
+                transfer(&mut caller, shard, quorum.epoch).await;
             }
-            (Some(quorum), Some(_)) => send_invalid(&mut caller, &quorum).await,
+            (Some(quorum), Some(_)) => send_invalid(&mut caller, shard, &quorum).await,
             (None, _) | (_, None) => {}
         }
     }
 }
 
 /// Removes a voter, checks that the next leader has not restored it, and adds it again. It retries until each step has succeeded.
-pub(super) async fn replace_voter(caller: &mut Caller) {
-    let all = BTreeSet::from_iter(1..=nodes(caller).unwrap_or(1));
-    let node = any_node(caller);
+pub(super) async fn replace_voter(caller: &mut Caller, shard: usize) {
+    let all = BTreeSet::from_iter(caller.context.topology().members(shard));
+    let node = any_member(caller, shard);
     let others = &all - &[node].into();
     let is_acknowledged = loop {
         match remove(caller, node, None).await {
@@ -68,10 +80,13 @@ pub(super) async fn replace_voter(caller: &mut Caller) {
             _ => reconnect(caller, Some(node)).await,
         }
     };
-    let first = await_quorum(caller, node, |it| !is_acknowledged || it.voters == others).await;
+    let first = await_quorum(caller, shard, node, |it| {
+        !is_acknowledged || it.voters == others
+    })
+    .await;
     let next = loop {
-        transfer(caller, first.epoch).await;
-        let quorum = await_quorum(caller, node, |_| true).await;
+        transfer(caller, shard, first.epoch).await;
+        let quorum = await_quorum(caller, shard, node, |_| true).await;
         if quorum.epoch > first.epoch {
             break quorum;
         }
@@ -80,39 +95,49 @@ pub(super) async fn replace_voter(caller: &mut Caller) {
         let evidence = format!("after the removal of node {node}, the quorum is {next:?}");
         caller.violate(WRONG_RESPONSE, evidence);
     }
-    while add(caller, node, Some(node), None).await != Some(0) {
+    while add(caller, shard, node, Some(node), None).await != Some(0) {
         reconnect(caller, Some(node)).await;
     }
-    await_quorum(caller, node, |it| it.voters == all).await;
+    await_quorum(caller, shard, node, |it| it.voters == all).await;
 }
 
 async fn await_quorum(
     caller: &mut Caller,
+    shard: usize,
     removed: i32,
     is_ready: impl Fn(&Quorum) -> bool,
 ) -> Quorum {
     loop {
         caller.context.sleep(RETRY).await;
         reconnect(caller, Some(removed)).await;
-        if let Some(quorum) = describe(caller).await.filter(&is_ready) {
+        if let Some(quorum) = describe(caller, shard).await.filter(&is_ready) {
             return quorum;
         }
     }
 }
 
 /// Checks that no epoch has two leaders, and that the voters are nodes of the cluster.
-async fn describe(caller: &mut Caller) -> Option<Quorum> {
+async fn describe(caller: &mut Caller, shard: usize) -> Option<Quorum> {
     use describe_quorum_request::{PartitionData, TopicData};
-    let leader_epoch = |it: &Caller| it.context.shared.borrow().monitor.conditions.leader_epoch;
+    let leader_epoch = |it: &Caller| {
+        it.context.shared.borrow().monitor.shards[shard]
+            .conditions
+            .leader_epoch
+    };
     let (nodes_before, epoch_before) = (nodes(caller), leader_epoch(caller));
     let topic = TopicData::default()
         .with_topic_name(topic_name(METADATA_TOPIC))
-        .with_partitions(vec![PartitionData::default()]);
+        .with_partitions(vec![
+            PartitionData::default().with_partition_index(shard as i32),
+        ]);
     let request = DescribeQuorumRequest::default().with_topics(vec![topic]);
     let version = caller.version::<DescribeQuorumRequest>(..);
     let response = caller.once(version, &request).await?;
     let partition = response.topics.first().and_then(|it| it.partitions.first());
-    if partition.is_some_and(|it| it.error_code == NotLeaderOrFollower.code())
+    // A broker may not know yet that a shard has registered.
+    let is_unknown = |code| shard != CONTROLLER && code == UnknownTopicOrPartition.code();
+    if partition
+        .is_some_and(|it| it.error_code == NotLeaderOrFollower.code() || is_unknown(it.error_code))
         || nodes(caller) != nodes_before
     {
         return None;
@@ -122,6 +147,7 @@ async fn describe(caller: &mut Caller) -> Option<Quorum> {
         leader: it.leader_id.0,
         voters: it.current_voters.iter().map(|it| it.replica_id.0).collect(),
     });
+    let members = caller.context.topology().members(shard);
     let epochs = epoch_before..=leader_epoch(caller);
     let is_right =
         quorum
@@ -129,8 +155,8 @@ async fn describe(caller: &mut Caller) -> Option<Quorum> {
             .is_some_and(|it| match &mut caller.context.shared.borrow_mut().leaders {
                 Some(leaders) => {
                     !it.voters.is_empty()
-                        && it.voters.iter().all(|it| (1..=leaders.nodes).contains(it))
-                        && leaders.described(it.epoch as u64, it.leader)
+                        && it.voters.iter().all(|it| members.contains(it))
+                        && leaders.described(shard, it.epoch as u64, it.leader)
                 }
                 None => epochs.contains(&it.epoch) && it.voters == [it.leader].into(),
             });
@@ -142,8 +168,8 @@ async fn describe(caller: &mut Caller) -> Option<Quorum> {
 }
 
 /// Sends a request that must be rejected.
-async fn send_invalid(caller: &mut Caller, quorum: &Quorum) {
-    let (node, other_cluster) = (any_node(caller), Some("another-cluster"));
+async fn send_invalid(caller: &mut Caller, shard: usize, quorum: &Quorum) {
+    let (node, other_cluster) = (any_member(caller, shard), Some("another-cluster"));
     let (what, expected, code) = match caller.context.below(6) {
         0 => (
             "the removal of an unknown voter",
@@ -158,22 +184,22 @@ async fn send_invalid(caller: &mut Caller, quorum: &Quorum) {
         2 => (
             "an addition to another cluster",
             InconsistentClusterId,
-            add(caller, node, Some(node), other_cluster).await,
+            add(caller, shard, node, Some(node), other_cluster).await,
         ),
         3 => (
             "a voter without a listener",
             InvalidRequest,
-            add(caller, node, None, None).await,
+            add(caller, shard, node, None, None).await,
         ),
         4 => (
             "a voter at another node's address",
             InvalidRequest,
-            add(caller, UNKNOWN_NODE, Some(node), None).await,
+            add(caller, shard, UNKNOWN_NODE, Some(node), None).await,
         ),
         _ => (
             "a transfer in a future epoch",
             InvalidRequest,
-            transfer(caller, quorum.epoch + 1000).await,
+            transfer(caller, shard, quorum.epoch + 1000).await,
         ),
     };
     let allowed = [expected, NotLeaderOrFollower, RequestTimedOut].map(Some);
@@ -184,10 +210,11 @@ async fn send_invalid(caller: &mut Caller, quorum: &Quorum) {
 }
 
 /// Returns the error code, as the next two do, or `None` if the connection is lost.
-async fn transfer(caller: &mut Caller, epoch: i32) -> Option<i16> {
+async fn transfer(caller: &mut Caller, shard: usize, epoch: i32) -> Option<i16> {
     use end_quorum_epoch_request::{PartitionData, TopicData};
-    let successor = caller.chance(50).then(|| any_node(caller));
+    let successor = caller.chance(50).then(|| any_member(caller, shard));
     let partition = PartitionData::default()
+        .with_partition_index(shard as i32)
         .with_leader_epoch(epoch)
         .with_preferred_successors(successor.into_iter().collect());
     let topic = TopicData::default()
@@ -207,13 +234,18 @@ async fn remove(caller: &mut Caller, node: i32, cluster_id: Option<&str>) -> Opt
 /// The listener has the address of the node `at`.
 async fn add(
     caller: &mut Caller,
+    shard: usize,
     node: i32,
     at: Option<i32>,
     cluster_id: Option<&str>,
 ) -> Option<i16> {
+    let name = match shard {
+        CONTROLLER => "CONTROLLER".to_owned(),
+        _ => format!("SHARD_{shard}"),
+    };
     let listener = at.map(|it| {
         add_raft_voter_request::Listener::default()
-            .with_name(text("CONTROLLER"))
+            .with_name(text(&name))
             .with_host(text("node"))
             .with_port(it as u16)
     });

@@ -15,6 +15,7 @@ use kafka_protocol::messages::*;
 use super::caller::{Attempts, Caller, GROUPS, Selection, group_id, text, topic_name, worst};
 use super::committer::{commit_partitions, new_offset};
 use super::writer::{Writer, send};
+use crate::client::Target;
 use crate::client::connection::{CLIENT, with_version};
 use crate::monitor::WRONG_RESPONSE;
 use crate::reference::Producer;
@@ -67,7 +68,28 @@ impl Transactional {
         self.writer.producer.expect("the producer is initialized")
     }
 
+    async fn route_to_coordinator(&mut self) {
+        self.caller
+            .route(Target::Transaction(self.id.to_string()))
+            .await;
+    }
+
+    /// Whether a marker is still on its way to another shard. As in Kafka, a write that overtakes it joins the transaction.
+    fn awaits_marker(&self) -> bool {
+        let shared = self.caller.context.shared.borrow();
+        let topics = shared
+            .monitor
+            .shards
+            .iter()
+            .flat_map(|it| it.reference.live());
+        let mut states = topics
+            .flat_map(|it| &it.logs)
+            .filter_map(|it| it.producers.get(&self.producer().0));
+        self.caller.is_sharded() && states.any(|it| !it.open.is_empty())
+    }
+
     async fn init(&mut self, keeps_prepared: bool) -> Option<()> {
+        self.route_to_coordinator().await;
         let request = InitProducerIdRequest::default()
             .with_transactional_id(Some(self.id.clone()))
             .with_transaction_timeout_ms(self.timeout_ms as i32);
@@ -100,7 +122,7 @@ impl Transactional {
         );
         let mut attempts = Attempts::default();
         while attempts.another(&self.caller) {
-            let connection = self.caller.connection();
+            let connection = self.caller.connection().await;
             let sent = connection.send(Ok(frame.clone()));
             match connection
                 .response(&sent, |it| decode::<InitProducerIdRequest>(6, it))
@@ -139,10 +161,14 @@ impl Transactional {
         }
         let mut zombie = self.writer.clone();
         self.end(is_whole && self.caller.chance(70)).await?;
-        if self.caller.chance(10) {
+        if self.caller.chance(10) && !self.awaits_marker() {
             // A write that arrives after the end of its transaction (KIP-890).
             let version = self.produce_version();
-            let request = zombie.request(&self.caller, version, &self.caller.partitions(3));
+            let partitions = self
+                .caller
+                .route_partitions(self.caller.partitions(3))
+                .await;
+            let request = zombie.request(&self.caller, version, &partitions);
             self.caller.once(version, &request).await?;
         }
         is_whole.then_some(())
@@ -160,11 +186,13 @@ impl Transactional {
             return Some(false);
         }
         let version = self.produce_version();
+        let partitions = self.caller.route_partitions(partitions).await;
         let request = self.writer.request(&self.caller, version, &partitions);
         Some(send(&mut self.caller, version, &request).await)
     }
 
     async fn add_partitions(&mut self, partitions: &Selection) -> Option<bool> {
+        self.route_to_coordinator().await;
         let ((id, epoch), version) = (
             self.producer(),
             self.caller.version::<AddPartitionsToTxnRequest>(..),
@@ -208,6 +236,7 @@ impl Transactional {
     async fn commit_offsets(&mut self) -> Option<bool> {
         let ((id, epoch), group) = (self.producer(), group_id(self.caller.pick(&GROUPS)));
         if !self.is_tv2 {
+            self.route_to_coordinator().await;
             let request = AddOffsetsToTxnRequest::default()
                 .with_transactional_id(self.id.clone())
                 .with_producer_id(id.into())
@@ -227,6 +256,7 @@ impl Transactional {
         let version = self
             .caller
             .version::<TxnOffsetCommitRequest>(if self.is_tv2 { 5..6 } else { 0..5 });
+        self.caller.route(Target::Group(group.to_string())).await;
         let topics = commit_partitions(&self.caller)
             .into_iter()
             .map(|(name, indexes)| {
@@ -277,6 +307,7 @@ impl Transactional {
     }
 
     async fn end(&mut self, commits: bool) -> Option<()> {
+        self.route_to_coordinator().await;
         let (id, epoch) = self.producer();
         let request = EndTxnRequest::default()
             .with_transactional_id(self.id.clone())

@@ -144,6 +144,7 @@ pub(super) async fn run(mut caller: Caller, is_idempotent: bool) {
             }
         }
         let (version, partitions) = (caller.version::<ProduceRequest>(..), caller.partitions(4));
+        let partitions = caller.route_partitions(partitions).await;
         if is_idempotent && caller.chance(5) {
             // A batch that overtakes its predecessor.
             let mut ahead = writer.clone();
@@ -153,7 +154,10 @@ pub(super) async fn run(mut caller: Caller, is_idempotent: bool) {
         }
         let request = writer.request(&caller, version, &partitions);
         if !is_idempotent && caller.chance(15) {
-            caller.connection().ask(version, &request.with_acks(0));
+            caller
+                .connection()
+                .await
+                .ask(version, &request.with_acks(0));
             continue;
         }
         if !send(&mut caller, version, &request).await
@@ -162,9 +166,11 @@ pub(super) async fn run(mut caller: Caller, is_idempotent: bool) {
             // KIP-360.
             writer.restart_as((id, epoch + 1));
         }
-        earlier.push((version, request));
+        earlier.push((version, request, partitions));
         if is_idempotent && caller.chance(25) {
-            let (version, duplicate) = caller.pick(&earlier[earlier.len().saturating_sub(12)..]);
+            let (version, duplicate, partitions) =
+                caller.pick(&earlier[earlier.len().saturating_sub(12)..]);
+            caller.route_partitions(partitions).await;
             send(&mut caller, version, &duplicate).await;
         }
     }

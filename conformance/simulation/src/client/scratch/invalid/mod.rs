@@ -66,7 +66,7 @@ where
     R: Request<Response: std::fmt::Debug> + std::fmt::Debug,
 {
     loop {
-        let connection = caller.connection();
+        let connection = caller.connection().await;
         let sent = connection.send(Encoder(INVALID_CLIENT).encode(version, &request));
         let Ok(response) = connection
             .response(&sent, |it| decode::<R>(version, it))

@@ -125,7 +125,7 @@ pub(super) fn matched_topics(regex: &str) -> impl Iterator<Item = &'static str> 
 }
 
 pub(super) fn partitions_of(caller: &Caller, topics: &Topics) -> Partitions {
-    let reference = &caller.context.shared.borrow().monitor.reference;
+    let reference = &caller.shard().reference;
     let topics = reference
         .live()
         .filter_map(|it| Some((*topics.get(it.name.as_str())?, it.logs.len())));
@@ -267,6 +267,7 @@ impl Member<'_> {
             Vec::from_iter(
                 shared
                     .monitor
+                    .controller()
                     .reference
                     .live()
                     .map(|it| (known_topic(&it.name), it.id)),
@@ -395,7 +396,7 @@ impl Member<'_> {
 
     fn leader_epoch(&self) -> i32 {
         let shared = self.caller.context.shared.borrow();
-        shared.monitor.conditions.leader_epoch
+        shared.monitor.controller().conditions.leader_epoch
     }
 
     /// As in Kafka, the log has only the selected protocol. A member that was loaded from it supports no other until it rejoins.

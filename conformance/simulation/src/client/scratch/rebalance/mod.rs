@@ -228,7 +228,7 @@ async fn change_topics(caller: &mut Caller) {
 /// Every key of `__consumer_offsets` that contains this name must end with a tombstone.
 fn check_forgotten(caller: &Caller, name: &str) {
     let retained = {
-        let reference = &caller.context.shared.borrow().monitor.reference;
+        let reference = &caller.shard().reference;
         let topic = reference.live().filter(|it| it.name == OFFSETS_TOPIC);
         let batches = topic.flat_map(|it| &it.logs).flat_map(|it| &it.batches);
         let mut latest = BTreeMap::new();

@@ -1,0 +1,99 @@
+//! What a seed chooses for a cluster of several shards.
+
+use std::time::Duration;
+
+use fencepost_storage::Random;
+
+use super::plan::{Fault, FaultKind, Plan, Trigger, fault};
+use crate::swarm::{Guarantee, Role, pick};
+use crate::topology::Topology;
+
+impl Plan {
+    /// The plan of a seed for `shards` Raft groups of `nodes` each. With one shard it is that of [`Self::new`].
+    ///
+    /// # Panics
+    /// Unless there are at least three nodes per shard, or several shards of one node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sharded(seed: u64, shards: u8, nodes: u8) -> Self {
+        if shards <= 1 {
+            return Self::new(seed, nodes);
+        }
+        let mut plan = Self::new(seed, if nodes == 1 { 3 } else { nodes });
+        let topology = Topology {
+            shards: shards.into(),
+            replicas: nodes.into(),
+        };
+        let (random, time) = (&mut plan.workload.random(9), plan.workload.time);
+        plan.topology = topology;
+        plan.clock_rates = topology
+            .nodes()
+            .map(|_| pick(random, &plan.clock_rates))
+            .collect();
+        let founders = match plan.migrates_after {
+            Some(_) => 1,
+            None => topology.shards - usize::from(random.chance(15)),
+        };
+        plan.late_shards = (founders, time * random.below(40) as u32 / 100);
+        // With many faults, few transactions run.
+        plan.faults.truncate(pick(random, &[1, 4, usize::MAX]));
+        for _ in 0..=random.below(5) {
+            let fault = shard_fault(random, time);
+            plan.faults.push(fault);
+        }
+        for fault in &mut plan.faults {
+            let node = 1 + random.below(topology.size() as u64) as i32;
+            fault.trigger = match fault.trigger {
+                Trigger::Leader(_) => Trigger::Leader(topology.shard_of(node)),
+                Trigger::Node(_) => Trigger::Node(node),
+                _ if random.chance(30) => pick(
+                    random,
+                    &[
+                        Trigger::MarkerProposal,
+                        Trigger::MarkerProposal,
+                        Trigger::TopicProposal,
+                    ],
+                ),
+                other => other,
+            };
+        }
+        if nodes == 1 {
+            plan.faults.retain(|it| !it.kind.loses_node());
+            plan.degradation
+                .take_if(|it| !matches!(it.kind, FaultKind::SlowNetwork { .. }));
+        }
+        // A late shard gets only new partitions.
+        if plan.swarm.is_enabled && (founders < topology.shards || random.chance(40)) {
+            plan.swarm.clients.push((430, Role::Recreator));
+            let writer = Role::Writer(Guarantee::Transactional);
+            if !plan.swarm.has(writer) {
+                plan.swarm.clients.push((432, writer));
+            }
+        }
+        plan
+    }
+}
+
+fn shard_fault(random: &mut Random, time: Duration) -> Fault {
+    use FaultKind::*;
+    let (inbound, outbound) = pick(random, &[(true, true), (true, false), (false, true)]);
+    let kinds = [
+        ShardOutage,
+        ShardPartition { inbound, outbound },
+        PartitionWithinShard,
+        LossyShardLinks,
+        LossyShardLinks,
+        MetadataLag,
+    ];
+    // Sometimes longer than a transaction's timeout.
+    let longest = pick(random, &[300, 2000, 6000]);
+    Fault {
+        kind: pick(random, &kinds),
+        trigger: pick(
+            random,
+            &[Trigger::Leader(0), Trigger::Proposal, Trigger::Commit],
+        ),
+        duration: Duration::from_millis(1 + random.below(longest)),
+        ..fault(random, time, 1)
+    }
+}
