@@ -184,6 +184,11 @@ impl Member {
                 self.announce();
             }
         }
+        // Copied metadata may name a new shard, which the next response must not omit.
+        let state = self.node().state();
+        if state.metadata.registry().shards().len() > state.config.topology.others.len() + 1 {
+            self.refresh();
+        }
         Ok(())
     }
 
