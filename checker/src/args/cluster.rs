@@ -29,7 +29,7 @@ pub(crate) enum Cluster {
         after_help = "Example:\n  fencepost cluster recover --data-dir n1 --voters 1@127.0.0.1:9191 --accept-data-loss"
     )]
     Recover(ClusterRecover),
-    /// Show the leader, the members and their lag. Exits with 1 if there is no leader.
+    /// Show each shard's leader, its members and their lag. Exits with 1 if a shard has no leader.
     #[command(after_help = "Example:\n  fencepost cluster status --bootstrap localhost:9092")]
     Status {
         /// Wait until every voter runs and has caught up, and exit with 1 if that takes longer.
@@ -48,6 +48,9 @@ pub(crate) enum Cluster {
         /// The node's ID and peer address.
         #[arg(value_name = "ID@HOST:PORT", value_parser = parse_member)]
         member: (i32, String),
+        /// The shard that it joins. Defaults to the shard that has this node ID, or else to 0.
+        #[arg(long, value_name = "S")]
+        shard: Option<u16>,
         /// The connection.
         #[command(flatten)]
         access: ClusterAccess,
@@ -70,6 +73,19 @@ pub(crate) enum Cluster {
         /// The next leader's ID. Defaults to the most up-to-date follower.
         #[arg(value_name = "ID")]
         node: Option<i32>,
+        /// The shard whose leader hands over. Defaults to the next leader's shard, or else to 0.
+        #[arg(long, value_name = "S")]
+        shard: Option<u16>,
+        /// The connection.
+        #[command(flatten)]
+        access: ClusterAccess,
+    },
+    /// Spread the shards' leaders evenly over the hosts, with as few transfers as possible.
+    ///
+    /// Members share a host if their peer addresses name the same one. Only voters that respond become leaders. Exits with 1 if
+    /// a shard has no leader, after balancing the others.
+    #[command(after_help = "Example:\n  fencepost cluster balance --bootstrap localhost:9092")]
+    Balance {
         /// The connection.
         #[command(flatten)]
         access: ClusterAccess,

@@ -24,13 +24,25 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
         Cluster::Status { wait: None, access } => admin(access)?.status(),
         Cluster::Add {
             member: (node, address),
+            shard,
             access,
-        } => admin(access)?.add(*node, address, || eprintln!("node {node} is catching up")),
+        } => admin(access)?.add(*node, address, *shard, || {
+            eprintln!("node {node} is catching up")
+        }),
         Cluster::Remove { node, access } => admin(access)?.remove(*node),
-        Cluster::TransferLeader { node, access } => admin(access)?.transfer_leader(*node),
+        Cluster::TransferLeader {
+            node,
+            shard,
+            access,
+        } => admin(access)?.transfer_leader(*node, *shard),
+        Cluster::Balance { access } => {
+            admin(access)?.balance(|shard, node| eprintln!("node {node} now leads shard {shard}"))
+        }
     };
     let status = status.map_err(failure::of)?;
-    report(status.leader.is_some(), &status, json)
+    // A change to one shard has succeeded even if another is down.
+    let covers_all_shards = matches!(args, Cluster::Status { .. } | Cluster::Balance { .. });
+    report(!covers_all_shards || status.has_leaders(), &status, json)
 }
 
 fn report(is_ok: bool, status: &Status, json: bool) -> Result<Exit, Failure> {
@@ -52,7 +64,10 @@ fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result
         Err(fencepost_admin::Error::Unreachable(reason)) => {
             eprintln!("no member has responded within {timeout:?}: {reason}");
             if json {
-                print_json(false, &json!({ "leader": null, "members": [] }))?;
+                print_json(
+                    false,
+                    &json!({ "leader": null, "members": [], "shards": [] }),
+                )?;
             }
             Ok(Exit::of_report(false))
         }

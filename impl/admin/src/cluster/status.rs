@@ -3,20 +3,28 @@
 use std::fmt;
 use std::time::Duration;
 
-use kafka_protocol::messages::DescribeQuorumResponse;
-use serde::Serialize;
+use kafka_protocol::messages::describe_quorum_response::{Node, PartitionData};
+use serde::ser::SerializeStruct;
+use serde::{Serialize, Serializer};
+
+#[derive(Debug)]
+pub struct Status {
+    /// By number, and never empty.
+    pub(super) shards: Vec<ShardStatus>,
+}
 
 #[derive(Debug, Serialize)]
-pub struct Status {
-    pub leader: Option<i32>,
+pub(super) struct ShardStatus {
+    pub(super) shard: u16,
+    pub(super) leader: Option<i32>,
     pub(super) term: i32,
     pub(super) committed_entries: i64,
     members: Vec<Member>,
 }
 
 #[derive(Debug, Serialize)]
-struct Member {
-    node_id: i32,
+pub(super) struct Member {
+    pub(super) node_id: i32,
     role: &'static str,
     directory_id: String,
     peer_address: String,
@@ -27,8 +35,46 @@ struct Member {
 }
 
 impl Status {
-    pub(super) fn new(response: &DescribeQuorumResponse) -> Option<Self> {
-        let quorum = response.topics.first()?.partitions.first()?;
+    /// Whether every shard has a leader.
+    pub fn has_leaders(&self) -> bool {
+        self.shards.iter().all(|it| it.leader.is_some())
+    }
+}
+
+/// The fields that predate shards describe shard 0.
+impl Serialize for Status {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let controller = &self.shards[0];
+        let mut fields = serializer.serialize_struct("Status", 5)?;
+        fields.serialize_field("leader", &controller.leader)?;
+        fields.serialize_field("term", &controller.term)?;
+        fields.serialize_field("committed_entries", &controller.committed_entries)?;
+        fields.serialize_field("members", &controller.members)?;
+        fields.serialize_field("shards", &self.shards)?;
+        fields.end()
+    }
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let [only] = &self.shards[..] {
+            return only.fmt(out);
+        }
+        self.shards.iter().try_for_each(|it| match it.shard {
+            0 => write!(out, "shard 0 (controller): {it}"),
+            shard => write!(out, "\nshard {shard}: {it}"),
+        })
+    }
+}
+
+impl Member {
+    pub(super) fn host(&self) -> &str {
+        self.peer_address.rsplit_once(':').unwrap_or_default().0
+    }
+}
+
+impl ShardStatus {
+    pub(super) fn new(shard: u16, quorum: &PartitionData, nodes: &[Node]) -> Self {
         let leader = Some(quorum.leader_id.0).filter(|it| *it >= 0);
         let voters = quorum.current_voters.iter().map(|it| {
             (
@@ -45,17 +91,15 @@ impl Status {
             .current_voters
             .iter()
             .map(|it| it.last_fetch_timestamp)
-            .max()?;
+            .max()
+            .unwrap_or_default();
         let members = voters
             .chain(quorum.observers.iter().map(|it| (it, "learner")))
             .map(|(replica, role)| {
                 let behind = |end: i64, own: i64| {
                     (own >= 0 && leader.is_some()).then(|| end.saturating_sub(own).max(0))
                 };
-                let node = response
-                    .nodes
-                    .iter()
-                    .find(|it| it.node_id == replica.replica_id);
+                let node = nodes.iter().find(|it| it.node_id == replica.replica_id);
                 Member {
                     node_id: replica.replica_id.0,
                     role,
@@ -71,16 +115,26 @@ impl Status {
                     silent_ms: behind(now, replica.last_fetch_timestamp),
                 }
             });
-        Some(Self {
+        Self {
+            shard,
             leader,
             term: quorum.leader_epoch,
             committed_entries: quorum.high_watermark,
             members: members.collect(),
-        })
+        }
     }
 
     pub(super) fn has(&self, node: i32) -> bool {
         self.members.iter().any(|it| it.node_id == node)
+    }
+
+    /// The leader, then the voters that respond to it, by ascending lag. Empty without a leader.
+    pub(super) fn eligible_leaders(&self) -> Vec<&Member> {
+        let is_eligible =
+            |it: &&Member| it.role == "leader" || (it.role == "voter" && it.lag.is_some());
+        let mut members: Vec<_> = self.members.iter().filter(is_eligible).collect();
+        members.sort_by_key(|it| (it.role != "leader", it.lag));
+        members
     }
 
     /// Whether every voter has this many entries, and has responded to the leader within this time.
@@ -105,7 +159,7 @@ impl Status {
     }
 }
 
-impl fmt::Display for Status {
+impl fmt::Display for ShardStatus {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.leader {
             Some(leader) => writeln!(

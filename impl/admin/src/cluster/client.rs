@@ -1,0 +1,154 @@
+//! Sends quorum requests to any member, which forwards them to the leader of the right shard.
+
+use std::time::Duration;
+
+use fencepost_wire::{Connection, Endpoint, WireError};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::{
+    AddRaftVoterRequest, DescribeQuorumRequest, EndQuorumEpochRequest, MetadataRequest, TopicName,
+    describe_quorum_request,
+};
+use kafka_protocol::protocol::{Request, StrBytes};
+
+use super::status::ShardStatus;
+use crate::error::{Error, check_sasl_is_not_required};
+
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
+
+pub(super) struct QuorumClient {
+    /// The first one is used until it fails.
+    endpoints: Vec<Endpoint>,
+}
+
+impl QuorumClient {
+    pub(super) fn new(endpoints: Vec<Endpoint>) -> Self {
+        Self { endpoints }
+    }
+
+    /// The view of the shard's leader if any endpoint reaches it, or `None` if there is no such shard. The second round covers a
+    /// request that was forwarded to a lost leader.
+    pub(super) fn describe(&mut self, shard: u16) -> Result<Option<ShardStatus>, Error> {
+        let (mut leaderless, mut failures) = (None, Vec::new());
+        for _ in 0..2 * self.endpoints.len() {
+            match self.describe_once(shard) {
+                Ok(Some(status @ ShardStatus { leader: None, .. })) => leaderless = Some(status),
+                // This member has not learned of the shard yet.
+                Ok(None) if leaderless.is_some() => {}
+                Err(Error::Unreachable(failure)) if failures.contains(&failure) => {}
+                Err(Error::Unreachable(failure)) => failures.push(failure),
+                Err(error) if failures.is_empty() && leaderless.is_none() => return Err(error),
+                Err(error) => failures.push(error.to_string()),
+                Ok(status) => return Ok(status),
+            }
+            self.endpoints.rotate_left(1);
+        }
+        leaderless
+            .map(Some)
+            .ok_or_else(|| Error::Unreachable(failures.join("; ")))
+    }
+
+    /// Learns the addresses of the shard's members, in case a change removes the bootstrap node.
+    pub(super) fn discover(&mut self, shard: &ShardStatus) -> Result<(), Error> {
+        // Kafka's brokers serve the other quorum APIs too, where they change its controllers.
+        if !self.connect()?.supports::<EndQuorumEpochRequest>() {
+            return Err(Error::Rejected(format!(
+                "{} is not a Fencepost broker",
+                self.endpoints[0]
+            )));
+        }
+        let request = MetadataRequest::default().with_topics(Some(Vec::new()));
+        for broker in self.call(12, &request)?.brokers {
+            let Ok(port) = u16::try_from(broker.port) else {
+                continue;
+            };
+            let sibling = self.endpoints[0].sibling(&broker.host, port);
+            let is_known = self
+                .endpoints
+                .iter()
+                .any(|it| it.address() == sibling.address());
+            if shard.has(broker.node_id.0) && !is_known {
+                self.endpoints.push(sibling);
+            }
+        }
+        Ok(())
+    }
+
+    fn describe_once(&self, shard: u16) -> Result<Option<ShardStatus>, Error> {
+        let partition =
+            describe_quorum_request::PartitionData::default().with_partition_index(shard.into());
+        let topic = describe_quorum_request::TopicData::default()
+            .with_topic_name(quorum_topic())
+            .with_partitions(vec![partition]);
+        let response = self.call(
+            2,
+            &DescribeQuorumRequest::default().with_topics(vec![topic]),
+        )?;
+        check(response.error_code, response.error_message.clone())?;
+        let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
+        let quorum = partitions.find(|it| {
+            it.partition_index == i32::from(shard)
+                && it.error_code != ResponseError::UnknownTopicOrPartition.code()
+        });
+        Ok(quorum.map(|it| ShardStatus::new(shard, it, &response.nodes)))
+    }
+
+    pub(super) fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, Error> {
+        let mut connection = self.connect()?;
+        // A single node describes a quorum too, but cannot change it.
+        if connection.version::<R>(version..=version).is_err()
+            || !connection.supports::<AddRaftVoterRequest>()
+        {
+            return Err(Error::Rejected(format!(
+                "{} is not a member of a cluster; see `fencepost help cluster init`",
+                self.endpoints[0]
+            )));
+        }
+        connection.call(version, request).or_else(|error| {
+            check_sasl_is_not_required(&self.endpoints[0])?;
+            Err(self.failure(error))
+        })
+    }
+
+    fn connect(&self) -> Result<Connection, Error> {
+        Connection::connect(&self.endpoints[0], RESPONSE_TIMEOUT)
+            .and_then(Connection::negotiate)
+            .map_err(|error| self.failure(error))
+    }
+
+    fn failure(&self, error: WireError) -> Error {
+        use std::io::ErrorKind::{PermissionDenied, UnexpectedEof};
+        let endpoint = &self.endpoints[0];
+        match error {
+            WireError::Io(error) if error.kind() == PermissionDenied => {
+                Error::Rejected(format!("{endpoint}: {error}"))
+            }
+            WireError::Io(error) if error.kind() == UnexpectedEof => Error::Unreachable(format!(
+                "{endpoint} closed the connection, as a node does until it has joined a cluster with a leader; see its log"
+            )),
+            error => Error::Unreachable(format!("{endpoint}: {error}")),
+        }
+    }
+}
+
+pub(super) fn quorum_topic() -> TopicName {
+    TopicName("__cluster_metadata".into())
+}
+
+pub(super) fn check(code: i16, message: Option<StrBytes>) -> Result<(), Error> {
+    let Some(error) = ResponseError::try_from_code(code) else {
+        return Ok(());
+    };
+    let message = match message.filter(|it| !it.is_empty()) {
+        _ if error == ResponseError::ClusterAuthorizationFailed => {
+            "not authorized: status needs Describe on the cluster, and a change needs Alter"
+                .to_owned()
+        }
+        Some(message) => message.replace(char::is_control, " "),
+        None => error.to_string(),
+    };
+    Err(if error.is_retriable() {
+        Error::Unreachable(message)
+    } else {
+        Error::Rejected(message)
+    })
+}
