@@ -1,4 +1,5 @@
 //! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME` selects one fault.
+//! `SEEDS=N` limits the search for a cross-shard fault.
 
 use std::env;
 use std::sync::Mutex;
@@ -40,6 +41,17 @@ fn every_replication_fault_is_found() {
     find_all(Fault::CLUSTER, 1000, |seed| {
         let plans = [cluster::Plan::new(seed, 3), cluster::Plan::basic(seed, 3)];
         plans.iter().find_map(|it| first(&cluster::simulate(it).violations))
+    });
+}
+
+#[test]
+#[ignore = "a nightly part"]
+fn every_shard_fault_is_found() {
+    // Shards of one node run several times as fast, and a restart begins a new term too.
+    let seeds = env::var("SEEDS").map_or(5000, |it| it.parse().expect("SEEDS is a number"));
+    find_all(Fault::SHARDS, seeds, |seed| {
+        let nodes = if seed % 7 == 6 { 3 } else { 1 };
+        first(&cluster::simulate(&cluster::Plan::sharded(seed, 2, nodes)).violations)
     });
 }
 

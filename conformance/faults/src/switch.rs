@@ -107,9 +107,10 @@ pub(crate) fn module(faults: &[Fault]) -> String {
     out.push_str("}\n\nimpl Fault {\n");
     list(&mut out, "CORES", faults, Fault::is_in_cores);
     list(&mut out, "NODE", faults, |it| {
-        !it.is_in_cores() && !it.needs_process && !it.needs_cluster
+        !it.is_in_cores() && !it.needs_process && !it.needs_cluster && !it.needs_shards
     });
     list(&mut out, "CLUSTER", faults, |it| it.needs_cluster);
+    list(&mut out, "SHARDS", faults, |it| it.needs_shards);
     list(&mut out, "SYSCALLS", faults, |it| it.needs_process);
     function(&mut out, "says", "What is wrong.", faults, |it| &it.says);
     function(&mut out, "bug", "Who has had it.", faults, |it| &it.bug);

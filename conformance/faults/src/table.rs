@@ -1,5 +1,5 @@
 //! The fault lists: `cores.txt` for the state machines, `node.txt` for storage and broker code that the simulator runs,
-//! `cluster.txt` for replication, and `syscalls.txt` for code that only a real process runs.
+//! `cluster.txt` for replication, `shards.txt` for the protocol between shards, and `syscalls.txt` for code that only a real process runs.
 //!
 //! ```text
 //! # A KIND OF FAULT
@@ -14,6 +14,7 @@
 const CORES_TABLE: &str = include_str!("../cores.txt");
 const NODE_TABLE: &str = include_str!("../node.txt");
 const CLUSTER_TABLE: &str = include_str!("../cluster.txt");
+const SHARDS_TABLE: &str = include_str!("../shards.txt");
 const SYSCALLS_TABLE: &str = include_str!("../syscalls.txt");
 
 /// The state machines' directory, relative to `impl`.
@@ -31,6 +32,10 @@ pub(crate) fn all() -> Result<Vec<Fault>, String> {
     faults.extend(read(NODE_TABLE, "")?);
     faults.extend(read(CLUSTER_TABLE, "")?.into_iter().map(|fault| Fault {
         needs_cluster: true,
+        ..fault
+    }));
+    faults.extend(read(SHARDS_TABLE, "")?.into_iter().map(|fault| Fault {
+        needs_shards: true,
         ..fault
     }));
     faults.extend(read(SYSCALLS_TABLE, "")?.into_iter().map(|fault| Fault {
@@ -57,6 +62,8 @@ pub(crate) struct Fault {
     pub needs_process: bool,
     /// Whether only a simulated cluster runs the code.
     pub needs_cluster: bool,
+    /// Whether only a simulated cluster of several shards runs the code.
+    pub needs_shards: bool,
 }
 
 /// A replacement of whole lines in a file. Indentation is ignored.

@@ -69,6 +69,23 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_seed_determines_a_sharded_run() {
+        for (seed, shards, nodes) in [(1, 3, 1), (2, 2, 3)] {
+            let [first, second] = [(); 2].map(|()| simulate(&Plan::sharded(seed, shards, nodes)));
+            assert_eq!(first.violations, [], "seed {seed}");
+            assert!(
+                first
+                    .coverage
+                    .reached()
+                    .behaviours
+                    .contains(&"commit across shards"),
+                "seed {seed}"
+            );
+            assert_eq!(first.history, second.history, "seed {seed}");
+        }
+    }
+
     /// Its last client drew the frozen node for five metadata requests in a row.
     #[test]
     fn a_client_leaves_a_leader_whose_disk_is_frozen() {

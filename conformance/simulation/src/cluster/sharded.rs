@@ -5,6 +5,7 @@ use std::time::Duration;
 use fencepost_storage::Random;
 
 use super::plan::{Fault, FaultKind, Plan, Trigger, fault};
+use crate::plan::Transaction;
 use crate::swarm::{Guarantee, Role, pick};
 use crate::topology::Topology;
 
@@ -70,7 +71,23 @@ impl Plan {
                 plan.swarm.clients.push((432, writer));
             }
         }
+        if random.chance(25) {
+            plan.hurry_producers();
+        }
         plan
+    }
+
+    /// Makes transactions follow each other at once, so that each meets the markers of the previous one.
+    fn hurry_producers(&mut self) {
+        for producer in &mut self.workload.producers {
+            let transactions = producer.transactions.iter().cycle().take(120);
+            producer.transactions = transactions
+                .map(|it| Transaction {
+                    wait: Duration::ZERO,
+                    ..it.clone()
+                })
+                .collect();
+        }
     }
 }
 
