@@ -109,7 +109,7 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
     // The other shards copy all this from the controller.
     if state.config.topology.is_in_controller() {
         if recovered.metadata.cluster.is_none() {
-            found_cluster(state);
+            found_cluster(state, &recovered.metadata);
         }
         size_internal_segments(state);
     }
@@ -170,7 +170,7 @@ fn recover_partition(
 }
 
 /// Appends the first entries of a new data directory.
-fn found_cluster(state: &mut State) {
+fn found_cluster(state: &mut State, recorded: &MetadataImage) {
     let (config, shards) = (&state.config, state.config.topology.sharding.shards);
     let mut entries = vec![
         Metadata::Cluster {
@@ -193,6 +193,9 @@ fn found_cluster(state: &mut State) {
             .topics
             .topic(name)
             .expect("internal topics always exist");
+        if recorded.topics.contains_key(&topic.id) {
+            continue;
+        }
         let placement = (0..shards).cycle().take(partitions as usize).collect();
         records.push(ShardRecord::Placement(topic.id, Some(placement)));
         entries.push(Metadata::TopicCreated {
@@ -204,7 +207,7 @@ fn found_cluster(state: &mut State) {
     }
     if shards > 1 {
         state.append_metadata(records.into_iter().map(Record::Shard));
-        // These may span several Raft entries. Without the cluster ID, the next leader starts again.
+        // These may span several Raft entries. Without the cluster ID, the next leader adds the rest.
         entries.rotate_left(1);
     }
     entries.into_iter().for_each(|it| state.store.record(it));
