@@ -120,3 +120,18 @@ fn seeds_with_rare_timing_have_no_violation() {
         assert_eq!(code(&output), 0, "{seed}");
     }
 }
+
+#[test]
+fn sharded_seeds_with_rare_timing_have_no_violation() {
+    for seed in [
+        // DescribeQuorum on a shard that has just copied the metadata.
+        "237", "272",
+        // A forwarded request that arrives again after the controller's restart.
+        "10099", "10328", // A crash between the entries that found the cluster.
+        "10209",
+    ] {
+        let output = fencepost(&["simulate", "--shards", "2", "--seed", seed, "--json"]);
+        assert_eq!(code(&output), 0, "{seed}");
+        assert_eq!(json(&output)["shards"], 2);
+    }
+}

@@ -416,10 +416,12 @@ impl Member {
                     leader.receive(&from, packet, self.clock);
                 }
             }
-            ShardPeerMessage::Forward(id, envelope) => {
+            ShardPeerMessage::Forward(to, id, envelope) => {
                 let lineages = self.node().state().metadata.registry().lineages(from.shard);
                 let recipient = Recipient::OtherShard(from.address, id);
-                match lineages.last() == Some(&from.lineage) {
+                // A restart clears the record of served requests, so a late copy could delete a topic again.
+                let is_for_this_term = self.leader.as_ref().is_some_and(|it| it.term == to.term);
+                match is_for_this_term && lineages.last() == Some(&from.lineage) {
                     true => self.serve_forwarded((from.node, id), recipient, envelope),
                     false => self.deliver(recipient, connections::Action::Close),
                 }
@@ -668,7 +670,7 @@ impl Member {
                         (Some((id, now + FORWARD_TIMEOUT)), Some(to));
                     let input = self
                         .shards
-                        .send(to.shard, &ShardPeerMessage::Forward(id, request.into()));
+                        .send(to.shard, &ShardPeerMessage::Forward(to, id, request.into()));
                     self.outputs.extend(input.map(Output::Engine));
                 }
                 (Action::Serve | Action::ReportNoLeader, Some(leader)) => leader.step(

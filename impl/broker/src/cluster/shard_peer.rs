@@ -16,8 +16,8 @@ pub(super) enum ShardPeerMessage {
     Heartbeat(u64, Heartbeat),
     /// From a leader to another leader.
     Stream(Packet),
-    /// A client's request for the leader, which authorizes it.
-    Forward(u64, Envelope),
+    /// A client's request for the leader of this term, which authorizes it.
+    Forward(LeaderId, u64, Envelope),
     Reply(u64, Reply),
     /// Why the controller does not register the receiver's shard.
     Rejected(String),
@@ -70,7 +70,7 @@ wire!(struct Packet { term, sequence, to, messages });
 wire!(enum ShardPeerMessage {
     0 => Heartbeat(number, heartbeat),
     1 => Stream(packet),
-    2 => Forward(id, envelope),
+    2 => Forward(to, id, envelope),
     3 => Reply(id, reply),
     4 => Rejected(reason),
 });
