@@ -84,6 +84,16 @@ pub struct BrokerLoad {
     /// Gigabytes written before the `restart` workload kills the broker [default: 10].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
     gigabytes: Option<u16>,
+    /// Measure clusters with these numbers of shards, with the light client. The loads are `commits`, `records` and `cluster` (fail-over).
+    #[arg(long, value_name = "S,..", value_delimiter = ',', value_parser = clap::value_parser!(u16).range(1..=16),
+        conflicts_with_all = ["baseline", "fsync", "client", "rate", "gigabytes"])]
+    pub(crate) shards: Vec<u16>,
+    /// Broker processes per shard, and Kafka's replication factor [default: 3].
+    #[arg(long, value_name = "N", requires = "shards", value_parser = clap::value_parser!(u16).range(1..=3))]
+    nodes: Option<u16>,
+    /// Limit each broker of the `records` load to this percentage of a core. Needs permission to create cgroups.
+    #[arg(long, value_name = "PERCENT", requires = "shards", value_parser = clap::value_parser!(u16).range(1..=6400))]
+    pub(crate) cpu_limit: Option<u16>,
 }
 
 /// A broker workload.
@@ -191,6 +201,7 @@ impl Bench {
             ("--client", load.client.is_some()),
             ("--rate", load.rate.is_some()),
             ("--gigabytes", load.gigabytes.is_some()),
+            ("--shards", !load.shards.is_empty()),
         ];
         let of_others = [
             ("--repeats", self.repeats.is_some()),
@@ -203,12 +214,39 @@ impl Bench {
         };
         match wrong.iter().find(|(_, given)| *given) {
             Some((flag, _)) => Err(Failure::Usage(format!("{flag} {says}"))),
-            None => Ok(()),
+            None => load.check_shards(),
         }
     }
 }
 
 impl BrokerLoad {
+    fn check_shards(&self) -> Result<(), Failure> {
+        use LoadArg::{Cluster, Commits, Records};
+        let loads = self.loads();
+        let error = if self.shards.is_empty() {
+            return Ok(());
+        } else if !loads
+            .iter()
+            .all(|it| matches!(it, Commits | Records | Cluster))
+        {
+            "--shards supports only --load commits, records and cluster"
+        } else if loads.contains(&Cluster) && self.nodes() < 3 {
+            "a shard needs --nodes 3 to fail over"
+        } else if self.cpu_limit.is_some() && !loads.contains(&Records) {
+            "--cpu-limit needs --load records"
+        } else if self.against.is_some() && !loads.contains(&Commits) {
+            "with --shards, --against needs --load commits"
+        } else {
+            return Ok(());
+        };
+        Err(Failure::Usage(error.to_owned()))
+    }
+
+    /// Brokers per shard.
+    pub(crate) fn nodes(&self) -> u16 {
+        self.nodes.unwrap_or(3)
+    }
+
     /// The workloads, in order.
     pub fn loads(&self) -> &[LoadArg] {
         or(&self.load, &[LoadArg::Commits])

@@ -57,6 +57,45 @@ fn record_throughput_and_restart_time_are_measured() {
 }
 
 #[test]
+fn shards_are_measured_through_each_leader() {
+    refused(
+        &["broker", "--shards", "2", "--load", "idle"],
+        "supports only",
+    );
+    refused(
+        &[
+            "broker", "--shards", "2", "--nodes", "1", "--load", "cluster",
+        ],
+        "--nodes 3",
+    );
+    refused(
+        &["broker", "--shards", "2", "--cpu-limit", "10"],
+        "--load records",
+    );
+    let load = "--shards 2 --nodes 1 --load records,commits --producers 2 --partitions 2 --seconds 1 --samples 1 --warm-up 1s";
+    let report = measured(&Vec::from_iter(load.split(' '))).expect("it needs no Java");
+    for (index, load) in ["local", "cross-shard"].into_iter().enumerate() {
+        let row = &report["results"][index];
+        assert!(
+            row["load"] == load && row["shards"] == 2 && row["failed"] == 0,
+            "{report}"
+        );
+        assert!(row["commits_per_second"].as_f64() > Some(0.0), "{report}");
+    }
+    let figures = report["figures"].as_array().expect("a list");
+    for (name, samples) in [
+        ("shards_2x1_produce", 1),
+        ("shards_2x1_stored_per_broker", 2),
+    ] {
+        let figure = figures.iter().find(|it| it["name"] == name).expect(name);
+        assert!(
+            figure["samples"][samples - 1].as_f64() > Some(0.0),
+            "{report}"
+        );
+    }
+}
+
+#[test]
 fn throughput_latency_and_fsync_counts_are_consistent() {
     let load = ["--producers", "1,4", "--partitions", "3", "--seconds", "1"];
     let load = [&load[..], &["--samples", "1", "--warm-up", "3s"]].concat();

@@ -1,5 +1,6 @@
 //! The requests that set a benchmark up.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::time::Duration;
 
@@ -63,12 +64,40 @@ pub(super) fn coordinator(
     check(found.error).map(|()| found)
 }
 
-/// Creates a topic with a replica on every node, unless it exists.
+/// A connection to each leader of a topic, with the partitions that it leads.
+pub(super) fn connect_to_leaders(
+    broker: &Broker,
+    topic: &str,
+) -> Attempt<Vec<(Connection, Vec<i32>)>> {
+    let endpoint = broker.endpoint(0);
+    let mut bootstrap = Connection::connect(&endpoint, TIMEOUT)?;
+    let (error, partitions) = bootstrap.leaders(topic)?;
+    check(error)?;
+    let mut led = BTreeMap::<_, Vec<_>>::new();
+    for it in partitions {
+        check(it.error)?;
+        led.entry(it.leader).or_default().push(it.partition);
+    }
+    let nodes = bootstrap.brokers()?;
+    let connect = |(leader, partitions)| {
+        let node = nodes
+            .iter()
+            .find(|it| it.id == leader)
+            .ok_or("the leader is not in the metadata")?;
+        Ok((
+            Connection::connect(&endpoint.sibling(&node.host, node.port), TIMEOUT)?,
+            partitions,
+        ))
+    };
+    led.into_iter().map(connect).collect()
+}
+
+/// Creates a topic with a replica on every node of a shard, unless it exists.
 pub(super) fn create_topic(broker: &Broker, name: &str, partitions: u16) -> Result<(), Failure> {
     let topic = CreatableTopic::default()
         .with_name(text(name))
         .with_num_partitions(partitions.into())
-        .with_replication_factor(broker.nodes() as i16);
+        .with_replication_factor(broker.layout().replicas as i16);
     let request = CreateTopicsRequest::default().with_topics(vec![topic]);
     retry(broker, "CreateTopics", |mut connection| {
         let codes = connection

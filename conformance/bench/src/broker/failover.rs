@@ -161,13 +161,17 @@ fn create_ids(cluster: &Broker) -> Result<(), Failure> {
     })
 }
 
-fn coordinator(cluster: &Broker, connection: &mut Connection, id: &str) -> admin::Attempt<usize> {
+pub(super) fn coordinator(
+    cluster: &Broker,
+    connection: &mut Connection,
+    id: &str,
+) -> admin::Attempt<usize> {
     let port = admin::coordinator(connection, id)?.port;
     let node = (0..cluster.nodes()).find(|it| i32::from(cluster.node_address(*it).port()) == port);
     Ok(node.ok_or("the coordinator is not a known node")?)
 }
 
-fn await_replicas(cluster: &Broker) -> Result<(), Failure> {
+pub(super) fn await_replicas(cluster: &Broker) -> Result<(), Failure> {
     admin::retry(cluster, "waiting for a restarted node", |mut connection| {
         let topics = connection
             .call(12, &MetadataRequest::default().with_topics(None))?
@@ -177,7 +181,7 @@ fn await_replicas(cluster: &Broker) -> Result<(), Failure> {
             .flat_map(|it| &it.partitions)
             .map(|it| it.isr_nodes.len())
             .min();
-        match smallest == Some(cluster.nodes()) {
+        match smallest == Some(cluster.layout().replicas) {
             true => Ok(()),
             false => Err("a partition is under-replicated".into()),
         }

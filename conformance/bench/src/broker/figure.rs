@@ -66,6 +66,19 @@ impl Figure {
     }
 }
 
+/// Adds each new figure as a sample of the same measurement, or as the first of its kind.
+pub(super) fn add_samples(figures: &mut Vec<Figure>, new: impl IntoIterator<Item = Figure>) {
+    for new in new {
+        match figures
+            .iter_mut()
+            .find(|it| it.broker == new.broker && it.name == new.name)
+        {
+            Some(figure) => figure.add_sample(new.value),
+            None => figures.push(new),
+        }
+    }
+}
+
 /// Fencepost's value divided by Kafka's, for each measurement that both have. The prefixes are those of [`super::row::ratios`].
 pub(super) fn ratios(figures: &[Figure]) -> BTreeMap<String, f64> {
     let mut ratios = BTreeMap::new();

@@ -30,6 +30,7 @@ pub(super) fn measure(
         producers: PRODUCERS,
         partitions: 1,
         rate: None,
+        placement: None,
     };
     let timing = Timing {
         ramp_up: measured / 2,

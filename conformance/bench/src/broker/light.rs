@@ -15,7 +15,7 @@ use super::admin::{self, Attempt, TIMEOUT, check, check_or_retry, text};
 use super::measured::Broker;
 use super::statistics::percentile;
 use super::usage::Used;
-use super::workload::{Observed, PREFIX, Timing, Workload};
+use super::workload::{Locality, Observed, PREFIX, Timing, Workload};
 use fencepost_model::exit::Failure;
 
 pub(super) const PRODUCE: Frame = Frame {
@@ -84,7 +84,11 @@ pub(super) fn run(
     })
 }
 
-struct Producer {
+pub(super) fn transactional_id(number: u16) -> String {
+    format!("{PREFIX}{number}")
+}
+
+pub(super) struct Producer {
     transactional_id: String,
     /// The next transaction's batch, with the current producer ID and epoch. Every epoch starts at sequence 0.
     batch: Batch,
@@ -96,36 +100,40 @@ struct Producer {
 }
 
 impl Producer {
-    fn connect(
+    pub(super) fn connect(
         broker: &Broker,
         mut bootstrap: Connection,
         workload: &Workload,
         number: u16,
     ) -> Attempt<Self> {
-        let transactional_id = format!("{PREFIX}{number}");
-        let (topic, partitions) = workload.topic();
-        let (error, leaders) = bootstrap.leaders(&topic)?;
+        let transactional_id = transactional_id(number);
+        let (topic, _) = workload.topic();
+        let (error, mut leaders) = bootstrap.leaders(&topic)?;
         check(error)?;
+        let coordinator = admin::coordinator(&mut bootstrap, &transactional_id)?.node_id;
+        leaders.sort_by_key(|it| it.partition);
+        if let Some((_, locality)) = workload.placement {
+            leaders.retain(|it| (it.leader == coordinator) == (locality == Locality::Local));
+        }
+        if leaders.len() < workload.partitions.into() {
+            return Err("too few partitions have a suitable leader".into());
+        }
         let empty = ProduceRequest::default()
             .with_transactional_id(Some(text(&transactional_id)))
             .with_acks(-1)
             .with_timeout_ms(30_000)
             .with_topic_data(vec![TopicProduceData::default().with_name(text(&topic))]);
         let mut requests = BTreeMap::new();
-        for index in (0..workload.partitions).map(|it| i32::from((number + it) % partitions)) {
-            let partition = leaders
-                .iter()
-                .find(|it| it.partition == index)
-                .ok_or("unknown partition")?;
+        let own = leaders.iter().cycle().skip(number.into());
+        for partition in own.take(workload.partitions.into()) {
             check(partition.error)?;
             let request = requests
                 .entry(partition.leader)
                 .or_insert_with(|| empty.clone());
             request.topic_data[0]
                 .partition_data
-                .push(PartitionProduceData::default().with_index(index));
+                .push(PartitionProduceData::default().with_index(partition.partition));
         }
-        let coordinator = admin::coordinator(&mut bootstrap, &transactional_id)?.node_id;
         let mut nodes = BTreeMap::new();
         for node in bootstrap.brokers()? {
             if node.id == coordinator || requests.contains_key(&node.id) {
@@ -146,7 +154,7 @@ impl Producer {
         })
     }
 
-    fn transaction(&mut self) -> Attempt<()> {
+    pub(super) fn transaction(&mut self) -> Attempt<()> {
         retrying(|| self.produce())?;
         retrying(|| self.commit())
     }

@@ -17,7 +17,7 @@ use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use kafka_protocol::messages::{FetchRequest, ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
-use super::admin::{self, Attempt, TIMEOUT, check, check_or_retry, text};
+use super::admin::{self, Attempt, check, check_or_retry, text};
 use super::light::PRODUCE;
 use super::measured::Broker;
 use fencepost_model::exit::Failure;
@@ -28,7 +28,7 @@ const FETCH: Frame = Frame {
     request_header: 2,
     response_header: 1,
 };
-const PARTITIONS: u16 = 10;
+const PARTITIONS_PER_SHARD: u16 = 10;
 const BATCH_BYTES: u32 = 16 << 10;
 const IN_FLIGHT: usize = 5;
 const FETCH_BYTES: i32 = 1 << 20;
@@ -42,11 +42,8 @@ const ATTRIBUTES: usize = 21;
 const LAST_OFFSET_DELTA: usize = 23;
 const RECORDS: usize = 61;
 
-pub(super) struct Producer {
-    connection: Connection,
-    request: Vec<u8>,
-    records_per_batch: u32,
-}
+/// Writes to all leaders concurrently.
+pub(super) struct Producer(Vec<Sender>);
 
 impl Producer {
     /// Creates the topic.
@@ -56,36 +53,66 @@ impl Producer {
         size: u32,
         is_lz4: bool,
     ) -> Result<Self, Failure> {
-        admin::create_topic(broker, topic, PARTITIONS)?;
+        admin::create_topic(
+            broker,
+            topic,
+            PARTITIONS_PER_SHARD * broker.layout().shards as u16,
+        )?;
         let records_per_batch = (BATCH_BYTES / size).max(1);
-        admin::retry(broker, "connecting a producer", |connection| {
+        admin::retry(broker, "connecting a producer", |_| {
             // Kafka creates the partitions after its response, which must not count as producing.
             Consumer::connect(broker, topic)?.fetch()?;
             let batch = batch(size, records_per_batch, is_lz4)?;
-            let partitions = (0..PARTITIONS).map(|index| {
-                PartitionProduceData::default()
-                    .with_index(index.into())
-                    .with_records(Some(batch.clone().into()))
-            });
-            let topic = TopicProduceData::default()
-                .with_name(text(topic))
-                .with_partition_data(partitions.collect());
-            let mut request = Vec::new();
-            ProduceRequest::default()
-                .with_acks(-1)
-                .with_timeout_ms(30_000)
-                .with_topic_data(vec![topic])
-                .encode(&mut request, PRODUCE.api_version)?;
-            Ok(Self {
-                connection,
-                request,
-                records_per_batch,
-            })
+            let mut senders = Vec::new();
+            for (connection, partitions) in admin::connect_to_leaders(broker, topic)? {
+                let partitions = partitions.into_iter().map(|index| {
+                    PartitionProduceData::default()
+                        .with_index(index)
+                        .with_records(Some(batch.clone().into()))
+                });
+                let topic = TopicProduceData::default()
+                    .with_name(text(topic))
+                    .with_partition_data(partitions.collect());
+                let mut request = Vec::new();
+                ProduceRequest::default()
+                    .with_acks(-1)
+                    .with_timeout_ms(30_000)
+                    .with_topic_data(vec![topic])
+                    .encode(&mut request, PRODUCE.api_version)?;
+                senders.push(Sender {
+                    connection,
+                    request,
+                    records_per_batch,
+                });
+            }
+            Ok(Self(senders))
         })
     }
 
     /// Returns the number of acknowledged records.
     pub(super) fn run(&mut self, time: Duration) -> Attempt<u64> {
+        thread::scope(|scope| {
+            let senders = self.0.iter_mut();
+            let threads = Vec::from_iter(
+                senders.map(|it| scope.spawn(move || it.run(time).map_err(|it| it.to_string()))),
+            );
+            threads
+                .into_iter()
+                .map(|it| Ok(it.join().expect("a sender does not panic")?))
+                .sum()
+        })
+    }
+}
+
+/// Writes to the partitions of one leader.
+struct Sender {
+    connection: Connection,
+    request: Vec<u8>,
+    records_per_batch: u32,
+}
+
+impl Sender {
+    fn run(&mut self, time: Duration) -> Attempt<u64> {
         let (end, mut in_flight, mut records) = (Instant::now() + time, 0, 0);
         loop {
             while in_flight < IN_FLIGHT && Instant::now() < end {
@@ -112,28 +139,31 @@ impl Producer {
     }
 }
 
-pub(super) struct Consumer {
-    connection: Connection,
-    request: FetchRequest,
-}
+/// Reads from the leaders in turn.
+pub(super) struct Consumer(Vec<Fetcher>);
 
 impl Consumer {
     /// Starts at offset 0.
     pub(super) fn connect(broker: &Broker, topic: &str) -> Attempt<Self> {
-        let partitions = (0..PARTITIONS).map(|index| {
-            FetchPartition::default()
-                .with_partition(index.into())
-                .with_partition_max_bytes(FETCH_BYTES)
-        });
-        let topic = FetchTopic::default()
-            .with_topic(text(topic))
-            .with_partitions(partitions.collect());
-        Ok(Self {
-            connection: Connection::connect(&broker.endpoint(0), TIMEOUT)?,
-            request: FetchRequest::default()
+        let fetcher = |(connection, partitions): (Connection, Vec<i32>)| {
+            let partitions = partitions.into_iter().map(|index| {
+                FetchPartition::default()
+                    .with_partition(index)
+                    .with_partition_max_bytes(FETCH_BYTES)
+            });
+            let topic = FetchTopic::default()
+                .with_topic(text(topic))
+                .with_partitions(partitions.collect());
+            let request = FetchRequest::default()
                 .with_max_bytes(50 << 20)
-                .with_topics(vec![topic]),
-        })
+                .with_topics(vec![topic]);
+            Fetcher {
+                connection,
+                request,
+            }
+        };
+        let leaders = admin::connect_to_leaders(broker, topic)?;
+        Ok(Self(leaders.into_iter().map(fetcher).collect()))
     }
 
     /// Reads until the end of the topic or of the time. Returns the number of records.
@@ -150,6 +180,22 @@ impl Consumer {
 
     /// Sends a Fetch, and leaves its response in the socket.
     pub(super) fn stall(&mut self) -> Attempt<()> {
+        self.0.iter_mut().try_for_each(Fetcher::stall)
+    }
+
+    fn fetch(&mut self) -> Attempt<u64> {
+        self.0.iter_mut().map(Fetcher::fetch).sum()
+    }
+}
+
+/// Reads the partitions of one leader.
+struct Fetcher {
+    connection: Connection,
+    request: FetchRequest,
+}
+
+impl Fetcher {
+    fn stall(&mut self) -> Attempt<()> {
         let mut body = Vec::new();
         self.request.encode(&mut body, FETCH.api_version)?;
         Ok(self.connection.send(FETCH, &body)?)

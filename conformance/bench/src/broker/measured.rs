@@ -11,6 +11,8 @@ use fencepost_harness::{Serve, free_address};
 use fencepost_wire::{ClientConfig, Endpoint};
 use tempfile::TempDir;
 
+use super::cgroup::{Cgroup, Throttling};
+use super::layout::Layout;
 use super::usage::{self, Used};
 use crate::args::{BrokerLoad, FsyncArg};
 use fencepost_model::exit::Failure;
@@ -60,7 +62,10 @@ impl Binary {
 pub(super) struct Broker {
     name: &'static str,
     fsync: FsyncArg,
+    layout: Layout,
     processes: Processes,
+    /// One for each node, if their CPU time is limited.
+    cgroups: Vec<Cgroup>,
     /// Security settings as `KEY=VALUE` for Java clients, and parsed for ours.
     client: (Vec<String>, ClientConfig),
 }
@@ -68,16 +73,17 @@ pub(super) struct Broker {
 enum Processes {
     /// With the addresses of their metrics.
     Fencepost(Vec<Serve>, Vec<SocketAddr>),
-    /// With the number of nodes.
-    Kafka(KafkaServer, usize),
+    Kafka(KafkaServer),
 }
 
 impl Broker {
-    fn new(name: &'static str, fsync: FsyncArg, processes: Processes) -> Self {
+    fn new(name: &'static str, fsync: FsyncArg, layout: Layout, processes: Processes) -> Self {
         Self {
             name,
             fsync,
+            layout,
             processes,
+            cgroups: Vec::new(),
             client: Default::default(),
         }
     }
@@ -94,30 +100,27 @@ impl Broker {
         Ok(Self::new(
             binary.name,
             fsync,
+            Layout::SINGLE_NODE,
             Processes::Fencepost(vec![node], vec![metrics]),
         ))
     }
 
     /// A cluster, which always fsyncs.
-    pub(super) fn fencepost_cluster(binary: &Binary, nodes: usize) -> Result<Self, Failure> {
-        let voters = (1..=nodes).map(|id| Ok(format!("{id}@{}", free_address()?)));
-        let voters = &voters
-            .collect::<io::Result<Vec<_>>>()
-            .map_err(failed)?
-            .join(",");
+    pub(super) fn fencepost_cluster(binary: &Binary, layout: Layout) -> Result<Self, Failure> {
+        let arguments = layout.init_arguments().map_err(failed)?;
         // Concurrently, because a node may need a quorum to become ready.
         let started: io::Result<_> = thread::scope(|scope| {
-            let start = |id| {
+            let start = |arguments: String| {
                 scope.spawn(move || {
                     serve(
                         binary,
-                        cluster_init(binary, id, voters)?,
+                        cluster_init(binary, &arguments)?,
                         FsyncArg::Group,
                         &[],
                     )
                 })
             };
-            let threads: Vec<_> = (1..=nodes).map(start).collect();
+            let threads: Vec<_> = arguments.into_iter().map(start).collect();
             threads
                 .into_iter()
                 .map(|it| it.join().expect("starting does not panic"))
@@ -127,6 +130,7 @@ impl Broker {
         Ok(Self::new(
             binary.name,
             FsyncArg::Group,
+            layout,
             Processes::Fencepost(nodes, metrics),
         ))
     }
@@ -135,13 +139,18 @@ impl Broker {
     pub(super) fn kafka(fsync: FsyncArg) -> Result<Self, Failure> {
         let flush = (fsync == FsyncArg::Group).then_some((FLUSH_INTERVAL, "1"));
         let kafka = KafkaServer::start_as_released(flush.as_slice()).map_err(not_started)?;
-        Ok(Self::new(KAFKA, fsync, Processes::Kafka(kafka, 1)))
+        Ok(Self::new(
+            KAFKA,
+            fsync,
+            Layout::SINGLE_NODE,
+            Processes::Kafka(kafka),
+        ))
     }
 
     /// Apache Kafka tuned for short transactions and quick fail-over. docs/results/benchmarks.md gives the reason for each setting.
     pub(super) fn tuned_kafka(
         fsync: FsyncArg,
-        nodes: usize,
+        layout: Layout,
         overrides: &[String],
     ) -> Result<Self, Failure> {
         let cores = thread::available_parallelism().map_or(1, usize::from);
@@ -155,7 +164,18 @@ impl Broker {
                 FsyncArg::Group => format!("{FLUSH_INTERVAL}=1"),
             },
         ];
-        if nodes > 1 {
+        let (nodes, replicas) = (layout.nodes(), layout.replicas);
+        if replicas < nodes {
+            let majority = replicas / 2 + 1;
+            properties.extend([
+                format!("offsets.topic.replication.factor={replicas}"),
+                format!("transaction.state.log.replication.factor={replicas}"),
+                format!("transaction.state.log.min.isr={majority}"),
+                format!("min.insync.replicas={majority}"),
+            ]);
+        }
+        // Fail-over is not compared with shards, and many JVMs on one machine would miss these heartbeats.
+        if nodes > 1 && layout.shards == 1 {
             let failover = [
                 "broker.session.timeout.ms=3000",
                 "broker.heartbeat.interval.ms=500",
@@ -168,7 +188,8 @@ impl Broker {
         Ok(Self::new(
             KAFKA_TUNED,
             fsync,
-            Processes::Kafka(kafka, nodes),
+            layout,
+            Processes::Kafka(kafka),
         ))
     }
 
@@ -192,11 +213,12 @@ impl Broker {
         self.fsync
     }
 
+    pub(super) fn layout(&self) -> Layout {
+        self.layout
+    }
+
     pub(super) fn nodes(&self) -> usize {
-        match &self.processes {
-            Processes::Fencepost(nodes, _) => nodes.len(),
-            Processes::Kafka(_, nodes) => *nodes,
-        }
+        self.layout.nodes()
     }
 
     /// The client address of the first node.
@@ -207,7 +229,7 @@ impl Broker {
     pub(super) fn node_address(&self, node: usize) -> SocketAddr {
         match &self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].address(),
-            Processes::Kafka(kafka, _) => kafka.address(node + 1),
+            Processes::Kafka(kafka) => kafka.address(node + 1),
         }
     }
 
@@ -224,13 +246,13 @@ impl Broker {
     /// The process of a single-node Apache Kafka.
     pub(super) fn kafka_process(&self) -> Option<u32> {
         self.process_id(0)
-            .filter(|_| matches!(self.processes, Processes::Kafka(_, 1)))
+            .filter(|_| matches!(self.processes, Processes::Kafka(_)) && self.nodes() == 1)
     }
 
     fn process_id(&self, node: usize) -> Option<u32> {
         match &self.processes {
             Processes::Fencepost(nodes, _) => Some(nodes[node].process_id()),
-            Processes::Kafka(kafka, _) => kafka.process_id(node + 1),
+            Processes::Kafka(kafka) => kafka.process_id(node + 1),
         }
     }
 
@@ -238,7 +260,7 @@ impl Broker {
     pub(super) fn kill(&mut self, node: usize) -> Result<(), Failure> {
         match &mut self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].kill().map_err(failed),
-            Processes::Kafka(kafka, _) => kafka.kill(node + 1).map_err(failed),
+            Processes::Kafka(kafka) => kafka.kill(node + 1).map_err(failed),
         }
     }
 
@@ -247,7 +269,7 @@ impl Broker {
         let began = Instant::now();
         let stopped = match &mut self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].stop(),
-            Processes::Kafka(kafka, _) => kafka.stop(node + 1),
+            Processes::Kafka(kafka) => kafka.stop(node + 1),
         };
         let took = began.elapsed();
         stopped.map_err(failed)?;
@@ -258,8 +280,41 @@ impl Broker {
     pub(super) fn restart(&mut self, node: usize) -> Result<(), Failure> {
         match &mut self.processes {
             Processes::Fencepost(nodes, _) => nodes[node].restart().map_err(failed),
-            Processes::Kafka(kafka, _) => kafka.restart(node + 1).map_err(not_started),
+            Processes::Kafka(kafka) => kafka.restart(node + 1).map_err(not_started),
         }
+    }
+
+    /// Stops Fencepost's nodes cleanly, and returns the size of each one's data directory.
+    pub(super) fn stop_and_measure_data(&mut self) -> Result<Vec<u64>, Failure> {
+        let Processes::Fencepost(nodes, _) = &mut self.processes else {
+            return Ok(Vec::new());
+        };
+        let measure = |node: &mut Serve| {
+            node.stop()
+                .and_then(|()| usage::allocated_bytes(node.data()))
+        };
+        nodes
+            .iter_mut()
+            .map(measure)
+            .collect::<io::Result<_>>()
+            .map_err(failed)
+    }
+
+    /// Limits each node to this percentage of a core, until it restarts.
+    pub(super) fn limit_cpu(&mut self, percent: u16) -> io::Result<()> {
+        for node in 0..self.nodes() {
+            let process = self.process_id(node).ok_or(io::ErrorKind::NotFound)?;
+            self.cgroups.push(Cgroup::limit(process, percent)?);
+        }
+        Ok(())
+    }
+
+    pub(super) fn throttling(&self, node: usize) -> Option<Throttling> {
+        self.cgroups.get(node)?.throttling()
+    }
+
+    pub(super) fn cpu_ms(&self, node: usize) -> Option<u64> {
+        usage::process_cpu_ms(self.process_id(node)?)
     }
 
     /// The memory of the first node.
@@ -310,11 +365,11 @@ fn serve(
     Ok((Serve::start_in(&binary.path, &arguments, data)?, metrics))
 }
 
-fn cluster_init(binary: &Binary, id: usize, voters: &str) -> io::Result<TempDir> {
+fn cluster_init(binary: &Binary, arguments: &str) -> io::Result<TempDir> {
     let data = tempfile::tempdir()?;
     let output = Command::new(&binary.path)
         .args(["cluster", "init", "--cluster-id", "bench"])
-        .args(["--node-id", &id.to_string(), "--voters", voters])
+        .args(arguments.split_whitespace())
         .arg("--data-dir")
         .arg(data.path())
         .output()?;

@@ -1,12 +1,14 @@
 //! `fencepost bench broker`: Fencepost and Apache Kafka under the same workloads on one machine.
 
 mod admin;
+mod cgroup;
 mod client;
 mod failover;
 mod figure;
 mod floor;
 mod idle;
 mod ids;
+mod layout;
 mod light;
 mod light_records;
 mod measured;
@@ -16,7 +18,9 @@ mod records;
 mod restart;
 mod row;
 mod sampling;
+mod scale_out;
 mod security;
+mod shard_failover;
 mod statistics;
 mod table;
 mod usage;
@@ -31,12 +35,16 @@ use client::Program;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 use figure::Figure;
+use layout::Layout;
 use measured::{Binary, Broker, KAFKA_TUNED};
 use row::Row;
 use sampling::Sampler;
 use workload::Workload;
 
-const CLUSTER_NODES: usize = 3;
+const CLUSTER: Layout = Layout {
+    shards: 1,
+    replicas: 3,
+};
 
 #[derive(Default, Serialize)]
 struct Report {
@@ -57,34 +65,9 @@ pub(crate) fn run(args: &BrokerLoad, json: bool) -> Result<Exit, Failure> {
         json,
         report: Report::default(),
     };
-    let wants = |load| args.loads().contains(&load);
-    for fsync in args.fsync() {
-        if wants(LoadArg::Floor) {
-            bench.add_figure(floor::measure(fsync, args.samples())?)?;
-        }
-        bench.single_nodes(fsync)?;
-        if wants(LoadArg::Neighbours) {
-            for binary in bench.binaries.clone() {
-                let start = || security::with_tls(&binary, fsync, &[]);
-                for figure in neighbours::measure(&[start()?, start()?], args)? {
-                    bench.add_figure(figure)?;
-                }
-            }
-        }
-        if wants(LoadArg::Security) {
-            bench.compare(
-                &security::brokers(fsync)?,
-                &Workload::all(LoadArg::Security, args),
-            )?;
-        }
-    }
-    let ratios = figure::ratios(&bench.report.figures);
-    if !ratios.is_empty() {
-        bench.print(&table::figures(&bench.report.figures, &ratios))?;
-    }
-    bench.report.ratios.extend(ratios);
-    if wants(LoadArg::Cluster) {
-        bench.clusters()?;
+    match args.shards.is_empty() {
+        true => bench.unsharded()?,
+        false => bench.sharded()?,
     }
     if json {
         print_json(true, &bench.report)?;
@@ -102,6 +85,87 @@ struct Bench<'a> {
 }
 
 impl Bench<'_> {
+    fn unsharded(&mut self) -> Result<(), Failure> {
+        let args = self.args;
+        let wants = |load| args.loads().contains(&load);
+        for fsync in args.fsync() {
+            if wants(LoadArg::Floor) {
+                self.add_figure(floor::measure(fsync, args.samples())?)?;
+            }
+            self.single_nodes(fsync)?;
+            if wants(LoadArg::Neighbours) {
+                for binary in self.binaries.clone() {
+                    let start = || security::with_tls(&binary, fsync, &[]);
+                    for figure in neighbours::measure(&[start()?, start()?], args)? {
+                        self.add_figure(figure)?;
+                    }
+                }
+            }
+            if wants(LoadArg::Security) {
+                self.compare(
+                    &security::brokers(fsync)?,
+                    &Workload::all(LoadArg::Security, args),
+                )?;
+            }
+        }
+        let ratios = figure::ratios(&self.report.figures);
+        if !ratios.is_empty() {
+            self.print(&table::figures(&self.report.figures, &ratios))?;
+        }
+        self.report.ratios.extend(ratios);
+        if wants(LoadArg::Cluster) {
+            self.clusters()?;
+        }
+        Ok(())
+    }
+
+    /// Each load gets new clusters.
+    fn sharded(&mut self) -> Result<(), Failure> {
+        let (args, binary) = (self.args, Binary::own()?);
+        let layouts = args.shards.iter().map(|&shards| Layout {
+            shards: shards.into(),
+            replicas: args.nodes().into(),
+        });
+        let start = |layout| Broker::fencepost_cluster(&binary, layout);
+        let wants = |load| args.loads().contains(&load);
+        if wants(LoadArg::Records) {
+            let mut clusters = layouts.clone().map(start).collect::<Result<Vec<_>, _>>()?;
+            if let Some(percent) = args.cpu_limit
+                && let Err(error) = clusters.iter_mut().try_for_each(|it| it.limit_cpu(percent))
+            {
+                return Err(Failure::Unreachable(format!(
+                    "--cpu-limit cannot create a cgroup: {error}; run without it, and compare the busiest broker's CPU time per byte"
+                )));
+            }
+            for figure in scale_out::measure(&mut clusters, args)? {
+                self.add_figure(figure)?;
+            }
+        }
+        for layout in layouts {
+            if wants(LoadArg::Commits) {
+                let mut clusters = vec![start(layout)?];
+                if args.against == Some(Rival::Kafka) {
+                    clusters.push(Broker::tuned_kafka(
+                        FsyncArg::Never,
+                        layout,
+                        &args.kafka_set,
+                    )?);
+                }
+                self.print(&format!(
+                    "\nShards: {}. Brokers per shard: {}.\n",
+                    layout.shards, layout.replicas
+                ))?;
+                self.compare(&clusters, &Workload::all_sharded(layout, args))?;
+            }
+            if wants(LoadArg::Cluster) {
+                for figure in shard_failover::measure(&mut start(layout)?, args.samples())? {
+                    self.add_figure(figure)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Runs the loads that compare plaintext single nodes.
     fn single_nodes(&mut self, fsync: FsyncArg) -> Result<(), Failure> {
         let args = self.args;
@@ -130,7 +194,11 @@ impl Bench<'_> {
         }
         let has_records = loads.contains(&LoadArg::Records);
         if against_kafka && (has_records || !workloads.is_empty()) {
-            brokers.push(Broker::tuned_kafka(fsync, 1, &args.kafka_set)?);
+            brokers.push(Broker::tuned_kafka(
+                fsync,
+                Layout::SINGLE_NODE,
+                &args.kafka_set,
+            )?);
         }
         if !workloads.is_empty() {
             self.compare(&brokers, &workloads)?;
@@ -170,12 +238,12 @@ impl Bench<'_> {
         let clusters = self
             .binaries
             .iter()
-            .map(|it| Broker::fencepost_cluster(it, CLUSTER_NODES));
+            .map(|it| Broker::fencepost_cluster(it, CLUSTER));
         let mut clusters = clusters.collect::<Result<Vec<_>, _>>()?;
         if self.args.against == Some(Rival::Kafka) {
             clusters.push(Broker::tuned_kafka(
                 FsyncArg::Never,
-                CLUSTER_NODES,
+                CLUSTER,
                 &self.args.kafka_set,
             )?);
         }

@@ -24,6 +24,7 @@ const COMMITS: Workload = Workload {
     producers: 1,
     partitions: 1,
     rate: None,
+    placement: None,
 };
 
 /// Runs until the flag is set.

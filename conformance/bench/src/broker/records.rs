@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::admin::{self, Attempt};
 use super::client::{Client, Program};
-use super::figure::Figure;
+use super::figure::{self, Figure};
 use super::light_records::{Consumer, Producer};
 use super::measured::Broker;
 use super::sampling::WARM_UP_ROUNDS;
@@ -60,15 +60,8 @@ pub(super) fn measure(
     for round in 0..args.samples() {
         for workload in workloads() {
             for (broker, client) in brokers.iter().zip(&mut clients) {
-                for new in sample(broker, client, &round.to_string(), workload, milliseconds)? {
-                    match figures
-                        .iter_mut()
-                        .find(|it| it.broker == new.broker && it.name == new.name)
-                    {
-                        Some(figure) => figure.add_sample(new.value),
-                        None => figures.push(new),
-                    }
-                }
+                let new = sample(broker, client, &round.to_string(), workload, milliseconds)?;
+                figure::add_samples(&mut figures, new);
             }
         }
     }

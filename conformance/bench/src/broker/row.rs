@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use super::layout::Layout;
 use super::measured::{Broker, KAFKA, KAFKA_TUNED};
 use super::statistics::median;
 use super::usage::Used;
@@ -83,6 +84,9 @@ pub(super) struct Row {
     pub broker: &'static str,
     pub fsync: &'static str,
     pub load: String,
+    /// Only with `--shards`.
+    #[serde(flatten)]
+    pub layout: Option<Layout>,
     pub client: &'static str,
     pub producers: u16,
     pub partitions: u16,
@@ -103,7 +107,8 @@ impl Row {
         Self {
             broker: broker.name(),
             fsync: broker.fsync().name(),
-            load: workload.load.name(),
+            load: workload.name(),
+            layout: workload.placement.map(|it| it.0),
             client: workload.client.name(),
             producers: workload.producers,
             partitions: workload.partitions,
@@ -117,9 +122,10 @@ impl Row {
     /// The workload's name in ratios.
     fn key(&self) -> String {
         let key = format!("{}_{}x{}", self.fsync, self.producers, self.partitions);
-        match self.load.as_str() {
-            "commits" => key,
-            load => format!("{load}_{key}"),
+        match (self.load.as_str(), self.layout) {
+            (load, Some(layout)) => layout.label(&format!("{load}_{key}")),
+            ("commits", None) => key,
+            (load, None) => format!("{load}_{key}"),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::time::Duration;
 
 /// The kernel's unit of process CPU time: 10 ms on every Linux system.
@@ -34,7 +35,7 @@ impl Used {
         let processes: Vec<_> = processes.collect();
         let sum = |of: fn(u32) -> Option<u64>| processes.iter().map(|it| of((*it)?)).sum();
         Self {
-            cpu_ms: sum(|it| cpu_ms(&fs::read_to_string(format!("/proc/{it}/stat")).ok()?)),
+            cpu_ms: sum(process_cpu_ms),
             node_cpu_ms: sum(|it| {
                 cpu_ms(&of_threads(it, "stat")?.find(|it| it.contains(" (fencepost-node) "))?)
             }),
@@ -63,6 +64,21 @@ impl Used {
 fn of_threads(process: u32, name: &str) -> Option<impl Iterator<Item = String>> {
     let threads = fs::read_dir(format!("/proc/{process}/task")).ok()?;
     Some(threads.filter_map(move |it| fs::read_to_string(it.ok()?.path().join(name)).ok()))
+}
+
+pub(super) fn process_cpu_ms(process: u32) -> Option<u64> {
+    cpu_ms(&fs::read_to_string(format!("/proc/{process}/stat")).ok()?)
+}
+
+/// The disk space of a file, or of a directory with all that it contains.
+pub(super) fn allocated_bytes(path: &Path) -> io::Result<u64> {
+    let metadata = fs::symlink_metadata(path)?;
+    match metadata.is_dir() {
+        true => fs::read_dir(path)?
+            .map(|it| allocated_bytes(&it?.path()))
+            .sum(),
+        false => Ok(metadata.blocks() * 512),
+    }
 }
 
 pub(super) fn resident_bytes(process: u32) -> Option<u64> {
@@ -100,7 +116,7 @@ fn written(disks: &str, major: u64, minor: u64) -> Option<u64> {
     Some(sectors * 512)
 }
 
-fn number_after(text: &str, name: &str) -> Option<u64> {
+pub(super) fn number_after(text: &str, name: &str) -> Option<u64> {
     let number = text.lines().find_map(|line| line.strip_prefix(name))?;
     number.trim().parse().ok()
 }

@@ -4,12 +4,22 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
+use super::layout::Layout;
 use crate::args::{BrokerLoad, ClientArg, LoadArg};
 
 /// The prefix of every topic and transactional ID, which `Commits.java` also uses.
 pub(super) const PREFIX: &str = "commits-";
 /// A topic has at least this many partitions, so that single-partition transactions are spread out.
 pub(super) const MIN_PARTITIONS: u16 = 10;
+
+/// Where a transaction's partitions are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Locality {
+    /// Its coordinator leads all of them.
+    Local,
+    /// Its coordinator leads none of them.
+    CrossShard,
+}
 
 /// The client workload.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +31,8 @@ pub(super) struct Workload {
     pub partitions: u16,
     /// Offered transactions per second over all producers; `None` to commit back to back.
     pub rate: Option<u16>,
+    /// `None` takes partitions wherever they are.
+    pub placement: Option<(Layout, Locality)>,
 }
 
 impl Workload {
@@ -33,6 +45,7 @@ impl Workload {
             producers: args.producers()[0],
             partitions: args.partitions()[0],
             rate: (load == Visible).then(|| args.rate()),
+            placement: None,
         };
         let with_partitions = |&partitions| {
             args.producers().iter().map(move |&producers| Self {
@@ -51,9 +64,54 @@ impl Workload {
         }
     }
 
+    /// Back-to-back commits of the light client.
+    pub(super) fn sharded(
+        layout: Layout,
+        locality: Locality,
+        producers: u16,
+        partitions: u16,
+    ) -> Self {
+        Self {
+            load: LoadArg::Commits,
+            client: ClientArg::Light,
+            producers,
+            partitions,
+            rate: None,
+            placement: Some((layout, locality)),
+        }
+    }
+
+    /// Each workload of `commits`, local and across shards.
+    pub(super) fn all_sharded(layout: Layout, args: &BrokerLoad) -> Vec<Self> {
+        let placed = |it: Self| {
+            let localities = [Locality::Local, Locality::CrossShard]
+                .into_iter()
+                .take(layout.shards);
+            localities
+                .map(move |locality| Self::sharded(layout, locality, it.producers, it.partitions))
+        };
+        Self::all(LoadArg::Commits, args)
+            .into_iter()
+            .flat_map(placed)
+            .collect()
+    }
+
+    /// Its name in reports.
+    pub(super) fn name(&self) -> String {
+        match self.placement {
+            None => self.load.name(),
+            Some((_, Locality::Local)) => "local".to_owned(),
+            Some((_, Locality::CrossShard)) => "cross-shard".to_owned(),
+        }
+    }
+
     /// The name of the output topic, and its number of partitions.
     pub(super) fn topic(&self) -> (String, u16) {
-        let partitions = self.partitions.max(MIN_PARTITIONS);
+        // Any of Kafka's brokers may be the coordinator, and must then lead enough partitions.
+        let leaders = self
+            .placement
+            .map_or(1, |(layout, _)| layout.nodes() as u16);
+        let partitions = (self.partitions * leaders).max(MIN_PARTITIONS.next_multiple_of(leaders));
         (
             format!("{PREFIX}{}-{partitions}", self.load.name()),
             partitions,
