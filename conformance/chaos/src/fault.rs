@@ -69,6 +69,7 @@ pub(crate) enum Kind {
     LostResponse,
     Takeover,
     PendingOffsets,
+    DelayedMarker,
     DelayedKill,
     SessionTimeout,
     RetriableError,
@@ -80,7 +81,7 @@ pub(crate) enum Kind {
 
 /// In the order of injection: quick faults that reach application code come before those that clients usually absorb.
 #[rustfmt::skip]
-pub(crate) const KINDS: [(Kind, &str, &str); 15] = [
+pub(crate) const KINDS: [(Kind, &str, &str); 16] = [
     (Kind::AbortedInput, "aborted-input", "the upstream producer aborts a transaction and sends its records again"),
     (Kind::Kill, "kill", "the request is applied, and the application is killed before the response"),
     (Kind::AbortableError, "abortable-error", "the request fails with an error that requires an abort"),
@@ -89,6 +90,7 @@ pub(crate) const KINDS: [(Kind, &str, &str); 15] = [
     (Kind::LostResponse, "lost-response", "the request is applied, and the connection closes before the response"),
     (Kind::Takeover, "takeover", "the application pauses before the request until a second instance has taken over"),
     (Kind::PendingOffsets, "pending-offsets", "the commit is delayed until a second instance has fetched the group's offsets"),
+    (Kind::DelayedMarker, "delayed-marker", "the commit succeeds, but the partition that the request writes to gets its marker late"),
     (Kind::DelayedKill, "delayed-kill", "the request is lost, and the application is killed while it waits"),
     (Kind::SessionTimeout, "session-timeout", "the consumer is removed from its group before the request"),
     (Kind::RetriableError, "retriable-error", "the request fails with a retriable error"),
@@ -108,6 +110,7 @@ impl Kind {
             Self::RetriableError => step.retriable_error().is_some(),
             Self::Sigterm => !matches!(step, InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn),
             Self::PendingOffsets => step == EndTxn,
+            Self::DelayedMarker => matches!(step, Produce | TxnOffsetCommit),
             Self::DelayedKill => matches!(step, EndTxn | OffsetCommit | Produce),
             Self::TransactionTimeout => !matches!(step, InitProducerId | OffsetCommit | Fetch),
             Self::CoordinatorMove => !matches!(step, OffsetCommit | Fetch),

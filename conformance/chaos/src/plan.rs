@@ -53,7 +53,9 @@ impl Behavior {
             Kind::PendingOffsets if !self.steps.contains(&Step::TxnOffsetCommit) => {
                 "sends no TxnOffsetCommit"
             }
-            Kind::TransactionTimeout | Kind::CoordinatorMove if !has_transactions => {
+            Kind::TransactionTimeout | Kind::CoordinatorMove | Kind::DelayedMarker
+                if !has_transactions =>
+            {
                 "has no transactions"
             }
             Kind::DelayedKill if step == Step::Produce && !self.has_plain_writes => {

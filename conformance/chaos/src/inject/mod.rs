@@ -1,6 +1,7 @@
 //! How each fault is injected, and the evidence that it has fired.
 
 mod handover;
+mod marker;
 mod processing;
 
 use std::cell::Cell;
@@ -87,7 +88,9 @@ pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired,
             _ => it.step() == Some(step) && !it.is_abort(),
         };
         let is_on_topic = |topic: &String| it.batches().iter().any(|it| it.at.0 == *topic);
+        let needs_batch = fault.kind == Kind::DelayedMarker && step == Step::Produce;
         is_step
+            && (!needs_batch || batch(it, fault).is_some_and(|it| it.transactional))
             && fault.topic.as_ref().is_none_or(is_on_topic)
             && is_due(
                 session,
@@ -182,6 +185,10 @@ fn inject_at(
             withhold(session, request, |session, response| {
                 hold(session, step, &original, response)
             })
+        }
+        Kind::DelayedMarker => {
+            let partition = batch(&request, fault).map(|it| it.at.clone());
+            marker::delay(session, request, partition)
         }
         Kind::DelayedKill => kill_later(session, &request),
         Kind::TransactionTimeout if !session.cluster.open_transactions()?.is_empty() => {

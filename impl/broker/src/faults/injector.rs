@@ -20,12 +20,22 @@ use crate::state::queue::{Queue, Work};
 pub(super) struct Held {
     pub(super) log: bool,
     pub(super) markers: bool,
+    /// The topics, or single partitions, whose markers are withheld while others are sent.
+    pub(super) markers_of: Vec<(String, Option<i32>)>,
     pub(super) load: bool,
     pub(super) fails_append: bool,
     pub(super) blocks: Blocks,
     pub(super) block_requests: usize,
     pub(super) append_results: Vec<Work>,
     pub(super) unsent_markers: Vec<Effect>,
+}
+
+impl Held {
+    fn withholds_marker(&self, at: &TopicPartition) -> bool {
+        self.markers_of.iter().any(|(topic, partition)| {
+            topic == at.topic.as_str() && partition.is_none_or(|it| it == at.partition)
+        })
+    }
 }
 
 /// The armed faults of a node.
@@ -139,6 +149,18 @@ impl Hooks for Injector {
             Effect::SendMarkers { .. } if self.held.markers => {
                 self.held.unsent_markers.push(effect);
                 None
+            }
+            Effect::SendMarkers { ticket, partitions }
+                if partitions.iter().any(|it| self.held.withholds_marker(it)) =>
+            {
+                let (withheld, partitions) = partitions
+                    .into_iter()
+                    .partition(|it| self.held.withholds_marker(it));
+                self.held.unsent_markers.push(Effect::SendMarkers {
+                    ticket: ticket.clone(),
+                    partitions: withheld,
+                });
+                Some(Effect::SendMarkers { ticket, partitions })
             }
             Effect::AllocateProducerIds => self.allocate_block(controller, queue),
             Effect::Loaded {

@@ -38,6 +38,8 @@ pub(crate) enum Fault {
     /// Every group member's session times out. Transactions are not affected.
     ExpireSessions,
     AcceptAnyReplicationFactor,
+    /// The markers for a topic, or for one partition of it, are not sent until `FaultCommand::LetGo`.
+    DelayMarkers(String, Option<i32>),
     /// Changes nothing.
     Inspect(mpsc::Sender<Status>),
 }
@@ -47,6 +49,7 @@ pub(crate) enum Fault {
 pub(crate) struct Status {
     pub(crate) has_data_directory: bool,
     pub(crate) pending_refusals: usize,
+    pub(crate) delayed_markers: usize,
     pub(crate) transaction_version: TransactionVersion,
 }
 
@@ -74,11 +77,13 @@ pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
         Fault::ExpireTransactions => expire_transactions(state, injector),
         Fault::ExpireSessions => expire_sessions(&mut Router::new(state, injector)),
         Fault::AcceptAnyReplicationFactor => state.config.any_replication_factor = true,
+        Fault::DelayMarkers(topic, partition) => injector.held.markers_of.push((topic, partition)),
         Fault::Inspect(result) => {
             // A caller that has gone away needs no result.
             let _ = result.send(Status {
                 has_data_directory: state.store.reader().is_some(),
                 pending_refusals: injector.injected_errors.len(),
+                delayed_markers: injector.held.unsent_markers.len(),
                 transaction_version: state.config.transaction_version,
             });
         }

@@ -84,6 +84,19 @@ impl Control {
         Ok(self.status()?.pending_refusals)
     }
 
+    /// Withholds the markers for a topic, or for one partition of it, until [`FaultCommand::LetGo`]. EndTxn still succeeds, and
+    /// the transaction's other partitions get their markers.
+    #[doc(hidden)]
+    pub fn delay_markers(&self, topic: &str, partition: Option<i32>) -> Result<(), Error> {
+        self.inject(Fault::DelayMarkers(topic.to_owned(), partition))
+    }
+
+    /// The number of transactions with a withheld marker.
+    #[doc(hidden)]
+    pub fn delayed_markers(&self) -> Result<usize, Error> {
+        Ok(self.status()?.delayed_markers)
+    }
+
     /// Starts (`false`) or ends an outage of the transaction coordinator.
     pub fn set_coordinator_available(&self, is_available: bool) -> Result<(), Error> {
         self.inject(Fault::Coordinates(is_available))

@@ -33,6 +33,8 @@ class Habit(StrEnum):
     PLAIN_AUDIT = auto()
     COMMIT_ON_SIGTERM = auto()
     UNSTABLE_OFFSETS = auto()
+    # After each commit, it continues from the offsets that an admin client returns.
+    REREAD_OFFSETS = auto()
     # It also exits after each batch, as a batch job does.
     NO_GENERATION = auto()
     DROP_LAST = auto()
@@ -57,12 +59,17 @@ def commit_on_sigterm(consumer: Consumer) -> None:
     os._exit(0)
 
 
+def unstable_offsets(partitions: list[TopicPartition]) -> list[TopicPartition]:
+    admin = AdminClient(dict(CLIENT))
+    wanted = [TopicPartition(it.topic, it.partition) for it in partitions]
+    futures = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions("shapes", wanted)])
+    found = futures["shapes"].result().topic_partitions
+    return [TopicPartition(it.topic, it.partition, max(it.offset, OFFSET_BEGINNING)) for it in found]
+
+
 def resume_from_unstable_offsets(consumer: Consumer, partitions: list[TopicPartition]) -> None:
     if partitions and Habit.UNSTABLE_OFFSETS in HABITS:
-        admin = AdminClient(dict(CLIENT))
-        futures = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions("shapes", partitions)])
-        found = futures["shapes"].result().topic_partitions
-        consumer.assign([TopicPartition(it.topic, it.partition, max(it.offset, OFFSET_BEGINNING)) for it in found])
+        consumer.assign(unstable_offsets(partitions))
 
 
 def value(record: Message) -> bytes | None:
@@ -113,6 +120,9 @@ def main() -> None:
             producer.abort_transaction()
             for it in consumer.committed(consumer.assignment()):
                 consumer.seek(TopicPartition(it.topic, it.partition, max(it.offset, 0)))
+        if Habit.REREAD_OFFSETS in HABITS:
+            for it in unstable_offsets(next_offsets(batch)):
+                consumer.seek(it)
         if Habit.NO_GENERATION in HABITS:
             time.sleep(0.3)
             os._exit(0)

@@ -58,6 +58,18 @@ fn finds_bugs_that_need_a_particular_fault() {
 }
 
 #[test]
+fn a_delayed_marker_fails_only_an_application_that_relies_on_that_marker() {
+    let _cores = cpu::reserve(1);
+    #[rustfmt::skip]
+    let cases: [Case; 3] = [
+        ("", "--fault delayed-marker --require-complete", 0, &["delayed-marker@Produce", "delayed-marker@TxnOffsetCommit"]),
+        ("reread_offsets", "--fault delayed-marker@Produce --require-complete", 0, &[]),
+        ("reread_offsets", "--fault delayed-marker@TxnOffsetCommit", 1, &["duplicate-output", "before its offsets are visible"]),
+    ];
+    for_each(&cases, check);
+}
+
+#[test]
 fn advice_follows_from_the_requests() {
     let _cores = cpu::reserve(1);
     #[rustfmt::skip]
