@@ -8,12 +8,23 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// It is probed by connecting. A socket bound for the probe could be inherited by another thread's child process until its exec.
 #[must_use]
 pub fn free_address() -> SocketAddr {
+    free_addresses(1)
+}
+
+/// The first of this many consecutive addresses, as [`free_address`].
+#[must_use]
+pub fn free_addresses(count: u32) -> SocketAddr {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     loop {
-        let offset = std::process::id() * 503 + NEXT.fetch_add(1, Ordering::Relaxed);
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 10_000 + (offset % 10_000) as u16));
-        if TcpStream::connect(address).is_err() {
-            return address;
+        let offset = std::process::id() * 503 + NEXT.fetch_add(count, Ordering::Relaxed);
+        let address = |index| {
+            SocketAddr::from((
+                Ipv4Addr::LOCALHOST,
+                10_000 + (offset % 10_000 + index) as u16,
+            ))
+        };
+        if (0..count).all(|it| TcpStream::connect(address(it)).is_err()) {
+            return address(0);
         }
     }
 }

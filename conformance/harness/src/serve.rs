@@ -1,6 +1,6 @@
 //! A broker process on a free port with its own data directory, which can be killed, stopped and restarted.
 //!
-//! The program accepts the arguments of `fencepost serve`, and first prints `ready HOST:PORT`. With `--orders` it acknowledges
+//! The program accepts the arguments of `fencepost serve`, and first prints `ready HOST:PORT[,...]`. With `--orders` it acknowledges
 //! each line on stdin with `done`.
 
 use std::io::{self, BufRead, BufReader, Write};
@@ -186,7 +186,7 @@ impl Serve {
 }
 
 impl Process {
-    /// Returns the process and the address in its first line.
+    /// Returns the process and the first address in its first line.
     fn spawn(
         program: &Path,
         arguments: &[String],
@@ -209,10 +209,11 @@ impl Process {
             _log: LogForwarder::start(child.stderr.take().expect("stderr is piped")),
             child,
         };
-        let address = read_ready(&mut process.stdout)?;
+        let addresses = read_ready(&mut process.stdout)?;
+        let address = addresses.split(',').next().unwrap_or_default();
         let invalid = |_| {
             io::Error::other(format!(
-                "the broker is ready at {address:?}, which is not one address"
+                "the broker is ready at {address:?}, which is not an address"
             ))
         };
         Ok((process, address.parse().map_err(invalid)?))

@@ -11,11 +11,11 @@ final class Committed {
     public static void main(String[] args) {
         var topic = args[1];
         var follow = args[2].equals("follow");
-        Map<String, Object> config = Map.of(
+        Map<String, Object> config = Security.addTo(Map.of(
             "bootstrap.servers", args[0],
             "isolation.level", "read_committed",
             // A log that shrinks in a crash must fail the test.
-            "auto.offset.reset", "none");
+            "auto.offset.reset", "none"));
         try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
             var partitions = consumer.partitionsFor(topic).stream()
                 .map(info -> new TopicPartition(topic, info.partition()))

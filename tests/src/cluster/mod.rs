@@ -1,6 +1,7 @@
 //! A cluster of `fencepost serve` processes on the loopback interface, operated through `fencepost cluster`.
 
 mod network;
+mod shards;
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -60,6 +61,10 @@ pub struct Cluster {
     pub program: PathBuf,
     /// The links between the nodes.
     pub network: Arc<Network>,
+    /// The shard of each node that is not in shard 0.
+    pub shards: BTreeMap<i32, usize>,
+    /// Other names than 127.0.0.1 for the hosts in peer addresses. The links of such nodes cannot be cut.
+    pub hosts: BTreeMap<i32, &'static str>,
     addresses: BTreeMap<i32, Addresses>,
     processes: BTreeMap<i32, Serve>,
 }
@@ -88,6 +93,8 @@ impl Cluster {
             program: program().to_owned(),
             addresses: (1..=nodes).map(reserve).collect(),
             network,
+            shards: BTreeMap::new(),
+            hosts: BTreeMap::new(),
             processes: BTreeMap::new(),
         }
     }
@@ -101,11 +108,19 @@ impl Cluster {
         cluster
     }
 
-    /// Starts these nodes on empty directories, as the founders of a cluster.
+    /// Starts these nodes on empty directories, as the founders of a cluster or of their shard.
     pub fn found(&mut self, nodes: &[i32]) {
-        let voters: Vec<_> = nodes.iter().map(|it| self.member(*it)).collect();
+        self.found_with(nodes, &[]);
+    }
+
+    fn found_with(&mut self, nodes: &[i32], init: &[&str]) {
+        let voters = self.members(nodes);
         for node in nodes {
-            self.launch(*node, empty_directory(), &["--voters", &voters.join(",")]);
+            self.launch(
+                *node,
+                empty_directory(),
+                &[&["--voters", &voters], init].concat(),
+            );
         }
     }
 
@@ -120,8 +135,11 @@ impl Cluster {
 
     /// Runs `cluster add`.
     pub fn add(&self, node: i32) {
-        self.admin(&["add", &self.member(node), "--timeout", "90s"])
-            .expect("the node is added");
+        let member = self.member(node);
+        let shard = self.shards.get(&node).map(|it| format!("--shard={it}"));
+        let mut arguments = vec!["add", &member, "--timeout", "90s"];
+        arguments.extend(shard.as_deref());
+        self.admin(&arguments).expect("the node is added");
     }
 
     /// Runs `cluster init` with these arguments and starts the node, after destroying any predecessor.
@@ -137,6 +155,7 @@ impl Cluster {
                 &node.to_string(),
             ])
             .args(init)
+            .args(self.shard_arguments(node))
             .arg("--data-dir")
             .arg(data.path()))
         .expect("the directory is initialised");
@@ -190,7 +209,15 @@ impl Cluster {
     /// The node as `ID@HOST:PORT`.
     #[must_use]
     pub fn member(&self, node: i32) -> String {
-        format!("{node}@{}", self.addresses(node).peer)
+        let host = self.hosts.get(&node).unwrap_or(&"127.0.0.1");
+        format!("{node}@{host}:{}", self.addresses(node).peer.port())
+    }
+
+    /// The nodes as `ID@HOST:PORT,...`.
+    #[must_use]
+    pub fn members(&self, nodes: &[i32]) -> String {
+        let members: Vec<_> = nodes.iter().map(|it| self.member(*it)).collect();
+        members.join(",")
     }
 
     /// The value of `bootstrap.servers`.
@@ -216,14 +243,10 @@ impl Cluster {
         run(&mut command)
     }
 
-    /// Waits for a leader.
+    /// Waits until every shard has a leader, and returns that of shard 0.
     #[must_use]
     pub fn leader(&self) -> i32 {
-        eventually(|| {
-            Ok(self.admin(&["status"])?["leader"]
-                .as_i64()
-                .ok_or("no leader")? as i32)
-        })
+        self.leader_of(0)
     }
 
     /// The leader's client address.
@@ -232,13 +255,18 @@ impl Cluster {
         self.addresses(self.leader()).client
     }
 
-    /// Waits until every member has responded to the leader, and has all that was committed when the call began.
+    /// Waits until every member has responded to its leader, and has all that was committed when the call began.
     pub fn await_replicas(&self) {
-        let goal = eventually(|| self.admin(&["status"]))["committed_entries"].as_u64();
+        (0..self.shard_count()).for_each(|it| self.await_shard(it));
+    }
+
+    /// The same for one shard.
+    pub fn await_shard(&self, shard: usize) {
+        let goal = eventually(|| self.shard_status(shard))["committed_entries"].as_u64();
         let began = Instant::now();
         eventually(|| {
             let waited = began.elapsed().as_millis() as u64;
-            let status = self.admin(&["status"])?;
+            let status = self.shard_status(shard)?;
             let replicated =
                 |it: &Value| Some(status["committed_entries"].as_u64()? - it["lag"].as_u64()?);
             let is_current = |it: &Value| {

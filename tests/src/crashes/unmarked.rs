@@ -5,36 +5,46 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fencepost::batch::RecordBatch;
 use fencepost_conformance::audit::{Flaw, LiveError, LogAudit, read_live};
-use fencepost_conformance::suite::wire::{Connection, TopicPartition};
+use fencepost_conformance::suite::wire::{IsolationLevel, Router, TopicPartition};
+use fencepost_harness::wait::wait_until;
 
 /// A producer's name, and the number of its transaction.
 pub type Transaction = (String, u64);
 
-const TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Those in any partition of the topic.
+/// Those in any partition of the topic, once no transaction is open there. Markers may follow the response to EndTxn.
 ///
 /// # Errors
 /// If a log cannot be read.
 ///
 /// # Panics
-/// If the log holds something else than the load.
+/// If a transaction hangs, or the log holds something else than the load.
 pub(super) fn unmarked(
     address: SocketAddr,
     topic: &str,
     partitions: usize,
 ) -> Result<BTreeSet<Transaction>, LiveError> {
-    let mut connection = Connection::open(address, TIMEOUT)?;
+    let mut router = Router::new(address.into(), TIMEOUT, Instant::now() + TIMEOUT);
     let mut all = BTreeSet::new();
     for partition in (0..).take(partitions) {
         let partition = TopicPartition::new(topic, partition);
+        let leader = router.leader(&partition)?;
+        wait_until("the last markers", TIMEOUT, || {
+            let mut end = |isolation| {
+                leader
+                    .latest_offset(&partition, isolation)
+                    .expect("ListOffsets")
+            };
+            end(IsolationLevel::ReadCommitted) == end(IsolationLevel::ReadUncommitted)
+        });
         let mut audit = LogAudit::default();
         let mut written = BTreeMap::new();
-        read_live(&mut connection, &partition, None, |batch| {
+        read_live(leader, &partition, None, |batch| {
             if !batch.header().is_control {
                 written.insert(batch.base_offset(), transaction(batch));
             }

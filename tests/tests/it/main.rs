@@ -28,6 +28,7 @@ mod queries;
 mod recordings;
 mod saved_traces;
 mod serve;
+mod shards;
 mod simulate;
 mod stateright;
 mod support;

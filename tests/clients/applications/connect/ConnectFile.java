@@ -32,6 +32,9 @@ final class ConnectFile {
         worker.put("value.converter", StringConverter.class.getName());
         worker.put("plugin.discovery", "service_load");
         worker.put("scheduled.rebalance.max.delay.ms", "0");
+        for (var client : new String[] {"", "producer.", "consumer.", "admin."}) {
+            Security.addTo(Map.of()).forEach((key, value) -> worker.put(client + key, value.toString()));
+        }
         for (var store : new String[] {"config", "offset", "status"}) {
             worker.put(store + ".storage.topic", "connect-" + store);
             if (args.length > 1) {

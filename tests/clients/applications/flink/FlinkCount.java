@@ -2,7 +2,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Properties;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.serialization.SimpleStringSchema;
 import org.apache.flink.api.common.typeinfo.Types;
@@ -25,14 +27,18 @@ final class FlinkCount {
     private FlinkCount() {}
 
     public static void main(String[] args) throws Exception {
+        var security = new Properties();
+        security.putAll(Security.addTo(Map.of()));
         var source = KafkaSource.<String>builder()
             .setBootstrapServers(args[0])
+            .setProperties(security)
             .setTopics("input")
             .setGroupId("flink")
             .setValueOnlyDeserializer(new SimpleStringSchema())
             .build();
         var sink = KafkaSink.<String>builder()
             .setBootstrapServers(args[0])
+            .setKafkaProducerConfig(security)
             .setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
             .setTransactionalIdPrefix("flink")
             .setTransactionNamingStrategy(TransactionNamingStrategy.valueOf(args[1]))

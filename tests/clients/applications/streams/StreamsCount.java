@@ -16,7 +16,7 @@ final class StreamsCount {
 
     public static void main(String[] args) {
         var config = new Properties();
-        config.put("bootstrap.servers", args[0]);
+        config.putAll(Security.addTo(Map.of("bootstrap.servers", args[0])));
         config.put("application.id", "streams");
         config.put("processing.guarantee", "exactly_once_v2");
         config.put("state.dir", "state");

@@ -61,10 +61,17 @@ impl Harness {
         let directory = directory.expect("target/ is writable").keep();
         Topic::create(brokers.leader(), "input");
         let output = Topic::create(brokers.leader(), "output");
-        command.arg(brokers.bootstrap()).args(arguments);
+        command
+            .arg(brokers.bootstrap())
+            .args(arguments)
+            .envs(brokers.environment());
         Some(Self {
             application: Process::start(command, &directory, "application"),
-            consumer: Process::start(consumer(&output, "follow"), &directory, "consumer"),
+            consumer: Process::start(
+                consumer(&brokers, &output, "follow"),
+                &directory,
+                "consumer",
+            ),
             brokers,
             directory,
             input,
@@ -134,8 +141,11 @@ impl Harness {
             true => Err("a transaction hangs".to_owned()),
             false => Ok(()),
         });
-        let mut reread =
-            Process::start(consumer(&self.output, "to-end"), &self.directory, "reread");
+        let mut reread = Process::start(
+            consumer(&self.brokers, &self.output, "to-end"),
+            &self.directory,
+            "reread",
+        );
         let status = self.wait(|_| reread.exit_status().ok_or("the consumer hangs".to_owned()));
         assert!(status.success(), "the consumer failed: {status}");
         assert_eq!(
@@ -213,8 +223,9 @@ impl Harness {
     }
 }
 
-fn consumer(topic: &Topic, mode: &str) -> Command {
+fn consumer(brokers: &Brokers, topic: &Topic, mode: &str) -> Command {
     let mut command = java("java-4.4.0", "Committed");
     command.args([&topic.broker.to_string(), topic.name, mode]);
+    command.envs(brokers.environment());
     command
 }

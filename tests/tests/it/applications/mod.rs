@@ -2,9 +2,9 @@
 //!
 //! The programs are in `tests/clients/applications/`. `.ci/nightly` runs the ignored tests.
 
-mod brokers;
+pub(crate) mod brokers;
 mod chaos;
-mod harness;
+pub(crate) mod harness;
 mod process;
 mod streams;
 mod topic;
@@ -18,7 +18,7 @@ use brokers::Brokers;
 use harness::{Harness, Input};
 use workload::Words;
 
-fn survives_kills(
+pub(crate) fn survives_kills(
     brokers: Brokers,
     part: &str,
     command: Command,

@@ -1,29 +1,37 @@
 //! Writes to a topic and inspects its log. Each call connects anew, because the broker keeps being killed.
 
-use std::net::SocketAddr;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use fencepost::batch::{Header, NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
 use fencepost_conformance::audit::read_live;
 use fencepost_conformance::suite::wire::{
-    Connection, ErrorCode, IsolationLevel, TopicPartition, TopicSpec,
+    Connection, Endpoint, ErrorCode, IsolationLevel, Router, TopicPartition, TopicSpec,
 };
 
 pub(crate) const PARTITIONS: usize = 3;
 
 pub(crate) struct Topic {
-    pub broker: SocketAddr,
+    pub broker: Endpoint,
     pub name: &'static str,
 }
 
 impl Topic {
-    pub(crate) fn create(broker: SocketAddr, name: &'static str) -> Self {
+    pub(crate) fn create(broker: Endpoint, name: &'static str) -> Self {
         let topic = Self { broker, name };
-        let mut connection = topic.connect();
-        let id = connection.brokers().expect("Metadata")[0].id;
+        let mut router = topic.router();
+        let connection = router.any().expect("the broker is running");
+        let mut brokers: Vec<_> = connection
+            .brokers()
+            .expect("Metadata")
+            .iter()
+            .map(|it| it.id)
+            .collect();
+        brokers.sort_unstable();
+        // Evenly spaced IDs put the partitions on different shards, if there are any.
+        let replicas = (0..PARTITIONS).map(|it| brokers[it * brokers.len() / PARTITIONS]);
         let spec = TopicSpec {
-            replicas: vec![id; PARTITIONS],
+            replicas: replicas.collect(),
             ..TopicSpec::one_partition(name)
         };
         assert_eq!(
@@ -38,7 +46,7 @@ impl Topic {
         let now = UNIX_EPOCH.elapsed().expect("a clock after 1970");
         let now = Timestamp::from_millis(now.as_millis() as i64);
         let record = |line: &String| NewRecord::new(now, None, Some(line.clone().into()));
-        let mut connection = self.connect();
+        let mut router = self.router();
         for (index, partition) in self.partitions().iter().enumerate() {
             let share = lines.iter().skip(index).step_by(PARTITIONS);
             let batch = NewBatch {
@@ -50,16 +58,16 @@ impl Topic {
                 records: share.map(record).collect(),
             };
             let bytes = batch.write().expect("a valid batch").bytes().clone();
-            let response = connection.produce_bytes(11, None, partition, bytes);
+            let response = leader(&mut router, partition).produce_bytes(11, None, partition, bytes);
             assert_eq!(response.expect("Produce").error, ErrorCode::NONE);
         }
     }
 
     /// The high watermark or the last stable offset of each partition.
     pub(crate) fn end_offsets(&self, isolation: IsolationLevel) -> [i64; PARTITIONS] {
-        let mut connection = self.connect();
+        let mut router = self.router();
         self.partitions().map(|partition| {
-            let response = connection.latest_offset(&partition, isolation);
+            let response = leader(&mut router, &partition).latest_offset(&partition, isolation);
             let (error, offset) = response.expect("ListOffsets");
             assert_eq!(error, ErrorCode::NONE);
             offset
@@ -77,10 +85,10 @@ impl Topic {
 
     /// The headers of the non-empty data batches below `ends`, aborted ones included.
     pub(crate) fn batches_below(&self, ends: [i64; PARTITIONS]) -> Vec<Header> {
-        let mut connection = self.connect();
+        let mut router = self.router();
         let mut headers = Vec::new();
         for (partition, end) in self.partitions().iter().zip(ends) {
-            let read = read_live(&mut connection, partition, None, |batch| {
+            let read = read_live(leader(&mut router, partition), partition, None, |batch| {
                 let header = *batch.header();
                 if !header.is_control && header.record_count > 0 && header.base_offset.get() < end {
                     headers.push(header);
@@ -102,7 +110,12 @@ impl Topic {
         std::array::from_fn(|index| TopicPartition::new(self.name, index as i32))
     }
 
-    fn connect(&self) -> Connection {
-        Connection::open(self.broker, Duration::from_secs(60)).expect("the broker is running")
+    fn router(&self) -> Router {
+        let timeout = Duration::from_secs(60);
+        Router::new(self.broker.clone(), timeout, Instant::now() + timeout)
     }
+}
+
+fn leader<'a>(router: &'a mut Router, partition: &TopicPartition) -> &'a mut Connection {
+    router.leader(partition).expect("the leader is running")
 }

@@ -1,6 +1,7 @@
 //! The eight clients and the conformance suite on a cluster.
 
 use std::fs::File;
+use std::net::SocketAddr;
 use std::process::Command;
 use std::sync::mpsc;
 use std::thread;
@@ -15,7 +16,7 @@ use tempfile::TempDir;
 
 use crate::cluster::support::{SLOW_ELECTIONS, followers};
 
-const SETTINGS: [&str; 2] = [
+pub(crate) const SETTINGS: [&str; 2] = [
     "group.initial.rebalance.delay.ms=0",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
 ];
@@ -93,23 +94,20 @@ fn the_conformance_suite_passes() {
         let follower = cluster
             .addresses(followers(&cluster, cluster.leader())[0])
             .client;
-        let output = Command::new(program())
-            .args([
-                "conform",
-                "--level",
-                "full",
-                "--parallel",
-                "4",
-                "--transaction-version",
-                version,
-            ])
-            .args(["--bootstrap", &follower.to_string()])
-            .output()
-            .unwrap();
-        println!(
-            "{}",
-            String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
-        );
-        assert!(output.status.success());
+        assert_conforms(follower, &["--transaction-version", version]);
     }
+}
+
+pub(crate) fn assert_conforms(bootstrap: SocketAddr, arguments: &[&str]) {
+    let output = Command::new(program())
+        .args(["conform", "--level", "full", "--parallel", "4"])
+        .args(["--bootstrap", &bootstrap.to_string()])
+        .args(arguments)
+        .output()
+        .unwrap();
+    println!(
+        "{}",
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat())
+    );
+    assert!(output.status.success());
 }

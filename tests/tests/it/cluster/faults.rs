@@ -12,17 +12,17 @@ use fencepost_tests::crashes::Load;
 use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
 
-use crate::cluster::support::{followers, transfer_leader};
+use crate::cluster::support::transfer_leader;
 use Fault::*;
 
 /// Per producer and wait. At most one can have been acknowledged before the fault.
-const TRANSACTIONS: usize = 8;
+pub(crate) const TRANSACTIONS: usize = 8;
 /// Longer than an election.
-const OUTAGE: Duration = Duration::from_secs(3);
+pub(crate) const OUTAGE: Duration = Duration::from_secs(3);
 
 /// Except for [`KillAll`] and [`IsolateAll`], a fault affects the largest minority.
 #[derive(Clone, Copy, Debug)]
-enum Fault {
+pub(crate) enum Fault {
     KillLeader,
     IsolateLeader,
     PauseLeader,
@@ -38,7 +38,7 @@ enum Fault {
     WipeLeader,
 }
 
-const FAULTS: [Fault; 10] = [
+pub(crate) const FAULTS: [Fault; 10] = [
     KillLeader,
     IsolateLeader,
     PauseLeader,
@@ -52,8 +52,25 @@ const FAULTS: [Fault; 10] = [
 ];
 
 impl Fault {
-    fn victims(self, cluster: &Cluster, leader: i32) -> Vec<i32> {
-        let nodes = [vec![leader], followers(cluster, leader)].concat();
+    /// Injects the fault into these shards at once, repairs it, and waits until the cluster and the load have recovered.
+    pub(crate) fn run(self, cluster: &mut Cluster, load: &mut Load, shards: &[usize]) {
+        let leaders: Vec<_> = shards.iter().map(|it| cluster.leader_of(*it)).collect();
+        load.record_fault(&format!("{self:?}"));
+        let mut all = Vec::new();
+        for (shard, leader) in shards.iter().zip(leaders) {
+            let victims = self.victims(cluster.nodes_of(*shard), leader);
+            println!("{self:?} {victims:?}");
+            self.inject(cluster, &victims, leader);
+            all.extend(victims);
+        }
+        self.last(load);
+        self.repair(cluster, &all);
+        cluster.await_replicas();
+        load.await_transactions(TRANSACTIONS);
+    }
+
+    fn victims(self, mut nodes: Vec<i32>, leader: i32) -> Vec<i32> {
+        nodes.sort_by_key(|it| *it != leader);
         let minority = nodes.len() / 2;
         match self {
             KillLeader | IsolateLeader | PauseLeader | DeafenLeader | MuteLeader | WipeLeader => {
@@ -118,13 +135,17 @@ impl Fault {
 
 fn start(nodes: i32, settings: &[&str]) -> Option<(Cluster, Load)> {
     let cluster = Cluster::start(nodes, settings);
-    let load = Load::start(&cluster.bootstrap())
-        .map_err(|it| skip("the cluster under load", &it.0))
-        .ok()?;
-    Some((cluster, load))
+    start_load(&cluster).map(|load| (cluster, load))
 }
 
-fn assert_exactly_once(cluster: &Cluster, load: Load, rounds: usize) {
+/// `None` if the test is skipped.
+pub(crate) fn start_load(cluster: &Cluster) -> Option<Load> {
+    Load::start(&cluster.bootstrap())
+        .map_err(|it| skip("the cluster under load", &it.0))
+        .ok()
+}
+
+pub(crate) fn assert_exactly_once(cluster: &Cluster, load: Load, rounds: usize) {
     let failures = load.failures();
     let report = load.finish(|| cluster.leader_address()).unwrap();
     println!(
@@ -146,15 +167,7 @@ fn survives(nodes: i32, rounds: usize, settings: &[&str]) {
         return;
     };
     for fault in FAULTS.into_iter().cycle().take(rounds) {
-        let leader = cluster.leader();
-        let victims = fault.victims(&cluster, leader);
-        println!("{fault:?} {victims:?}");
-        load.record_fault(&format!("{fault:?}"));
-        fault.inject(&mut cluster, &victims, leader);
-        fault.last(&load);
-        fault.repair(&mut cluster, &victims);
-        cluster.await_replicas();
-        load.await_transactions(TRANSACTIONS);
+        fault.run(&mut cluster, &mut load, &[0]);
     }
     assert_exactly_once(&cluster, load, rounds);
 }
@@ -195,16 +208,15 @@ fn no_transaction_fails_in_a_rolling_restart_or_when_the_leader_loses_its_disk()
     assert_exactly_once(&cluster, load, 4);
 }
 
-/// `.ci/nightly upgrade` builds the earlier release, and names its binary in `FENCEPOST_PREVIOUS`.
-#[test]
-#[ignore = "nightly"]
-fn no_transaction_fails_in_a_rolling_upgrade() {
+/// Upgrades nodes 1 to 3 under load, and adds node 4 with the earlier release, which ends as the leader. Node 5 is unused.
+///
+/// `.ci/nightly upgrade` builds that release, and names its binary in `FENCEPOST_PREVIOUS`. The cluster's program is a link to it.
+pub(crate) fn upgrade_all_but_one(links: &Path) -> (Cluster, Load) {
     let previous = std::env::var_os("FENCEPOST_PREVIOUS").expect("FENCEPOST_PREVIOUS is set");
-    let links = tempfile::tempdir().unwrap();
-    let link = links.path().join("fencepost");
+    let link = links.join("fencepost");
     symlink(previous, &link).unwrap();
-    // Node 4 keeps the earlier release. Without retention it may need a snapshot from the new one.
-    let mut cluster = Cluster::new(4, &["cluster.journal.retention.bytes=0"]);
+    // Without retention, node 4 may need a snapshot from the new release.
+    let mut cluster = Cluster::new(5, &["cluster.journal.retention.bytes=0"]);
     cluster.program.clone_from(&link);
     cluster.found(&[1, 2, 3]);
     cluster.await_replicas();
@@ -227,12 +239,11 @@ fn no_transaction_fails_in_a_rolling_upgrade() {
     }
     transfer_leader(&cluster, 4);
     load.await_transactions(TRANSACTIONS);
-    assert_eq!(load.failures(), 0);
-    assert_exactly_once(&cluster, load, 4);
+    (cluster, load)
 }
 
 /// Points a symbolic link to `target` during `action`.
-fn with_link(link: &Path, target: &Path, action: impl FnOnce()) {
+pub(crate) fn with_link(link: &Path, target: &Path, action: impl FnOnce()) {
     let point_to = |target: &Path| {
         fs::remove_file(link)
             .and_then(|()| symlink(target, link))

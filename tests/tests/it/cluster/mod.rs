@@ -1,11 +1,11 @@
 //! Clusters of real processes, tested from outside. `.ci/nightly cluster` runs the ignored tests.
 
-mod clients;
+pub(crate) mod clients;
 mod degraded;
 mod divergence;
-mod faults;
+pub(crate) mod faults;
 mod kafka_settings;
 mod operations;
-mod recovery;
-mod security;
-mod support;
+pub(crate) mod recovery;
+pub(crate) mod security;
+pub(crate) mod support;

@@ -13,7 +13,7 @@ use crate::cluster::support::{
     SLOW_ELECTIONS, TOPIC, begin, commit, committed, followers, transfer_leader,
 };
 
-fn recover(directory: &Path, voters: &str) -> Output {
+pub(crate) fn recover(directory: &Path, voters: &str) -> Output {
     let mut command = Command::new(program());
     command
         .args([

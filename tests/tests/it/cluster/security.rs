@@ -22,9 +22,9 @@ use crate::cluster::support::{
 };
 
 const BROKER_RESOURCE: i8 = 4;
-const PASSWORD: &str = "secret";
+pub(crate) const PASSWORD: &str = "secret";
 
-fn store(name: &str) -> String {
+pub(crate) fn store(name: &str) -> String {
     root()
         .join("impl/tls/tests/stores")
         .join(name)
@@ -32,20 +32,20 @@ fn store(name: &str) -> String {
         .to_string()
 }
 
-fn properties(user: &str) -> String {
+pub(crate) fn properties(user: &str) -> String {
     format!(
         "security.protocol=SASL_SSL\nssl.ca.location={}\nsasl.mechanism=SCRAM-SHA-256\nsasl.username={user}\nsasl.password={PASSWORD}\n",
         store("ca.pem")
     )
 }
 
-fn connect(cluster: &Cluster, node: i32, user: &str) -> Attempt<Connection> {
+pub(crate) fn connect(cluster: &Cluster, node: i32, user: &str) -> Attempt<Connection> {
     let config = ClientConfig::parse(properties(user).as_bytes())?;
     let endpoint = Endpoint::new("127.0.0.1", cluster.addresses(node).client.port(), &config);
     Ok(Connection::connect(&endpoint, TIMEOUT)?)
 }
 
-fn set_bobs_password(admin: &mut Connection, password: &str) -> Attempt {
+pub(crate) fn set_bobs_password(admin: &mut Connection, password: &str) -> Attempt {
     let mut salted = vec![0; 32];
     pbkdf2::derive(
         pbkdf2::PBKDF2_HMAC_SHA256,
@@ -66,12 +66,16 @@ fn set_bobs_password(admin: &mut Connection, password: &str) -> Attempt {
 
 fn create_bob(admin: &mut Connection) -> Attempt {
     set_bobs_password(admin, PASSWORD)?;
+    allow_bob(admin, TOPIC_RESOURCE, "allowed")
+}
+
+pub(crate) fn allow_bob(admin: &mut Connection, kind: i8, name: &'static str) -> Attempt {
     const LITERAL: i8 = 3;
     const ALL: i8 = 2;
     const ALLOW: i8 = 3;
     let acl = AclCreation::default()
-        .with_resource_type(TOPIC_RESOURCE)
-        .with_resource_name("allowed".into())
+        .with_resource_type(kind)
+        .with_resource_name(name.into())
         .with_resource_pattern_type(LITERAL)
         .with_principal("User:bob".into())
         .with_host("*".into())
@@ -100,7 +104,7 @@ fn set_config(
 }
 
 /// A follower authenticates and serves Metadata from its own replica, and forwards the rest with the client's principal.
-fn assert_bobs_view(cluster: &Cluster, node: i32) {
+pub(crate) fn assert_bobs_view(cluster: &Cluster, node: i32) {
     eventually(|| {
         let mut bob = connect(cluster, node, "bob")?;
         expect(bob.list_topics()?, vec!["allowed".to_owned()])?;
@@ -120,7 +124,7 @@ fn assert_bobs_view(cluster: &Cluster, node: i32) {
 }
 
 /// SCRAM over TLS, with `admin` as the super user.
-fn client_settings() -> Vec<String> {
+pub(crate) fn client_settings() -> Vec<String> {
     vec![
         "listener.security.protocol.map=PLAINTEXT:SASL_SSL".to_owned(),
         format!("ssl.keystore.location={}", store("server-keystore.pem")),
@@ -145,9 +149,9 @@ fn peer_settings() -> Vec<String> {
     ]
 }
 
-#[test]
-fn credentials_acls_and_configs_replicate_over_mutual_tls() {
-    let mut cluster = Cluster::new(3, &[]);
+/// A cluster that is yet to be founded, and its `--command-config`.
+pub(crate) fn with_mutual_tls(nodes: i32) -> (Cluster, NamedTempFile) {
+    let mut cluster = Cluster::new(nodes, &[]);
     cluster.settings = client_settings();
     cluster
         .settings
@@ -156,11 +160,11 @@ fn credentials_acls_and_configs_replicate_over_mutual_tls() {
     let file = NamedTempFile::new().unwrap();
     fs::write(&file, properties("admin")).unwrap();
     cluster.command_config = Some(file.path().to_owned());
-    cluster.found(&[1, 2, 3]);
-    cluster.await_replicas();
+    (cluster, file)
+}
 
-    let leader = cluster.leader();
-    let mut admin = eventually(|| connect(&cluster, followers(&cluster, leader)[0], "admin"));
+/// Creates what [`assert_bobs_view`] expects.
+pub(crate) fn create_bobs_view(admin: &mut Connection) {
     for topic in ["allowed", "denied"] {
         assert_eq!(
             admin
@@ -170,21 +174,26 @@ fn credentials_acls_and_configs_replicate_over_mutual_tls() {
             0
         );
     }
-    create_bob(&mut admin).unwrap();
+    create_bob(admin).unwrap();
     set_config(
-        &mut admin,
+        admin,
         (TOPIC_RESOURCE, "allowed"),
         "retention.ms",
         "7654321",
     )
     .unwrap();
-    set_config(
-        &mut admin,
-        (BROKER_RESOURCE, ""),
-        "message.max.bytes",
-        "123456",
-    )
-    .unwrap();
+    set_config(admin, (BROKER_RESOURCE, ""), "message.max.bytes", "123456").unwrap();
+}
+
+#[test]
+fn credentials_acls_and_configs_replicate_over_mutual_tls() {
+    let (mut cluster, file) = with_mutual_tls(3);
+    cluster.found(&[1, 2, 3]);
+    cluster.await_replicas();
+
+    let leader = cluster.leader();
+    let mut admin = eventually(|| connect(&cluster, followers(&cluster, leader)[0], "admin"));
+    create_bobs_view(&mut admin);
     (1..=3).for_each(|it| assert_bobs_view(&cluster, it));
 
     // A clean shutdown writes a checkpoint, so the state then comes from segments instead of the log.

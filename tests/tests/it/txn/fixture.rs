@@ -74,7 +74,7 @@ impl Fixture {
         self.connect().call_raw(frame, &body).expect("a response");
     }
 
-    fn broker(self, id: i32) -> Option<Connection> {
+    pub(crate) fn broker(self, id: i32) -> Option<Connection> {
         let brokers = self.connect().brokers().ok()?;
         let port = brokers.iter().find(|it| it.id == id)?.port;
         Connection::open(SocketAddr::new(self.0.ip(), port), TIMEOUT).ok()
@@ -90,7 +90,7 @@ impl Fixture {
         )
     }
 
-    fn coordinator(self, id: &str) -> Option<Connection> {
+    pub(crate) fn coordinator(self, id: &str) -> Option<Connection> {
         let found = self
             .connect()
             .find_coordinator(CoordinatorKey::Transaction(id));
@@ -99,13 +99,24 @@ impl Fixture {
 
     /// Creates a topic on broker 1 whose records carry the current time. Returns its last partition.
     pub(crate) fn topic(self, name: &str, partitions: u16) -> TopicPartition {
+        self.topic_on(name, &vec![1; partitions.into()]);
+        TopicPartition::new(name, i32::from(partitions) - 1)
+    }
+
+    /// The same with a partition on each of these brokers. Returns all partitions.
+    pub(crate) fn topic_on(self, name: &str, brokers: &[i32]) -> Vec<TopicPartition> {
         let topic = TopicSpec {
             name: name.to_owned(),
-            replicas: vec![1; partitions.into()],
+            replicas: brokers.to_vec(),
             configs: vec![("message.timestamp.type".into(), "LogAppendTime".into())],
         };
-        eventually(|| ok(self.connect().create_topic(&topic).ok()?));
-        TopicPartition::new(name, i32::from(partitions) - 1)
+        // An attempt whose response was lost in an election may have created it.
+        let exists = |error: &ErrorCode| matches!(&*error.name(), "NONE" | "TOPIC_ALREADY_EXISTS");
+        eventually(|| self.connect().create_topic(&topic).ok().filter(exists));
+        (0..)
+            .take(brokers.len())
+            .map(|it| TopicPartition::new(name, it))
+            .collect()
     }
 
     pub(crate) fn init(self, id: &str) -> Producer {
@@ -130,14 +141,21 @@ impl Fixture {
 
     /// Opens a healthy transaction with one record.
     pub(crate) fn begin(self, id: &str, at: &TopicPartition) -> Producer {
-        let (producer, partitions) = (self.init(id), std::slice::from_ref(at));
+        self.begin_on(id, std::slice::from_ref(at))
+    }
+
+    /// The same with a record in each partition.
+    pub(crate) fn begin_on(self, id: &str, partitions: &[TopicPartition]) -> Producer {
+        let producer = self.init(id);
         eventually(|| {
             let added = self
                 .coordinator(id)?
                 .add_partitions_to_txn(3, id, producer, partitions);
             ok(added.ok()?[0].1)
         });
-        self.write(id, producer, at);
+        partitions
+            .iter()
+            .for_each(|at| self.write(id, producer, at));
         producer
     }
 
@@ -154,12 +172,19 @@ impl Fixture {
 
     /// Whether each marker of the partition is a commit, once no transaction is open there.
     pub(crate) fn markers(self, at: &TopicPartition) -> Vec<bool> {
+        let (mut markers, mut next) = (Vec::new(), 0);
         eventually(|| {
             let mut leader = self.broker(self.leader_id(at)?)?;
-            let log = leader.fetch(at, 0, IsolationLevel::ReadCommitted).ok()?;
-            let markers = log.batches.iter().filter_map(|it| it.control);
-            let markers: Vec<bool> = markers.map(|it| it.committed).collect();
-            (log.last_stable_offset == log.high_watermark && !markers.is_empty()).then_some(markers)
-        })
+            // After a restart, one response may not reach the end of the log.
+            let log = leader.fetch(at, next, IsolationLevel::ReadCommitted).ok()?;
+            markers.extend(
+                log.batches
+                    .iter()
+                    .filter_map(|it| Some(it.control?.committed)),
+            );
+            next = log.batches.last().map_or(next, |it| it.last_offset + 1);
+            (next == log.high_watermark && !markers.is_empty()).then_some(())
+        });
+        markers
     }
 }

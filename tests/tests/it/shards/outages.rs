@@ -1,0 +1,158 @@
+//! What the other shard and the tools do while a shard is down.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use fencepost_broker::testing::{Producer, TransactionVersion};
+use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition};
+use fencepost_tests::cluster::eventually;
+
+use super::support::{SIX_BROKERS, assert_fails, client, commit_twice, ids, start};
+use crate::cluster::support::{SLOW_ELECTIONS, expect};
+
+/// Node `down + 1` is the only voter of the shard that goes down.
+fn outage(down: usize) {
+    let up = 1 - down;
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, up as i32 + 1);
+    let [orders, stock] = ["orders", "stock"].map(|it| client.topic_on(it, &[1, 2]));
+    let ids = ids("shop");
+    let producers = ids.each_ref().map(|id| client.begin_on(id, &orders));
+    client.expect(0, "hanging --abort --min-age 0");
+    let listed = client.expect(0, "list").to_string();
+    assert!(ids.iter().all(|id| listed.contains(id)), "{listed}");
+
+    cluster.process(down as i32 + 1).kill().unwrap();
+    let assert_inconclusive = || {
+        let (exit, report) = client.txn("hanging --abort --min-age 0 --timeout 1s");
+        assert!(
+            exit >= 2 && report["hanging"][0].is_null(),
+            "{exit}: {report}"
+        );
+        assert_eq!(report["inconclusive"][0]["producer_id"], producers[down].id);
+        assert!(client.txn("list --timeout 0").1["incomplete"].is_string());
+        let (exit, report) = client.txn("audit orders --timeout 0");
+        assert!(exit != 0 && report["findings"][0].is_null(), "{report}");
+        assert_eq!(report["not_read"][0], format!("orders-{down}"));
+        for command in ["describe", "abort"] {
+            let (exit, report) = client.txn(&format!("{command} {} --timeout 0", ids[down]));
+            assert!(
+                exit >= 2 && !report.to_string().contains("NOT_FOUND"),
+                "{report}"
+            );
+        }
+    };
+    // Metadata names the lost leader at first.
+    assert_inconclusive();
+    client.commit(&ids[up], producers[up]);
+    eventually(|| expect(client.leader_id(&orders[down]), Some(-1)));
+    assert_inconclusive();
+    assert_fails(&cluster, &["status"], 1, "shards");
+    let pending = client.expect(0, &format!("describe {}", ids[up]));
+    assert!(pending.to_string().contains("PrepareCommit"), "{pending}");
+
+    // The remaining shard also starts alone.
+    cluster.process(up as i32 + 1).kill().unwrap();
+    cluster.process(up as i32 + 1).restart().unwrap();
+    let local = &super::support::ids("local")[up];
+    client.commit(local, client.begin(local, &stock[up]));
+    assert_eq!(client.markers(&stock[up]), [true]);
+
+    cluster.process(down as i32 + 1).restart().unwrap();
+    let report = client.expect(0, &format!("abort {} --timeout 90s", ids[down]));
+    assert_eq!(report["outcome"], "aborted");
+    for partition in &orders {
+        let markers = client.markers(partition);
+        assert!(
+            markers.contains(&true) && markers.contains(&false),
+            "{markers:?}"
+        );
+    }
+    client.expect(0, "hanging");
+    client.expect(0, "audit orders");
+}
+
+#[test]
+fn without_shard_1_the_controller_commits_and_txn_is_inconclusive() {
+    outage(1);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn without_the_controller_shard_1_commits_and_txn_is_inconclusive() {
+    outage(0);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_shard_that_was_down_learns_that_a_topic_was_recreated_elsewhere() {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 1);
+    let partitions = ["orders", "stock"]
+        .map(|it| client.topic_on(it, &[2, 1]))
+        .concat();
+    let ids = ids("shop");
+    let producers = ids.each_ref().map(|id| client.begin_on(id, &partitions));
+    cluster.process(2).kill().unwrap();
+    client.commit(&ids[0], producers[0]);
+    assert_eq!(
+        client.connect().delete_topic("orders").unwrap(),
+        ErrorCode::NONE
+    );
+    client.topic_on("orders", &[1, 2]);
+    cluster.process(2).restart().unwrap();
+    client.commit(&ids[1], producers[1]);
+    // InitProducerId succeeds only once the previous transaction is complete.
+    ids.iter().for_each(|id| _ = client.init(id));
+    commit_twice(client, &partitions);
+    assert!(!client.markers(&partitions[2]).contains(&false));
+    client.expect(0, "hanging");
+}
+
+/// The duration of the slowest transaction until `is_done`.
+fn slowest_transaction(
+    mut producer: Producer,
+    at: &TopicPartition,
+    is_done: impl Fn() -> bool,
+) -> Duration {
+    let mut slowest = Duration::ZERO;
+    while !is_done() {
+        let began = Instant::now();
+        producer.begin().unwrap();
+        producer.send(&at.topic, at.partition, "value").unwrap();
+        producer.commit().unwrap();
+        slowest = slowest.max(began.elapsed());
+    }
+    slowest
+}
+
+#[test]
+#[ignore = "nightly: it measures latency"]
+fn a_fail_over_does_not_stall_the_transactions_of_another_shard() {
+    let mut cluster = start(&SIX_BROKERS, &[SLOW_ELECTIONS]);
+    let orders = client(&cluster, 1).topic_on("orders", &[1, 4]);
+    let stock = client(&cluster, 1).topic_on("stock", &[1, 4]);
+    for (up, down) in [(0, 1), (1, 0)] {
+        let (client, victim) = (
+            client(&cluster, cluster.leader_of(up)),
+            cluster.leader_of(down),
+        );
+        let producer =
+            Producer::connect(client.0, TransactionVersion::V2, &ids("local")[up]).unwrap();
+        let spanning = &ids("spanning")[up];
+        let open = client.begin_on(spanning, &stock);
+        let slowest = thread::scope(|scope| {
+            let fail_over = scope.spawn(|| {
+                cluster.process(victim).kill().unwrap();
+                client.commit(spanning, open);
+                client.markers(&stock[down]);
+            });
+            slowest_transaction(producer, &orders[up], || fail_over.is_finished())
+        });
+        println!("the slowest transaction on shard {up} took {slowest:?}");
+        // The election timeout is 1.5 s.
+        assert!(!slowest.is_zero() && slowest < Duration::from_secs(1));
+        cluster.process(victim).restart().unwrap();
+        cluster.await_replicas();
+    }
+}

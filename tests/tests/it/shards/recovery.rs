@@ -1,0 +1,142 @@
+//! `cluster recover` of one shard from a backup that is older than what the other shard knows.
+
+use std::fs;
+use std::process::Command;
+
+use fencepost_conformance::suite::wire::{ErrorCode, TransactionResult};
+use fencepost_tests::cluster::{Cluster, eventually};
+use tempfile::TempDir;
+
+use super::support::{client, commit_twice, ids, start};
+use crate::cluster::recovery::recover;
+use crate::cluster::support::{expect, metric};
+
+fn back_up(cluster: &mut Cluster, node: i32) -> TempDir {
+    let (backup, process) = (TempDir::new().unwrap(), cluster.process(node));
+    process.stop().unwrap();
+    let mut copy = Command::new("cp");
+    copy.arg("-R")
+        .arg(process.data().join("."))
+        .arg(backup.path());
+    assert!(copy.status().unwrap().success());
+    process.restart().unwrap();
+    backup
+}
+
+fn restore(cluster: &mut Cluster, node: i32, backup: TempDir) {
+    let member = cluster.member(node);
+    let process = cluster.process(node);
+    process.kill().unwrap();
+    fs::remove_dir_all(process.data()).unwrap();
+    fs::rename(&backup, process.data()).unwrap();
+    let output = recover(process.data(), &member);
+    assert!(output.status.success(), "{output:?}");
+    process.restart().unwrap();
+}
+
+/// Each shard coordinates a transaction that the backup has open but that has committed since, one that is still open, and one
+/// that began after the backup.
+fn leaves_no_hanging_transaction(node: i32) {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 3 - node);
+    let orders = client.topic_on("orders", &[1, 2]);
+    let begin = |stem| ids(stem).map(|id| (client.begin_on(&id, &orders), id));
+    let (ended, open) = (begin("ended"), begin("open"));
+    let backup = back_up(&mut cluster, node);
+    for (producer, id) in &ended {
+        client.commit(id, *producer);
+        client.init(id);
+    }
+    // The lost history also has later terms, which are coordinator epochs in the other shard's markers.
+    for _ in 0..3 {
+        cluster.process(node).kill().unwrap();
+        cluster.process(node).restart().unwrap();
+        cluster.await_replicas();
+    }
+    let later = begin("later");
+    restore(&mut cluster, node, backup);
+
+    for partition in &orders {
+        assert!(client.markers(partition).contains(&false));
+    }
+    for (producer, id) in open.iter().chain(&later) {
+        eventually(|| {
+            let mut coordinator = client.coordinator(id).ok_or("no coordinator")?;
+            let error = coordinator
+                .end_txn(3, id, *producer, TransactionResult::Commit)?
+                .error;
+            assert_ne!(error, ErrorCode::NONE, "{id} has committed");
+            expect(
+                error.to_string().contains("INVALID_PRODUCER_ID_MAPPING"),
+                true,
+            )
+        });
+    }
+    for id in ids("new") {
+        let new = client.init(&id);
+        assert!(
+            later.iter().all(|(old, _)| old.id != new.id),
+            "{new} is reissued"
+        );
+    }
+    commit_twice(client, &orders);
+    commit_twice(client, &client.topic_on("stock", &[1, 2]));
+    client.expect(0, "hanging");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn recovering_shard_0_leaves_no_hanging_transaction() {
+    leaves_no_hanging_transaction(1);
+}
+
+#[test]
+fn recovering_shard_1_leaves_no_hanging_transaction() {
+    leaves_no_hanging_transaction(2);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn shards_agree_on_the_topics_after_a_recovery_at_a_new_address() {
+    for node in [2, 1] {
+        let mut cluster = start(&[&[1], &[2]], &[]);
+        let clients = [1, 2].map(|it| client(&cluster, it));
+        let orders = clients[0].topic_on("orders", &[1, 2]);
+        let backup = back_up(&mut cluster, node);
+        let stock = clients[0].topic_on("stock", &[1, 2]);
+        commit_twice(clients[0], &stock);
+        for id in ids("open") {
+            clients[0].begin_on(&id, &[&orders[..], &stock].concat());
+        }
+        cluster.move_peer_address(node);
+        restore(&mut cluster, node, backup);
+        for partition in &orders {
+            assert!(!clients[0].markers(partition).contains(&true));
+        }
+        commit_twice(clients[1], &clients[1].topic_on("returns", &[1, 2]));
+        eventually(|| {
+            expect(
+                clients[0].connect().list_topics()?,
+                clients[1].connect().list_topics()?,
+            )
+        });
+        clients[1].expect(0, "hanging");
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn an_empty_shard_replaces_a_lost_one_once_it_is_recovered() {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 1);
+    let orders = client.topic_on("orders", &[1, 2]);
+    let open = ids("open").map(|id| client.begin_on(&id, &orders));
+    cluster.found(&[2]);
+    eventually(|| expect(metric(&cluster, 2, "leader")?, 2.0));
+    let empty = back_up(&mut cluster, 2);
+    restore(&mut cluster, 2, empty);
+    assert!(!client.markers(&orders[0]).contains(&true));
+    assert!(client.init(&ids("new")[1]).id > open[1].id);
+    commit_twice(client, &orders);
+    client.expect(0, "hanging");
+}
