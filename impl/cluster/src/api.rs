@@ -234,6 +234,8 @@ pub enum Command {
         address: String,
         /// How long to wait for it to catch up.
         timeout: Duration,
+        /// Whether the log has records about shards, at which a node of an earlier release would stop.
+        needs_shards: bool,
     },
     /// Removes a voter or learner.
     Remove {

@@ -60,9 +60,13 @@ impl Admin {
                 directory,
                 address,
                 timeout,
+                needs_shards,
             } => {
                 let _changing = lock()?;
                 let id = self.identify(node, directory, &address).await?;
+                if needs_shards && self.membership().get_node(&id).is_none() {
+                    self.check_supports_shards(id, &address).await?;
+                }
                 self.add(id, address, timeout).await
             }
             Command::Remove { node, directory } => {
@@ -168,6 +172,27 @@ impl Admin {
             return Ok(peer.id);
         };
         Err(CommandError::Invalid(format!("{address} {problem}")))
+    }
+
+    /// A node acknowledges entries before it applies them, so one of an earlier release could become a voter and then stop.
+    async fn check_supports_shards(
+        &self,
+        id: ReplicaId,
+        address: &str,
+    ) -> Result<(), CommandError> {
+        // It offers its version before it responds. The offer can be lost, so the error is retriable.
+        let peer = Peer {
+            id,
+            address: address.to_owned(),
+        };
+        self.rpc.ping(&peer, Lane::Control).await;
+        match self.rpc.supports_shards(id) {
+            true => Ok(()),
+            false => Err(CommandError::Pending(format!(
+                "node {} runs a release without shards, or does not respond",
+                id.node
+            ))),
+        }
     }
 
     async fn add(

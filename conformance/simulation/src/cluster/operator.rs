@@ -53,6 +53,7 @@ impl Operator {
                 directory: Some(id.directory),
                 address: address(id.node),
                 timeout: Duration::from_secs(1),
+                needs_shards: false,
             },
             (None, None) => Command::TransferLeadership(Some(self.preferred_leader?)),
         };

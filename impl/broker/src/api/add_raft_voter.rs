@@ -60,5 +60,6 @@ fn command(request: &AddRaftVoterRequest, topology: &Topology) -> Result<Command
         directory: Some(request.voter_directory_id).filter(|it| !it.is_nil()),
         address,
         timeout: Duration::from_millis(request.timeout_ms.clamp(0, MAX_TIMEOUT_MS) as u64),
+        needs_shards: !topology.others.is_empty(),
     })
 }
