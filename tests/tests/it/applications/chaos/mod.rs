@@ -106,14 +106,14 @@ fn faults_reach_a_correct_application_and_it_passes() {
     let options = "--fault TxnOffsetCommit,aborted-input --hold 1s --jobs 4 --junit report.xml";
     let (report, _) = fixture.run(options, &go, 0);
     assert_eq!(report["expected_records"], 40);
-    assert_eq!(runs(&report, "passed").len(), 12, "{report:#}");
+    assert_eq!(runs(&report, "passed").len(), 13, "{report:#}");
     assert_eq!(
         runs(&report, "untested")[0]["fault"],
         "held-response@TxnOffsetCommit"
     );
     let junit = fs::read_to_string(fixture.0.path().join("report.xml")).unwrap();
     assert!(
-        junit.contains(r#"tests="13" failures="0" errors="0" skipped="1""#),
+        junit.contains(r#"tests="14" failures="0" errors="0" skipped="1""#),
         "{junit}"
     );
     assert_eq!(
