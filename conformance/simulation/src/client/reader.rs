@@ -23,7 +23,7 @@ fn beginning() -> BTreeMap<Key, i64> {
 
 /// Consumes from the beginning until the workload ends.
 pub(crate) async fn follow(context: Context) {
-    read(&context, |_| context.goes_on()).await;
+    read(&context, beginning(), |_| context.goes_on()).await;
 }
 
 /// Polls the group's committed offsets, as a lag monitor does.
@@ -50,13 +50,23 @@ pub(crate) async fn watch(context: Context) {
 
 /// Reads from the beginning to the end.
 pub(super) async fn read_to_the_end(context: Context) {
-    read(&context, |is_at_the_end| !is_at_the_end).await;
+    // With shards, partitions are fetched in turn, so those at their end would delay the others.
+    let assignments = match context.topology().is_sharded() {
+        true => beginning().into_iter().map(|it| [it].into()).collect(),
+        false => vec![beginning()],
+    };
+    for positions in assignments {
+        read(&context, positions, |is_at_the_end| !is_at_the_end).await;
+    }
 }
 
 /// Consumes while `goes_on` returns `true`. Its argument is whether every partition has been read to its end.
-async fn read(context: &Context, goes_on: impl Fn(bool) -> bool) {
+async fn read(
+    context: &Context,
+    mut positions: BTreeMap<Key, i64>,
+    goes_on: impl Fn(bool) -> bool,
+) {
     let process = context.new_process();
-    let mut positions = beginning();
     let assigned = What::Assign {
         offsets: positions.clone(),
         is_committed: false,

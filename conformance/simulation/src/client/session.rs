@@ -17,6 +17,7 @@ use super::records::{FILLERS, compress, written};
 use super::routing::Connections;
 use super::{Context, Target};
 use crate::history::{Kind, Value, What};
+use crate::monitor::HEALTHY_REJECTED;
 use crate::network::Cut;
 
 /// The time after which the coordinator aborts an open transaction.
@@ -256,16 +257,14 @@ impl Session {
             &mut self.context.shared.borrow_mut().monitor,
             &self.transactional_id,
         );
-        let mut logged = monitor
+        let current = (producer.producer_id.get(), producer.producer_epoch.get());
+        if monitor
             .shards
             .iter()
-            .filter_map(|it| it.reference.transaction_log.get(id)?.latest().as_ref());
-        if logged.any(|it| {
-            (it.producer_id, it.producer_epoch)
-                == (producer.producer_id, Some(producer.producer_epoch))
-        }) {
+            .any(|it| it.reference.is_current(current))
+        {
             monitor.violate(
-                "healthy-producer-rejected",
+                HEALTHY_REJECTED,
                 format!("{id} gets {code:?}, although its coordinator still has {producer:?}"),
             );
         }

@@ -102,8 +102,8 @@ impl Nodes {
                 nodes.schedule(nodes.now(), node, Event::Start);
             }
         }
-        if let Some((how, operation)) = plan.founding_crash {
-            nodes.machine(1).crash_during(operation, how, RETRY);
+        if let Some((node, how, operation)) = plan.founding_crash {
+            nodes.machine(node).crash_during(operation, how, RETRY);
         }
         for shard in 0..plan.topology.shards {
             nodes.schedule(nodes.now(), plan.topology.member(shard, 0), Event::Operate);

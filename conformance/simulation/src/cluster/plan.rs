@@ -22,8 +22,8 @@ pub struct Plan {
     pub(super) late_shards: (usize, Duration),
     /// If set, node 1 serves alone for this long, then migrates its directory and the others join it.
     pub(super) migrates_after: Option<Duration>,
-    /// Interrupts `cluster init`, the first start or the first election of node 1 after this many disk operations.
-    pub(super) founding_crash: Option<(Ending, u64)>,
+    /// Interrupts `cluster init`, the first start or the first election of this node after this many disk operations.
+    pub(super) founding_crash: Option<(i32, Ending, u64)>,
     pub(crate) engine: fencepost_cluster::Config,
     /// The speed of each node's Raft timers, in percent.
     pub(crate) clock_rates: Vec<u32>,
@@ -292,7 +292,7 @@ impl Plan {
                 .then(|| Duration::from_millis(random.below(1500))),
             founding_crash: random
                 .chance(40)
-                .then(|| (ending(random), 1 + random.below(150))),
+                .then(|| (1, ending(random), 1 + random.below(150))),
             clock_rates: (0..nodes)
                 .map(|_| (100 - skew + random.below(2 * skew + 1)) as u32)
                 .collect(),

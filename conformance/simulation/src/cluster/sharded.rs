@@ -5,6 +5,7 @@ use std::time::Duration;
 use fencepost_storage::Random;
 
 use super::plan::{Fault, FaultKind, Plan, Trigger, fault};
+use crate::broker::Ending;
 use crate::plan::Transaction;
 use crate::swarm::{Guarantee, Role, pick};
 use crate::topology::Topology;
@@ -74,7 +75,53 @@ impl Plan {
         if random.chance(25) {
             plan.hurry_producers();
         }
+        // Independent faults rarely combine in these ways.
+        match seed % 8 {
+            2 => plan.restart_under_late_copies(random),
+            6 => plan.fence_on_a_slow_shard(random),
+            _ => {}
+        }
         plan
+    }
+
+    /// Lets packets outlive the term that they were sent to. The first crash may interrupt the first copy of the metadata.
+    fn restart_under_late_copies(&mut self, random: &mut Random) {
+        let time = self.workload.time;
+        self.engine.message_bytes = pick(random, &[500, 2000]);
+        self.founding_crash = Some((
+            self.topology.size(),
+            Ending::PowerLoss,
+            60 + random.below(60),
+        ));
+        self.faults = vec![Fault {
+            at: Duration::ZERO,
+            trigger: Trigger::Node(1),
+            kind: FaultKind::LossyShardLinks,
+            duration: time,
+        }];
+        self.faults.extend((0..8).map(|_| Fault {
+            trigger: pick(random, &[Trigger::Commit, Trigger::Proposal]),
+            kind: FaultKind::Crash(Ending::Killed, 0),
+            duration: Duration::from_millis(1),
+            ..fault(random, time, 1)
+        }));
+        self.hurry_producers();
+    }
+
+    /// Lets producers fence each other while one shard's state is well ahead of what it has committed.
+    fn fence_on_a_slow_shard(&mut self, random: &mut Random) {
+        let members = self
+            .topology
+            .members(random.below(self.topology.shards as u64) as usize);
+        self.faults.extend(members.map(|node| Fault {
+            at: Duration::ZERO,
+            trigger: Trigger::Node(node),
+            kind: FaultKind::SlowDisk(Duration::from_millis(pick(random, &[100, 400]))),
+            duration: self.workload.time,
+        }));
+        for producer in &mut self.workload.producers {
+            producer.transactional_id = "producer-0".to_owned();
+        }
     }
 
     /// Makes transactions follow each other at once, so that each meets the markers of the previous one.

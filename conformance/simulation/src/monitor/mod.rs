@@ -44,7 +44,9 @@ pub(crate) use journal::{Proposal, proposal};
 pub(crate) use request::INVALID_CLIENT;
 use request::{Body, Request};
 use transactions::Transactions;
-pub(crate) use view::{Conditions, EARLY, Failure, LATE, SLACK, Shard, WRONG_RESPONSE, ensure};
+pub(crate) use view::{
+    Conditions, EARLY, Failure, HEALTHY_REJECTED, LATE, SLACK, Shard, WRONG_RESPONSE, ensure,
+};
 use view::{Verdict, View};
 
 const BEHAVIOURS: [&str; 16] = [

@@ -8,7 +8,8 @@ use kafka_protocol::messages::{DescribeProducersResponse, ProduceResponse};
 
 use super::request::{Body, Request, Write};
 use super::view::{
-    EARLY, LATE, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure, same_parts,
+    EARLY, HEALTHY_REJECTED, LATE, UNREQUESTED, UNWRITTEN, Verdict, View, WRONG_RESPONSE, ensure,
+    same_parts,
 };
 use crate::reference::{Batch, Log, ProducerState, Topic, TopicRef};
 
@@ -188,6 +189,19 @@ pub(super) fn produced(
                 | ResponseError::InvalidRequiredAcks,
             ) => {
                 return Err((WRONG_RESPONSE, format!("{code} for a valid batch")));
+            }
+            Some(ResponseError::InvalidProducerEpoch) if view.is_sharded() => {
+                let is_current = |producer| {
+                    view.shards
+                        .iter()
+                        .any(|it| it.reference.is_current(producer))
+                };
+                ensure!(
+                    !write.batch.producer().is_some_and(is_current),
+                    HEALTHY_REJECTED,
+                    "{code} for {:?}, which its coordinator still has",
+                    write.batch.producer()
+                );
             }
             Some(_) => {}
         }

@@ -23,6 +23,7 @@ pub(super) const UNREQUESTED: &str = "unrequested-write";
 pub(super) const UNWRITTEN: &str = "unwritten-acknowledgement";
 /// No state that the journal had during a request gives its response.
 pub(crate) const WRONG_RESPONSE: &str = "wrong-response";
+pub(crate) const HEALTHY_REJECTED: &str = "healthy-producer-rejected";
 pub(crate) const EARLY: &str = "expired-early";
 pub(crate) const LATE: &str = "expired-late";
 

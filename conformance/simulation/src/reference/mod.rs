@@ -147,6 +147,14 @@ impl Reference {
         Some((topic, topic.logs.get(at.partition as usize)?))
     }
 
+    /// Whether a transactional ID has this producer ID and epoch.
+    pub(crate) fn is_current(&self, (id, epoch): Producer) -> bool {
+        let mut values = self.transaction_log.values().flat_map(Timeline::latest);
+        values.any(|it| {
+            it.producer_id.get() == id && it.producer_epoch.is_some_and(|it| it.get() == epoch)
+        })
+    }
+
     /// The matching topics that have existed at or after `since`.
     pub(crate) fn incarnations(
         &self,
