@@ -136,7 +136,9 @@ pub(crate) fn producers(s: &mut TestContext) -> Outcome {
     }
     let partition = s.topics.partition();
     let leader = s.router.leader(&partition)?;
-    let (_, producers) = leader.describe_producers(&partition)?;
+    let (_, mut producers) = leader.describe_producers(&partition)?;
+    // The model numbers producers in order of assignment, but each coordinator may have its own range of IDs.
+    producers.sort_by_key(|it| s.oracle.named(it.producer.id));
     let answer: Vec<String> = producers
         .iter()
         .map(|it| {

@@ -94,13 +94,16 @@ fn the_conformance_suite_passes() {
         let follower = cluster
             .addresses(followers(&cluster, cluster.leader())[0])
             .client;
-        assert_conforms(follower, &["--transaction-version", version]);
+        assert_conforms(
+            follower,
+            &["--level=full", "--transaction-version", version],
+        );
     }
 }
 
 pub(crate) fn assert_conforms(bootstrap: SocketAddr, arguments: &[&str]) {
     let output = Command::new(program())
-        .args(["conform", "--level", "full", "--parallel", "4"])
+        .args(["conform", "--parallel", "4"])
         .args(["--bootstrap", &bootstrap.to_string()])
         .args(arguments)
         .output()

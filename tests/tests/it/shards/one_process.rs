@@ -116,10 +116,12 @@ fn the_conformance_suite_passes() {
     let config = format!("--command-config={}", file.path().display());
     for version in ["2", "1"] {
         let process = serve_secured(&[SETTINGS[0], &format!("transaction.version={version}")]);
-        assert_conforms(
-            process.address(),
-            &["--transaction-version", version, &config],
-        );
+        for cases in ["--level=full", "--level=admin", "--walk=20000"] {
+            assert_conforms(
+                process.address(),
+                &[cases, "--transaction-version", version, &config],
+            );
+        }
     }
 }
 
