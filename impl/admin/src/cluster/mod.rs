@@ -207,9 +207,20 @@ impl Admin {
         })
     }
 
+    /// Describing a shard without a leader is slow, so this stops at the node's shard, and waits there for its leader.
     fn shard_of(&mut self, node: i32) -> Result<Option<u16>, Error> {
-        let shards = self.retry(Self::status)?.shards;
-        Ok(shards.iter().find(|it| it.has(node)).map(|it| it.shard))
+        self.retry(|admin| {
+            for shard in 0..MAX_SHARDS {
+                match admin.client.describe(shard)? {
+                    Some(status) if status.has(node) => {
+                        return require_leader(status).map(|_| Some(shard));
+                    }
+                    Some(_) => {}
+                    None => break,
+                }
+            }
+            Ok(None)
+        })
     }
 
     /// Waits for the shard's leader, and learns its other members' addresses.
@@ -235,11 +246,8 @@ impl Admin {
         attempt: impl Fn(&mut Self, ShardStatus) -> Result<T, Error>,
     ) -> Result<T, Error> {
         self.retry(|admin| {
-            let status = admin.describe(shard)?;
-            match status.leader {
-                Some(_) => attempt(admin, status),
-                None => Err(Error::Unreachable(format!("shard {shard} has no leader"))),
-            }
+            let status = require_leader(admin.describe(shard)?)?;
+            attempt(admin, status)
         })
     }
 
@@ -255,5 +263,15 @@ impl Admin {
     fn describe(&mut self, shard: u16) -> Result<ShardStatus, Error> {
         let status = self.client.describe(shard)?;
         status.ok_or_else(|| Error::Rejected(format!("the cluster has no shard {shard}")))
+    }
+}
+
+fn require_leader(status: ShardStatus) -> Result<ShardStatus, Error> {
+    match status.leader {
+        Some(_) => Ok(status),
+        None => Err(Error::Unreachable(format!(
+            "shard {} has no leader",
+            status.shard
+        ))),
     }
 }
