@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn a_seed_determines_a_sharded_run() {
-        for (seed, shards, nodes) in [(1, 3, 1), (2, 2, 3)] {
+        for (seed, shards, nodes) in [(0, 3, 1), (3, 2, 3)] {
             let [first, second] = [(); 2].map(|()| simulate(&Plan::sharded(seed, shards, nodes)));
             assert_eq!(first.violations, [], "seed {seed}");
             assert!(
