@@ -376,6 +376,10 @@ impl Nodes {
     }
 
     pub(super) fn turn(&mut self, node: i32, turn: Turn) {
+        // The server validates batches on threads that use no disk. Blocking them too is harmless only without shards, where clients
+        // avoid a node that has failed.
+        let is_validation = matches!(&turn, Turn::Job(_, job) if !job.takes_disk());
+        let uses_disk = turn.uses_disk() && !(is_validation && self.plan.topology.is_sharded());
         let (now, machine) = (self.now(), self.machine(node));
         let (stalls_until, fsync_time) = machine.stall;
         if machine.process.is_none() {
@@ -384,7 +388,7 @@ impl Nodes {
         if let Some(waiting) = machine
             .paused
             .as_mut()
-            .or(machine.blocked.as_mut().filter(|_| turn.uses_disk()))
+            .or(machine.blocked.as_mut().filter(|_| uses_disk))
         {
             waiting.push(turn);
         } else if now < stalls_until && matches!(turn, Turn::Engine(engine::Input::Flush)) {
