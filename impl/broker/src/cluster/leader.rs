@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_cluster::{DATA_LOSS_MARKER, Input, ShardSender};
+use fencepost_cluster::{DATA_LOSS_MARKER, Input, ShardSender, Status};
 use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{Group, Position};
 
-use super::shard_peer::Packet;
+use super::shard_peer::{Heartbeat, Packet};
 use super::shard_streams::Streams;
 use crate::commit::{CommitGate, Journal};
 use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Request, StartError, Unwatched};
+use crate::state::State;
 use crate::state::connections::{Action, Output};
 use crate::state::shard_message::ShardMessage;
-use crate::state::topology::LeaderId;
+use crate::state::topology::{Brokers, LeaderId, members};
 
 /// Turns the gate's rounds into inputs of the replication engine.
 #[derive(Debug)]
@@ -63,7 +64,7 @@ pub(super) struct Leader {
     pub(super) term: u64,
     pub(super) node: Node,
     /// Whether the term began with the marker of `cluster recover`.
-    pub(super) is_recovered: bool,
+    is_recovered: bool,
     gate: CommitGate<RaftJournal, (), Held>,
     streams: Streams,
     held_bytes: usize,
@@ -158,6 +159,25 @@ impl Leader {
     fn submit(&mut self, after: Position, held: Held) {
         let released = self.gate.submit((), after, held);
         assert!(released.is_none(), "a replicated gate holds every response");
+    }
+
+    /// Heartbeats pass no gate, so whatever other shards act on comes from the `committed` state.
+    pub(super) fn heartbeat(
+        &self,
+        committed: &State,
+        status: &Status,
+        brokers: Brokers,
+    ) -> Heartbeat {
+        Heartbeat {
+            term: self.term,
+            origin: self.node.state().metadata.registry().origin(),
+            is_serving: !committed.awaits_metadata(),
+            is_recovered: self.is_recovered,
+            fenced_below: committed.metadata.registry().fencing().fenced_below,
+            members: members(status),
+            live: brokers.live.into_iter().collect(),
+            former_leaders: brokers.former_leaders.into_iter().collect(),
+        }
     }
 
     /// Handles a packet from another shard's leader.

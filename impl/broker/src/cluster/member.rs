@@ -10,6 +10,7 @@ use tracing::{info, warn};
 
 use super::clients::{Client, Clients};
 use super::forwarded::ForwardedRequests;
+use super::interface::{Input, NodeTag, Output};
 use super::lag::Lag;
 use super::leader::{Leader, Recipient};
 use super::peer::{Announcement, Announcements, Envelope, PeerMessage};
@@ -18,49 +19,14 @@ use super::shard_directory::ShardDirectory;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
 use super::shard_routing;
 use super::watchdog::Watchdog;
-use crate::maintenance::Report;
 use crate::metadata_log::registry::Registry;
-use crate::node::{Clock, ConnectionId, Event, Job, JobDone, Node, NodeConfig, Reply, StartError};
-use crate::protocol::ResponseFrame;
-use crate::shards::registration::Candidate;
+use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Reply, StartError};
 use crate::state::connections;
-use crate::state::topology::{self, Brokers, LeaderId, Topology};
+use crate::state::topology::{Brokers, LeaderId, Topology};
 
 /// How long the leader may take to respond to a forwarded request.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 const LEADER_CHANGED: &str = "the leader changed while a request was in progress";
-
-/// Identifies the node that created a job: the leader of this term, or the follower.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct NodeTag(Option<u64>);
-
-/// An input of [`Member::step`].
-#[derive(Debug)]
-pub enum Input {
-    /// A connection's event, or [`Event::Wake`]. Every connection starts with [`Event::Opened`].
-    Client(Event),
-    /// The result of [`Output::Job`].
-    Done(NodeTag, JobDone),
-    /// An event of the replication engine.
-    Engine(engine::Event),
-    /// A report of the maintenance scheduler.
-    Maintained(Report),
-    /// Starts to hand over leadership. The node may exit once [`Member::has_stopped`].
-    ShutDown,
-}
-
-/// An output of [`Member::poll`].
-#[derive(Debug)]
-pub enum Output {
-    /// Ends the connection's oldest request, with this response if it has one.
-    Respond(ConnectionId, Option<ResponseFrame>),
-    /// Closes the connection for this reason.
-    Close(ConnectionId, String),
-    /// An input for the replication engine.
-    Engine(engine::Input),
-    /// Work for another thread.
-    Job(NodeTag, Job),
-}
 
 /// The purpose of a pending [`Command`].
 #[derive(Debug, PartialEq, Eq)]
@@ -434,15 +400,8 @@ impl Member {
     }
 
     fn receive_heartbeat(&mut self, from: ShardSender, number: u64, heartbeat: Heartbeat) {
-        let candidate = Candidate {
-            shard: from.shard,
-            lineage: from.lineage,
-            origin: heartbeat.origin,
-            replaces_lost_shard: heartbeat.is_recovered,
-            members: &heartbeat.members,
-        };
         if let Some(leader) = &mut self.leader
-            && let Err(reason) = leader.node.register_shard(candidate)
+            && let Err(reason) = leader.node.register_shard(heartbeat.candidate(&from))
         {
             self.shards.log_rejection(from.shard, &reason);
             return self.outputs.push(Output::Engine(
@@ -464,30 +423,16 @@ impl Member {
     }
 
     fn send_heartbeats(&mut self) {
-        let (registry, committed) = (
-            newest_registry(&self.leader, &self.follower),
-            self.follower.state(),
-        );
+        let registry = newest_registry(&self.leader, &self.follower);
         let has_shards = registry.is_sharded() || !self.config.topology.is_in_controller();
-        if let Some(leader) = self
-            .leader
-            .as_ref()
-            .filter(|_| has_shards && self.is_leading)
+        if has_shards
+            && self.is_leading
+            && let Some(leader) = &self.leader
         {
-            let brokers = self.own_brokers();
-            let heartbeat = Heartbeat {
-                term: leader.term,
-                origin: registry.origin(),
-                is_serving: !committed.awaits_metadata(),
-                is_recovered: leader.is_recovered,
-                fenced_below: committed.metadata.registry().fencing().fenced_below,
-                members: topology::members(&self.status),
-                live: brokers.live.into_iter().collect(),
-                former_leaders: brokers.former_leaders.into_iter().collect(),
-            };
-            let inputs = self
-                .shards
-                .broadcast(heartbeat, registry, self.clock.elapsed);
+            let heartbeat =
+                leader.heartbeat(self.follower.state(), &self.status, self.own_brokers());
+            let now = self.clock.elapsed;
+            let inputs = self.shards.broadcast(heartbeat, registry, now);
             self.outputs.extend(inputs.into_iter().map(Output::Engine));
         }
     }

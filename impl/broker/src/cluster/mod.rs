@@ -6,6 +6,7 @@
 
 mod clients;
 mod forwarded;
+mod interface;
 mod lag;
 mod leader;
 mod member;
@@ -17,7 +18,8 @@ mod shard_routing;
 mod shard_streams;
 mod watchdog;
 
-pub use member::{Input, Member, NodeTag, Output};
+pub use interface::{Input, NodeTag, Output};
+pub use member::Member;
 
 /// The default configuration of the replication engine.
 #[must_use]

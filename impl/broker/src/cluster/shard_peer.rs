@@ -1,12 +1,13 @@
 //! Messages between the members of different shards, which the replication engine carries.
 
-use fencepost_cluster::{Input, Lane, Wire, wire};
+use fencepost_cluster::{Input, Lane, ShardSender, Wire, wire};
 use uuid::Uuid;
 
 use super::peer::Envelope;
 use crate::metadata_log::shard_record::ShardMember;
 use crate::node::Reply;
 use crate::security::session::Endpoint;
+use crate::shards::registration::Candidate;
 use crate::state::shard_message::ShardMessage;
 use crate::state::topology::LeaderId;
 
@@ -39,6 +40,18 @@ pub(super) struct Heartbeat {
     /// The listeners of its running brokers, and of its stopped leaders.
     pub(super) live: Vec<(i32, Vec<Endpoint>)>,
     pub(super) former_leaders: Vec<(i32, Vec<Endpoint>)>,
+}
+
+impl Heartbeat {
+    pub(super) fn candidate(&self, from: &ShardSender) -> Candidate<'_> {
+        Candidate {
+            shard: from.shard,
+            lineage: from.lineage,
+            origin: self.origin,
+            replaces_lost_shard: self.is_recovered,
+            members: &self.members,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
