@@ -145,3 +145,78 @@ impl Wire for Marker {
 fn take_valid<R: Wire, T>(from: &mut Bytes, parse: fn(R) -> Option<T>) -> Result<T, FormatError> {
     parse(R::take(from)?).ok_or(FormatError::Field(std::any::type_name::<T>()))
 }
+
+#[cfg(test)]
+mod tests {
+    use fencepost_storage::Random;
+
+    use super::*;
+
+    fn samples() -> Vec<ShardMessage> {
+        let (topic, producer_id, producer_epoch) = (
+            Uuid::from_u128(1),
+            ProducerId::new(2),
+            ProducerEpoch::new(3),
+        );
+        let partition = PartitionId {
+            topic,
+            partition: 4,
+        };
+        let transaction = Transaction {
+            id: "id".into(),
+            producer: ProducerIdAndEpoch {
+                producer_id,
+                producer_epoch,
+            },
+            verify_only: true,
+        };
+        let marker = WriteTxnMarker {
+            request: RequestId(5),
+            producer_id,
+            producer_epoch,
+            result: TransactionResult::Commit,
+            coordinator_epoch: CoordinatorEpoch::new(6),
+            transaction_version: TransactionVersion::V2,
+        };
+        let image = TopicImage {
+            name: "t".into(),
+            partitions: 7,
+            config: vec![("k".into(), "v".into())],
+        };
+        vec![
+            ShardMessage::Verify(
+                8,
+                Verification {
+                    transaction,
+                    partitions: vec![partition],
+                },
+            ),
+            ShardMessage::VerifyResponse(8, vec![51]),
+            ShardMessage::WriteMarker(Marker(partition, marker)),
+            ShardMessage::WriteMarkerResponse(5, 47),
+            ShardMessage::UpdateMetadata(MetadataUpdate {
+                version: 9,
+                is_complete: true,
+                cluster: topic,
+                transaction_version: 1,
+                features_epoch: 10,
+                topics: vec![(topic, Some(image))],
+                records: vec![("key".into(), None)],
+            }),
+            ShardMessage::UpdateMetadataResponse(9, vec![(topic, vec![1, 0])]),
+        ]
+    }
+
+    #[test]
+    fn messages_round_trip_and_a_mutated_one_is_rejected_or_stable() {
+        let (valid, mut random) = (samples().encode(), Random::new(1));
+        assert_eq!(Wire::decode(valid.clone()), Ok(samples()));
+        for _ in 0..10_000 {
+            let mut bytes = valid.to_vec();
+            bytes[random.below(valid.len() as u64) as usize] = random.number() as u8;
+            if let Ok(messages) = Vec::<ShardMessage>::decode(bytes.into()) {
+                assert_eq!(Wire::decode(messages.encode()), Ok(messages));
+            }
+        }
+    }
+}
