@@ -18,6 +18,14 @@ groups:
           summary: "{{ $labels.instance }} reaches no leader."
           description: A majority of the voters must be running and connected.
 
+      - alert: FencepostShardUnreachable
+        expr: fencepost_cluster_shard_leader == -1 and on (job, instance) fencepost_cluster_leader != -1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reaches no leader of shard {{ $labels.shard }}."
+          description: Transactions that involve both shards cannot complete. Without shard 0, ACLs and topics may be out of date.
+
       - alert: FencepostFrequentElections
         expr: delta(fencepost_cluster_term[15m]) > 5
         labels: { severity: warning }

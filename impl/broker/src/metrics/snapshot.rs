@@ -61,7 +61,7 @@ impl Measured {
         let Replicas { topics, groups, .. } = &state.replicas;
         Self {
             topics: topics.iter().filter(|(name, _)| !is_internal(name)).count(),
-            partitions: topics.user_partitions(),
+            partitions: own_partitions(topics),
             lags: lags(topics),
             topology: state.config.topology.clone(),
             shard_requests: state.outbox.outstanding(),
@@ -91,6 +91,13 @@ impl Measured {
             oldest_ms: all.oldest_ms.max(age(it, self.now)),
         })
     }
+}
+
+fn own_partitions(topics: &Topics) -> usize {
+    let user = topics.iter().filter(|(name, _)| !is_internal(name));
+    user.flat_map(|(_, it)| topics.shards_of(it))
+        .filter(|it| *it == topics.shard)
+        .count()
 }
 
 fn lags(topics: &Topics) -> Vec<(TopicPartition, i64)> {

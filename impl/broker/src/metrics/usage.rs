@@ -1,7 +1,7 @@
 //! Metrics of topics, consumer groups and the disk. Only the largest values are exported, which bounds the number of series.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost::group::{GroupCoordinator, Offsets};
 use fencepost::types::{Offset, TopicName};
@@ -24,6 +24,8 @@ pub(crate) struct Usage {
     /// The ID of each topic, and the high watermarks of its partitions. A follower has no high watermarks.
     topics: BTreeMap<TopicName, (Uuid, Vec<Offset>)>,
     is_leader: bool,
+    /// The topics with a partition on another shard, whose high watermark this node does not know.
+    spread: BTreeSet<TopicName>,
     offsets: Vec<Offsets>,
     reader: Option<Reader>,
 }
@@ -47,6 +49,16 @@ impl Usage {
                 })
                 .collect(),
             is_leader: topics.is_leader,
+            spread: topics
+                .iter()
+                .filter(|(_, it)| {
+                    topics
+                        .shards_of(it)
+                        .iter()
+                        .any(|shard| *shard != topics.shard)
+                })
+                .map(|(name, _)| TopicName::new(name))
+                .collect(),
             offsets: groups
                 .iter()
                 .map(GroupCoordinator::offsets)
@@ -65,12 +77,27 @@ impl Usage {
             .cast_signed()
     }
 
+    /// For the topics whose lag is unknown here.
+    fn committed_offsets(&self) -> BTreeMap<GroupTopic, i64> {
+        let mut sums = BTreeMap::new();
+        for (key, committed) in self.offsets.iter().flat_map(Offsets::iter) {
+            if self.spread.contains(&key.partition.topic) {
+                let sum: &mut i64 = sums
+                    .entry(GroupTopic(key.group.clone(), key.partition.topic.clone()))
+                    .or_default();
+                *sum = sum.saturating_add(committed.value.offset.get().max(0));
+            }
+        }
+        sums
+    }
+
     fn lags(&self) -> BTreeMap<GroupTopic, i64> {
         let mut lags = BTreeMap::new();
         for (key, committed) in self.offsets.iter().flat_map(Offsets::iter) {
             let ends = self
                 .topics
                 .get(&key.partition.topic)
+                .filter(|_| !self.spread.contains(&key.partition.topic))
                 .map_or(&[][..], |it| &it.1);
             if let Some(end) = usize::try_from(key.partition.partition)
                 .ok()
@@ -91,6 +118,7 @@ pub(super) struct UsageMetrics {
     size: Family<Topic, Gauge>,
     end_offsets: Family<Topic, Gauge>,
     lag: Family<GroupTopic, Gauge>,
+    committed: Family<GroupTopic, Gauge>,
     disk_total: Gauge,
     disk_available: Gauge,
 }
@@ -112,6 +140,11 @@ impl UsageMetrics {
             "fencepost_consumer_group_lag",
             "On the leader: offsets between a group's commits and a topic's high watermarks, for the 200 largest such lags",
             this.lag.clone(),
+        );
+        registry.register(
+            "fencepost_consumer_group_committed_offsets",
+            "In place of the lag, for a topic with partitions on other shards: the sum of a group's committed offsets, for the 200 largest sums",
+            this.committed.clone(),
         );
         registry.register(
             "fencepost_disk_total_bytes",
@@ -152,6 +185,14 @@ impl UsageMetrics {
             .k_largest_by_key(MAX_SERIES, |it| it.1)
         {
             self.lag.get_or_create(&label).set(lag);
+        }
+        self.committed.clear();
+        for (label, sum) in usage
+            .committed_offsets()
+            .into_iter()
+            .k_largest_by_key(MAX_SERIES, |it| it.1)
+        {
+            self.committed.get_or_create(&label).set(sum);
         }
         let [total, available] = usage
             .reader
