@@ -12,6 +12,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::broker::Broker;
+use super::client::Client;
 
 const GROUP: GroupId = GroupId(StrBytes::from_static_str("billing"));
 const INSTANCE: StrBytes = StrBytes::from_static_str("till-1");
@@ -26,7 +27,7 @@ fn join(broker: &mut Broker) -> JoinGroupResponse {
         .with_rebalance_timeout_ms(10_000)
         .with_protocol_type(StrBytes::from("consumer"))
         .with_protocols(vec![protocol]);
-    let joined = broker.ask(9, &request);
+    let joined = broker.call(9, &request);
     assert_eq!(joined.error_code, 0);
     joined
 }
@@ -49,7 +50,7 @@ fn a_static_member_that_has_restarted_keeps_its_new_id() {
         .with_protocol_type(first.protocol_type.clone())
         .with_protocol_name(first.protocol_name.clone())
         .with_assignments(vec![share]);
-    assert_eq!(broker.ask(5, &sync).error_code, 0);
+    assert_eq!(broker.call(5, &sync).error_code, 0);
     let restarted = join(&mut broker);
     assert_ne!(restarted.member_id, first.member_id);
     drop(broker);
@@ -60,7 +61,7 @@ fn a_static_member_that_has_restarted_keeps_its_new_id() {
             .with_generation_id(member.generation_id)
             .with_member_id(member.member_id.clone())
             .with_group_instance_id(Some(INSTANCE));
-        broker.ask(4, &beat).error_code
+        broker.call(4, &beat).error_code
     };
     const FENCED_INSTANCE_ID: i16 = 82;
     assert_eq!(beat(&mut broker, &restarted), 0);

@@ -4,14 +4,13 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::BytesMut;
+use bytes::Bytes;
 use fencepost::types::{Timestamp, TransactionVersion};
 use fencepost_broker::node::{Clock, ConnectionId, Event, Node, NodeConfig, Reply, Unwatched};
 use fencepost_storage::replica::is_replica;
 use fencepost_storage::{Background, Disk, Options, Position, Storage, Writer};
-use kafka_protocol::messages::RequestHeader;
-use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};
 
+use super::client::Client;
 use super::voter::SoleVoter;
 
 /// 2026-01-01, when the sample was written. Nothing in it has expired or timed out.
@@ -53,16 +52,7 @@ impl Broker {
                 recovered,
             )
         };
-        let mut config = NodeConfig::new(("localhost".into(), 9092), TransactionVersion::V2);
-        config.seed = seed;
-        // DescribeConfigs reports a group config only if the broker has a default for it.
-        config.described = vec![("group.consumer.session.timeout.ms".into(), "45000".into())];
-        config.enable_authorizer("User:ANONYMOUS");
-        config.coordinator.transaction_log_partitions = 2;
-        config.coordinator.offsets_partitions = 2;
-        // With a fixed clock, a delay would never end.
-        config.group.initial_rebalance_delay_ms = 0;
-        let node = Node::open(config, CLOCK, Box::new(Unwatched), ends, recovered).unwrap();
+        let node = Node::open(config(seed), CLOCK, Box::new(Unwatched), ends, recovered).unwrap();
         let mut broker = Self {
             node,
             backend,
@@ -92,42 +82,6 @@ impl Broker {
         }
     }
 
-    /// Sends a request. The journal is written only if the response depends on it.
-    pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
-        let header = RequestHeader::default()
-            .with_request_api_key(R::KEY)
-            .with_request_api_version(version);
-        let mut frame = BytesMut::new();
-        header
-            .encode(&mut frame, R::header_version(version))
-            .unwrap();
-        request.encode(&mut frame, version).unwrap();
-        let event = Event::Request {
-            connection: CLIENT,
-            request: frame.freeze().into(),
-        };
-        let mut outgoing = self.node.step(event, CLOCK);
-        // Runs the node's background jobs inline.
-        while outgoing.is_empty() {
-            let jobs = self.node.take_jobs();
-            assert!(!jobs.is_empty(), "API {} has no response", R::KEY);
-            for job in jobs {
-                let done = Event::Done(job.run());
-                outgoing.extend(self.node.step(done, CLOCK));
-            }
-        }
-        let response = outgoing.pop().expect("there is one");
-        if response.after > self.written {
-            self.write();
-        }
-        let Reply::Frame(mut response) = response.reply else {
-            panic!("no response to API {} in version {version}", R::KEY);
-        };
-        // Length, correlation id, and the tagged fields of a flexible header, which are empty.
-        let head = 8 + usize::from(R::Response::header_version(version) > 0);
-        R::Response::decode(&mut response.split_off(head), version).unwrap()
-    }
-
     /// Moves everything into segments.
     pub(crate) fn store(&mut self) {
         self.write();
@@ -139,4 +93,44 @@ impl Broker {
     pub(crate) fn compact(&mut self) {
         self.background().compact(NOW).unwrap();
     }
+}
+
+impl Client for Broker {
+    /// The journal is written only if the response depends on it.
+    fn exchange(&mut self, frame: Bytes) -> Option<Bytes> {
+        let event = Event::Request {
+            connection: CLIENT,
+            request: frame.into(),
+        };
+        let mut outgoing = self.node.step(event, CLOCK);
+        // Runs the node's background jobs inline.
+        while outgoing.is_empty() {
+            let jobs = self.node.take_jobs();
+            jobs.first()?;
+            for job in jobs {
+                outgoing.extend(self.node.step(Event::Done(job.run()), CLOCK));
+            }
+        }
+        let response = outgoing.pop()?;
+        if response.after > self.written {
+            self.write();
+        }
+        match response.reply {
+            Reply::Frame(frame) => Some(frame),
+            Reply::Nothing | Reply::Close => None,
+        }
+    }
+}
+
+pub(crate) fn config(seed: u64) -> NodeConfig {
+    let mut config = NodeConfig::new(("localhost".into(), 9092), TransactionVersion::V2);
+    config.seed = seed;
+    // DescribeConfigs reports a group config only if the broker has a default for it.
+    config.described = vec![("group.consumer.session.timeout.ms".into(), "45000".into())];
+    config.enable_authorizer("User:ANONYMOUS");
+    config.coordinator.transaction_log_partitions = 2;
+    config.coordinator.offsets_partitions = 2;
+    // With a fixed clock, a delay would never end.
+    config.group.initial_rebalance_delay_ms = 0;
+    config
 }

@@ -14,7 +14,7 @@ use kafka_protocol::messages::{
     MetadataRequest, OffsetFetchRequest, TopicName,
 };
 
-use super::broker::Broker;
+use super::client::Client;
 
 /// The fetch size in bytes.
 const PIECE: i32 = 300;
@@ -22,7 +22,7 @@ const PIECE: i32 = 300;
 const OF_THE_TOPIC: i8 = 1;
 
 /// Everything that clients can see.
-pub(crate) fn everything(broker: &mut Broker) -> Vec<String> {
+pub(crate) fn everything(broker: &mut impl Client) -> Vec<String> {
     let mut lines = topics(broker);
     lines.extend(transactions(broker));
     lines.extend(groups(broker));
@@ -31,16 +31,16 @@ pub(crate) fn everything(broker: &mut Broker) -> Vec<String> {
 }
 
 /// An unused producer ID.
-pub(crate) fn new_producer_id(broker: &mut Broker) -> i64 {
+pub(crate) fn new_producer_id(broker: &mut impl Client) -> i64 {
     let request = InitProducerIdRequest::default().with_transactional_id(None);
-    let answer = broker.ask(5, &request);
-    assert_eq!(answer.error_code, 0);
-    answer.producer_id.0
+    let response = broker.call(5, &request);
+    assert_eq!(response.error_code, 0);
+    response.producer_id.0
 }
 
-fn topics(broker: &mut Broker) -> Vec<String> {
+fn topics(broker: &mut impl Client) -> Vec<String> {
     let request = MetadataRequest::default().with_topics(None);
-    let mut topics = broker.ask(12, &request).topics;
+    let mut topics = broker.call(12, &request).topics;
     topics.sort_by(|one, other| one.name.cmp(&other.name));
     let mut lines = Vec::new();
     for topic in topics {
@@ -62,20 +62,20 @@ fn topics(broker: &mut Broker) -> Vec<String> {
     lines
 }
 
-fn settings(broker: &mut Broker, topic: &TopicName) -> String {
+fn settings(broker: &mut impl Client, topic: &TopicName) -> String {
     let resource = DescribeConfigsResource::default()
         .with_resource_type(2)
         .with_resource_name(topic.0.clone())
         .with_configuration_keys(None);
     let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
-    let answer = broker.ask(4, &request).results.remove(0);
-    let own = answer.configs.into_iter();
+    let response = broker.call(4, &request).results.remove(0);
+    let own = response.configs.into_iter();
     let own = own.filter(|it| it.config_source == OF_THE_TOPIC);
     own.map(|it| format!(" {}={}", it.name, it.value.unwrap()))
         .collect()
 }
 
-fn log_start(broker: &mut Broker, (topic, partition): (&TopicName, i32)) -> i64 {
+fn log_start(broker: &mut impl Client, (topic, partition): (&TopicName, i32)) -> i64 {
     const EARLIEST: i64 = -2;
     let asked = ListOffsetsPartition::default()
         .with_partition_index(partition)
@@ -84,11 +84,11 @@ fn log_start(broker: &mut Broker, (topic, partition): (&TopicName, i32)) -> i64 
         .with_name(topic.clone())
         .with_partitions(vec![asked]);
     let request = ListOffsetsRequest::default().with_topics(vec![topic]);
-    broker.ask(7, &request).topics[0].partitions[0].offset
+    broker.call(7, &request).topics[0].partitions[0].offset
 }
 
 fn fetch(
-    broker: &mut Broker,
+    broker: &mut impl Client,
     (topic, partition): (&TopicName, i32),
     from: i64,
     isolation: i8,
@@ -103,14 +103,14 @@ fn fetch(
     let request = FetchRequest::default()
         .with_isolation_level(isolation)
         .with_topics(vec![topic]);
-    let mut answer = broker.ask(12, &request);
-    let data = answer.responses.remove(0).partitions.remove(0);
+    let mut response = broker.call(12, &request);
+    let data = response.responses.remove(0).partitions.remove(0);
     assert_eq!(data.error_code, 0, "from {from}");
     data
 }
 
 /// The log start offset, last stable offset, log end offset and aborted transactions, and then all batches.
-fn log(broker: &mut Broker, at: (&TopicName, i32)) -> (String, Vec<RecordBatch>) {
+pub(crate) fn log(broker: &mut impl Client, at: (&TopicName, i32)) -> (String, Vec<RecordBatch>) {
     let start = log_start(broker, at);
     let first = fetch(broker, at, start, 1);
     let (stable, end) = (first.last_stable_offset, first.high_watermark);
@@ -138,7 +138,7 @@ fn log(broker: &mut Broker, at: (&TopicName, i32)) -> (String, Vec<RecordBatch>)
     (head, batches)
 }
 
-fn records(batch: &RecordBatch) -> Vec<String> {
+pub(crate) fn records(batch: &RecordBatch) -> Vec<String> {
     let by = batch.producer().map_or(String::new(), |it| {
         format!(" by {}", identity(it.producer_id, it.producer_epoch))
     });
@@ -165,8 +165,8 @@ fn identity(id: ProducerId, epoch: ProducerEpoch) -> String {
     format!("{id}/{epoch}")
 }
 
-fn transactions(broker: &mut Broker) -> Vec<String> {
-    let listed = broker.ask(0, &ListTransactionsRequest::default());
+pub(crate) fn transactions(broker: &mut impl Client) -> Vec<String> {
+    let listed = broker.call(0, &ListTransactionsRequest::default());
     let mut ids: Vec<_> = listed
         .transaction_states
         .into_iter()
@@ -174,7 +174,7 @@ fn transactions(broker: &mut Broker) -> Vec<String> {
         .collect();
     ids.sort();
     let request = DescribeTransactionsRequest::default().with_transactional_ids(ids);
-    let described = broker.ask(0, &request).transaction_states;
+    let described = broker.call(0, &request).transaction_states;
     let line = |it: kafka_protocol::messages::describe_transactions_response::TransactionState| {
         let topics = it.topics.iter();
         let topics = topics.map(|it| format!(" {}{:?}", it.topic.0, it.partitions));
@@ -191,8 +191,8 @@ fn transactions(broker: &mut Broker) -> Vec<String> {
     described.into_iter().map(line).collect()
 }
 
-fn groups(broker: &mut Broker) -> Vec<String> {
-    let listed = broker.ask(4, &ListGroupsRequest::default()).groups;
+fn groups(broker: &mut impl Client) -> Vec<String> {
+    let listed = broker.call(4, &ListGroupsRequest::default()).groups;
     let mut ids: Vec<GroupId> = listed.into_iter().map(|it| it.group_id).collect();
     ids.sort();
     let groups = ids.into_iter().map(|id| {
@@ -202,7 +202,7 @@ fn groups(broker: &mut Broker) -> Vec<String> {
     });
     let request = OffsetFetchRequest::default().with_groups(groups.collect());
     let mut lines = Vec::new();
-    for group in broker.ask(8, &request).groups {
+    for group in broker.call(8, &request).groups {
         for topic in group.topics {
             for it in topic.partitions {
                 let (group, topic) = (&group.group_id.0, &topic.name.0);

@@ -2,9 +2,12 @@
 
 mod acknowledged;
 mod broker;
+mod client;
 mod found;
 mod metadata;
 mod replica;
+mod shards;
+mod two_shards;
 mod voter;
 mod written;
 

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{
     DescribeAclsRequest, DescribeConfigsRequest, DescribeUserScramCredentialsRequest,
 };
 
-use super::broker::Broker;
+use super::client::Client;
 
 const ANY: i8 = 1;
 /// The resource type, pattern type, operation and permission.
@@ -32,7 +32,7 @@ config message.max.bytes=70000
 config log.index.interval.bytes=8000
 config consumer.session.timeout.ms=50000";
 
-pub(crate) fn write_before_checkpoint(broker: &mut Broker) {
+pub(crate) fn write_before_checkpoint(broker: &mut impl Client) {
     create_acl(broker, ["User:alice", "*", "orders"], ALLOW_TOPIC_READ);
     create_acl(broker, ["User:revoked", "*", "orders"], ALLOW_TOPIC_READ);
     create_user(broker, "alice", 1, 4096);
@@ -45,11 +45,11 @@ pub(crate) fn write_before_checkpoint(broker: &mut Broker) {
             .with_resource_name(resource.into())
             .with_configs(vec![config]);
         let request = AlterConfigsRequest::default().with_resources(vec![resource]);
-        assert_eq!(broker.ask(2, &request).responses[0].error_code, 0);
+        assert_eq!(broker.call(2, &request).responses[0].error_code, 0);
     }
 }
 
-pub(crate) fn write_after_checkpoint(broker: &mut Broker) {
+pub(crate) fn write_after_checkpoint(broker: &mut impl Client) {
     create_acl(
         broker,
         ["User:bob", "127.0.0.2", "bill"],
@@ -63,12 +63,12 @@ pub(crate) fn write_after_checkpoint(broker: &mut Broker) {
         .with_resource_type_filter(ANY)
         .with_operation(ANY)
         .with_permission_type(ANY);
-    let response = broker.ask(3, &DeleteAclsRequest::default().with_filters(vec![filter]));
+    let response = broker.call(3, &DeleteAclsRequest::default().with_filters(vec![filter]));
     assert_eq!(response.filter_results[0].matching_acls.len(), 1);
 }
 
 fn create_acl(
-    broker: &mut Broker,
+    broker: &mut impl Client,
     [principal, host, name]: [&'static str; 3],
     [resource, pattern, operation, permission]: [i8; 4],
 ) {
@@ -81,10 +81,10 @@ fn create_acl(
         .with_operation(operation)
         .with_permission_type(permission);
     let request = CreateAclsRequest::default().with_creations(vec![acl]);
-    assert_eq!(broker.ask(3, &request).results[0].error_code, 0);
+    assert_eq!(broker.call(3, &request).results[0].error_code, 0);
 }
 
-fn create_user(broker: &mut Broker, name: &'static str, mechanism: i8, iterations: i32) {
+fn create_user(broker: &mut impl Client, name: &'static str, mechanism: i8, iterations: i32) {
     let user = ScramCredentialUpsertion::default()
         .with_name(name.into())
         .with_mechanism(mechanism)
@@ -92,11 +92,11 @@ fn create_user(broker: &mut Broker, name: &'static str, mechanism: i8, iteration
         .with_salt("salt".into())
         .with_salted_password("sample".into());
     let request = AlterUserScramCredentialsRequest::default().with_upsertions(vec![user]);
-    assert_eq!(broker.ask(0, &request).results[0].error_code, 0);
+    assert_eq!(broker.call(0, &request).results[0].error_code, 0);
 }
 
 /// What an admin client sees, in the form of [`EXPECTED`].
-pub(crate) fn describe(broker: &mut Broker) -> Vec<String> {
+pub(crate) fn describe(broker: &mut impl Client) -> Vec<String> {
     let mut lines = Vec::new();
     let all = DescribeAclsRequest::default()
         .with_principal_filter(None)
@@ -106,7 +106,7 @@ pub(crate) fn describe(broker: &mut Broker) -> Vec<String> {
         .with_pattern_type_filter(ANY)
         .with_operation(ANY)
         .with_permission_type(ANY);
-    for resource in broker.ask(3, &all).resources {
+    for resource in broker.call(3, &all).resources {
         lines.extend(resource.acls.iter().map(|it| {
             let codes = [
                 resource.resource_type,
@@ -121,7 +121,7 @@ pub(crate) fn describe(broker: &mut Broker) -> Vec<String> {
         }));
     }
     let all = DescribeUserScramCredentialsRequest::default().with_users(None);
-    for user in broker.ask(0, &all).results {
+    for user in broker.call(0, &all).results {
         let credentials = user.credential_infos.iter();
         lines.extend(credentials.map(|it| {
             format!(
@@ -135,7 +135,7 @@ pub(crate) fn describe(broker: &mut Broker) -> Vec<String> {
             .with_resource_type(kind)
             .with_resource_name(resource.into())
             .with_configuration_keys(Some(vec![name.into()]));
-        let response = broker.ask(
+        let response = broker.call(
             4,
             &DescribeConfigsRequest::default().with_resources(vec![resource]),
         );

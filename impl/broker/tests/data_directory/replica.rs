@@ -10,10 +10,11 @@ use fencepost_storage::{Disk, Options, RealDisk, SimDisk};
 use kafka_protocol::messages::{DeleteGroupsRequest, GroupId};
 
 use super::broker::Broker;
+use super::client::Client;
 use super::voter::SoleVoter;
 use super::{FORMAT_1, copy, found, sample};
 
-fn options() -> Options {
+pub(crate) fn options() -> Options {
     Options {
         journal_file_bytes: 16 << 10,
         ..Options::default()
@@ -38,7 +39,7 @@ fn assert_holds(disk: Arc<dyn Disk>, expected: &str) {
     );
 }
 
-fn load(from: &Path, disk: &SimDisk, to: &str) -> io::Result<()> {
+pub(crate) fn load(from: &Path, disk: &SimDisk, to: &str) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let path = Path::new(to).join(entry.file_name()).display().to_string();
@@ -94,7 +95,7 @@ fn write_member_sample() {
     migrate(disk.clone()).unwrap();
     let request = DeleteGroupsRequest::default().with_groups_names(vec![GroupId("audit".into())]);
     assert_eq!(
-        Broker::open(disk, options(), 1).ask(2, &request).results[0].error_code,
+        Broker::open(disk, options(), 1).call(2, &request).results[0].error_code,
         0
     );
 }

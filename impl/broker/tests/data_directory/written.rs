@@ -33,6 +33,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::broker::{Broker, NOW};
+use super::client::Client;
 use super::metadata;
 
 /// Small files, so that there are several of each kind.
@@ -56,6 +57,10 @@ pub(crate) fn write(to: &Path) {
     let mut broker = Broker::open(Arc::new(disk.clone()), SMALL, 2);
     metadata::write_after_checkpoint(&mut broker);
     in_the_journal(&mut broker);
+    save(&disk, to);
+}
+
+pub(crate) fn save(disk: &SimDisk, to: &Path) {
     for (path, length) in disk.files() {
         let mut bytes = vec![0; length as usize];
         let file = disk.open(&path).unwrap();
@@ -70,7 +75,7 @@ fn in_segments(broker: &mut Broker) {
     create(broker, "orders", 2, &[("retention.ms", "-1")]);
     create(broker, "prices", 1, &[("cleanup.policy", "compact")]);
     create(broker, "gone", 1, &[]);
-    broker.produce("gone", 0, None, &[("", "never seen again")], false);
+    produce(broker, "gone", 0, None, &[("", "never seen again")], false);
     broker.store();
     delete(broker, "gone");
 
@@ -86,8 +91,8 @@ fn in_segments(broker: &mut Broker) {
     refunds.commit_offset(broker, "billing", 999);
     refunds.end(broker, false);
     let packed = [("a", "1"), ("b", "2"), ("a", "3")];
-    broker.produce("orders", 1, None, &packed, true);
-    broker.produce("prices", 0, None, &[("tea", "4")], false);
+    produce(broker, "orders", 1, None, &packed, true);
+    produce(broker, "prices", 0, None, &[("tea", "4")], false);
     broker.store();
     broker.compact();
 }
@@ -95,14 +100,14 @@ fn in_segments(broker: &mut Broker) {
 /// No checkpoint has any of this.
 fn in_the_journal(broker: &mut Broker) {
     create(broker, "late", 1, &[]);
-    broker.produce("late", 0, None, &[("", "gone as well")], false);
+    produce(broker, "late", 0, None, &[("", "gone as well")], false);
     delete(broker, "late");
     let topic = CreatePartitionsTopic::default()
         .with_assignments(None)
         .with_name(name("prices"))
         .with_count(3);
     let request = CreatePartitionsRequest::default().with_topics(vec![topic]);
-    assert_eq!(broker.ask(3, &request).results[0].error_code, 0);
+    assert_eq!(broker.call(3, &request).results[0].error_code, 0);
     let setting = AlterableConfig::default()
         .with_name("max.message.bytes".into())
         .with_value(Some("5000".into()));
@@ -111,16 +116,23 @@ fn in_the_journal(broker: &mut Broker) {
         .with_resource_name("orders".into())
         .with_configs(vec![setting]);
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
-    assert_eq!(broker.ask(1, &request).responses[0].error_code, 0);
+    assert_eq!(broker.call(1, &request).responses[0].error_code, 0);
     let partition = DeleteRecordsPartition::default().with_offset(4);
     let topic = DeleteRecordsTopic::default()
         .with_name(name("orders"))
         .with_partitions(vec![partition]);
     let request = DeleteRecordsRequest::default().with_topics(vec![topic]);
-    let answer = broker.ask(2, &request);
-    assert_eq!(answer.topics[0].partitions[0].error_code, 0);
+    let response = broker.call(2, &request);
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
 
-    broker.produce("prices", 2, None, &[("milk", "1"), ("milk", "2")], true);
+    produce(
+        broker,
+        "prices",
+        2,
+        None,
+        &[("milk", "1"), ("milk", "2")],
+        true,
+    );
     let mut returns = Producer::new(broker, "returns");
     returns.produce(broker, "orders", 1, "return 0");
     returns.end(broker, true);
@@ -132,33 +144,46 @@ fn in_the_journal(broker: &mut Broker) {
     shipping.commit_offset(broker, "billing", 500);
 }
 
-struct Producer {
+pub(crate) struct Producer {
     id: TransactionalId,
     producer: (WireProducerId, i16),
-    sequence: i32,
+    pub sequence: i32,
 }
 
 impl Producer {
-    fn new(broker: &mut Broker, id: &'static str) -> Self {
+    pub(crate) fn new(broker: &mut impl Client, id: &'static str) -> Self {
         let id = TransactionalId(StrBytes::from_static_str(id));
         let request = InitProducerIdRequest::default()
             .with_transactional_id(Some(id.clone()))
             .with_transaction_timeout_ms(60_000);
-        let answer = broker.ask(5, &request);
-        assert_eq!(answer.error_code, 0);
+        let response = broker.call(5, &request);
+        assert_eq!(response.error_code, 0);
         Self {
             id,
-            producer: (answer.producer_id, answer.producer_epoch),
+            producer: (response.producer_id, response.producer_epoch),
             sequence: 0,
         }
     }
 
-    fn produce(&mut self, broker: &mut Broker, topic: &'static str, partition: i32, value: &str) {
-        broker.produce(topic, partition, Some(&*self), &[("", value)], false);
+    pub(crate) fn produce(
+        &mut self,
+        broker: &mut impl Client,
+        topic: &'static str,
+        partition: i32,
+        value: &str,
+    ) {
+        produce(
+            broker,
+            topic,
+            partition,
+            Some(&*self),
+            &[("", value)],
+            false,
+        );
         self.sequence += 1;
     }
 
-    fn commit_offset(&self, broker: &mut Broker, group: &'static str, offset: i64) {
+    fn commit_offset(&self, broker: &mut impl Client, group: &'static str, offset: i64) {
         let partition = TxnOffsetCommitRequestPartition::default()
             .with_committed_offset(offset)
             .with_committed_metadata(Some("by a transaction".into()));
@@ -171,66 +196,64 @@ impl Producer {
             .with_producer_id(self.producer.0)
             .with_producer_epoch(self.producer.1)
             .with_topics(vec![topic]);
-        let answer = broker.ask(5, &request);
-        assert_eq!(answer.topics[0].partitions[0].error_code, 0);
+        let response = broker.call(5, &request);
+        assert_eq!(response.topics[0].partitions[0].error_code, 0);
     }
 
     /// The next transaction has the next epoch, and restarts its sequences at 0.
-    fn end(&mut self, broker: &mut Broker, is_commit: bool) {
+    pub(crate) fn end(&mut self, broker: &mut impl Client, is_commit: bool) {
         let request = EndTxnRequest::default()
             .with_transactional_id(self.id.clone())
             .with_producer_id(self.producer.0)
             .with_producer_epoch(self.producer.1)
             .with_committed(is_commit);
-        let answer = broker.ask(5, &request);
-        assert_eq!(answer.error_code, 0);
-        self.producer = (answer.producer_id, answer.producer_epoch);
+        let response = broker.call(5, &request);
+        assert_eq!(response.error_code, 0);
+        self.producer = (response.producer_id, response.producer_epoch);
         self.sequence = 0;
     }
 }
 
-impl Broker {
-    fn produce(
-        &mut self,
-        topic: &'static str,
-        partition: i32,
-        producer: Option<&Producer>,
-        records: &[(&str, &str)],
-        is_packed: bool,
-    ) {
-        let record = |(key, value): &(&str, &str)| {
-            let key = (!key.is_empty()).then(|| Bytes::from(key.to_string()));
-            NewRecord::new(NOW, key, Some(Bytes::from(value.to_string())))
-        };
-        let batch = NewBatch {
-            base_offset: Offset::ZERO,
-            leader_epoch: None,
-            producer: producer.map(|it| BatchProducer {
-                producer_id: ProducerId::new(it.producer.0.0),
-                producer_epoch: ProducerEpoch::new(it.producer.1),
-                base_sequence: Some(Sequence::new(it.sequence)),
-            }),
-            is_transactional: producer.is_some(),
-            is_control: false,
-            records: records.iter().map(record).collect(),
-        };
-        let mut bytes = batch.write().unwrap().bytes().clone();
-        if is_packed {
-            bytes = gzip(&bytes);
-        }
-        let data = PartitionProduceData::default()
-            .with_index(partition)
-            .with_records(Some(bytes));
-        let topic = TopicProduceData::default()
-            .with_name(name(topic))
-            .with_partition_data(vec![data]);
-        let request = ProduceRequest::default()
-            .with_transactional_id(producer.map(|it| it.id.clone()))
-            .with_acks(-1)
-            .with_topic_data(vec![topic]);
-        let answer = self.ask(12, &request);
-        assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
+fn produce(
+    broker: &mut impl Client,
+    topic: &'static str,
+    partition: i32,
+    producer: Option<&Producer>,
+    records: &[(&str, &str)],
+    is_packed: bool,
+) {
+    let record = |(key, value): &(&str, &str)| {
+        let key = (!key.is_empty()).then(|| Bytes::from(key.to_string()));
+        NewRecord::new(NOW, key, Some(Bytes::from(value.to_string())))
+    };
+    let batch = NewBatch {
+        base_offset: Offset::ZERO,
+        leader_epoch: None,
+        producer: producer.map(|it| BatchProducer {
+            producer_id: ProducerId::new(it.producer.0.0),
+            producer_epoch: ProducerEpoch::new(it.producer.1),
+            base_sequence: Some(Sequence::new(it.sequence)),
+        }),
+        is_transactional: producer.is_some(),
+        is_control: false,
+        records: records.iter().map(record).collect(),
+    };
+    let mut bytes = batch.write().unwrap().bytes().clone();
+    if is_packed {
+        bytes = gzip(&bytes);
     }
+    let data = PartitionProduceData::default()
+        .with_index(partition)
+        .with_records(Some(bytes));
+    let topic = TopicProduceData::default()
+        .with_name(name(topic))
+        .with_partition_data(vec![data]);
+    let request = ProduceRequest::default()
+        .with_transactional_id(producer.map(|it| it.id.clone()))
+        .with_acks(-1)
+        .with_topic_data(vec![topic]);
+    let response = broker.call(12, &request);
+    assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
 }
 
 /// The batch as a client sends it with `compression.type=gzip`.
@@ -248,12 +271,12 @@ fn gzip(batch: &[u8]) -> Bytes {
     packed.into()
 }
 
-fn name(topic: &'static str) -> TopicName {
+pub(crate) fn name(topic: &'static str) -> TopicName {
     TopicName(StrBytes::from_static_str(topic))
 }
 
-fn create(
-    broker: &mut Broker,
+pub(crate) fn create(
+    broker: &mut impl Client,
     topic: &'static str,
     partitions: i32,
     config: &[(&'static str, &'static str)],
@@ -269,15 +292,15 @@ fn create(
         .with_replication_factor(1)
         .with_configs(config.collect());
     let request = CreateTopicsRequest::default().with_topics(vec![topic]);
-    assert_eq!(broker.ask(7, &request).topics[0].error_code, 0);
+    assert_eq!(broker.call(7, &request).topics[0].error_code, 0);
 }
 
-fn delete(broker: &mut Broker, topic: &'static str) {
+pub(crate) fn delete(broker: &mut impl Client, topic: &'static str) {
     let request = DeleteTopicsRequest::default().with_topic_names(vec![name(topic)]);
-    assert_eq!(broker.ask(5, &request).responses[0].error_code, 0);
+    assert_eq!(broker.call(5, &request).responses[0].error_code, 0);
 }
 
-fn commit_offset(broker: &mut Broker, group: &'static str, offset: i64) {
+fn commit_offset(broker: &mut impl Client, group: &'static str, offset: i64) {
     let partition = OffsetCommitRequestPartition::default()
         .with_committed_offset(offset)
         .with_committed_metadata(Some("by hand".into()));
@@ -288,6 +311,6 @@ fn commit_offset(broker: &mut Broker, group: &'static str, offset: i64) {
         .with_group_id(GroupId(StrBytes::from_static_str(group)))
         .with_generation_id_or_member_epoch(-1)
         .with_topics(vec![topic]);
-    let answer = broker.ask(8, &request);
-    assert_eq!(answer.topics[0].partitions[0].error_code, 0);
+    let response = broker.call(8, &request);
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
 }
