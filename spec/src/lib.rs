@@ -21,7 +21,7 @@
 //! |---|---|
 //! | [`journal`] | The protocol's actors on one broker whose journal can lose unflushed records |
 //! | [`cluster`] | That journal, replicated by one Raft group |
-//! | [`shards`] | A design for transactions across two such groups |
+//! | [`shards`] | Transactions across two such groups |
 //! | [`replicas`] | The protocol's actors with Kafka's followers: the ISR, elections and compaction |
 //! | [`offsets`] | One group's committed offsets, in more detail than [`group`] |
 //! | [`consumer_group`] | KIP-848 member epochs, which fence transactional offset commits |

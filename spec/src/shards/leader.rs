@@ -73,12 +73,12 @@ impl Leader<'_, '_> {
     }
 
     /// Handles a message of the other shard; `None` if it blocks the stream.
-    pub(super) fn receive(&mut self, envelope: Envelope) -> Option<()> {
+    pub(super) fn receive(&mut self, mut envelope: Envelope) -> Option<()> {
         match envelope.message {
             Message::VerifyPartition(_) if self.rules.hold_verifications => {
                 self.own().held.push(envelope)
             }
-            Message::VerifyPartition(_) => self.verify(envelope)?,
+            Message::VerifyPartition(_) => self.verify(&mut envelope)?,
             Message::VerifyAnswer { error, .. } => self.verified(envelope.token?, error),
             Message::WriteTxnMarkers(marker) => self.write_marker(marker, envelope.created),
             message => self.deliver(message),
@@ -89,8 +89,8 @@ impl Leader<'_, '_> {
     /// Runs all consequences of an input.
     pub(super) fn finish(&mut self) {
         self.run(None);
-        for request in take(&mut self.own().held) {
-            if self.verify(request).is_none() {
+        for mut request in take(&mut self.own().held) {
+            if self.verify(&mut request).is_none() {
                 self.own().held.push(request);
             }
         }
@@ -186,6 +186,7 @@ impl Leader<'_, '_> {
             message,
             created,
             token,
+            is_resolved: false,
         };
         own.next_token += 1;
         own.verifying.push(request);
@@ -195,9 +196,13 @@ impl Leader<'_, '_> {
         }
     }
 
-    /// `None` if the request must wait.
-    fn verify(&mut self, request: Envelope) -> Option<()> {
-        if self.rules.verification_awaits_metadata && self.own().metadata < request.created {
+    /// `None` if the request must wait. A topic ID does not show whether its topic is new or deleted, so it waits in both cases.
+    fn verify(&mut self, request: &mut Envelope) -> Option<()> {
+        if let Message::VerifyPartition(it) = request.message {
+            let known = self.lookup(it.partition);
+            request.is_resolved |= known.is_some_and(|it| it.created == request.created);
+        }
+        if self.rules.verification_awaits_metadata && !request.is_resolved {
             return None;
         }
         self.try_deliver(request.message)?;
@@ -227,7 +232,7 @@ impl Leader<'_, '_> {
     fn write_marker(&mut self, marker: WriteTxnMarkers, created: Position) {
         match self.lookup(marker.partition) {
             Some(it) if it.created == created => self.deliver(Message::WriteTxnMarkers(marker)),
-            Some(_) | None => self.fail_marker(marker, ErrorCode::UnknownTopicOrPartition),
+            Some(_) | None => self.fail_marker(marker, ErrorCode::None),
         }
     }
 

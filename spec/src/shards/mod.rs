@@ -1,4 +1,4 @@
-//! A design for shards, which the broker does not implement: transactions across two Raft groups with independent elections.
+//! The broker's shards: transactions across two Raft groups with independent elections.
 //!
 //! The actors are those of the [protocol model](crate::world). Shard 0 has the transaction coordinator, and either shard may
 //! have partitions. A leader handles an input and all its local consequences in one step, ahead of its journal, and an
@@ -11,6 +11,7 @@
 mod action;
 mod catalogue;
 mod faults;
+mod inspect;
 mod leader;
 mod mutants;
 mod placement;
@@ -62,6 +63,12 @@ impl Shards {
         }
     }
 
+    /// The only initial state.
+    #[doc(hidden)]
+    pub fn initial(&self) -> State {
+        State::new(self.world.initial(), &self.scenario)
+    }
+
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
         if state.controller == Position::Created {
@@ -84,7 +91,7 @@ impl Model for Shards {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
-        vec![State::new(self.world.initial(), &self.scenario)]
+        vec![self.initial()]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {

@@ -96,10 +96,14 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "H10",
-        description: "A partition keeps Kafka's verification guard, which a resent marker clears.",
+        description: "A partition keeps Kafka's verification guard, which a resent marker clears after its first copy has completed the transaction.",
         scenario: "shards-network",
         rules: &[Tv1],
         violates: S7,
-        edit: |r| r.protocol.produce.compare_guard = true,
+        edit: |r| {
+            r.protocol.produce.compare_guard = true;
+            // Either rule alone is enough in these scenarios.
+            r.ignore_late_responses = false;
+        },
     },
 ];

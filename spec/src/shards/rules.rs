@@ -24,6 +24,8 @@ pub(super) struct Rules {
     pub verification_awaits_metadata: bool,
     /// A marker that times out is resent. Only metadata shows that a partition is deleted (KAFKA-20734).
     pub resend_markers: bool,
+    /// The response to a marker that has timed out is ignored.
+    pub ignore_late_responses: bool,
 }
 
 impl Rules {
@@ -42,6 +44,7 @@ impl Rules {
             hold_verifications: true,
             verification_awaits_metadata: true,
             resend_markers: true,
+            ignore_late_responses: true,
         }
     }
 }

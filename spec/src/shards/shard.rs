@@ -34,6 +34,8 @@ pub(super) struct Envelope {
     pub created: Position,
     /// For a verification and its response.
     pub token: Option<Token>,
+    /// For a verification, whether the coordinator's metadata has had its partition. From then on only the name counts.
+    pub is_resolved: bool,
 }
 
 impl From<Message> for Envelope {
@@ -42,6 +44,7 @@ impl From<Message> for Envelope {
             message,
             created: Position::Created,
             token: None,
+            is_resolved: false,
         }
     }
 }

@@ -5,6 +5,7 @@ use super::catalogue::Scenario;
 use super::faults::Faults;
 use super::placement::{Assignment, COORDINATOR, Placement, Position, REMOTE};
 use super::shard::{Committed, Envelope, Shard};
+use crate::message::Message;
 use crate::partition::Partition;
 use crate::trace::{self, Fact, FactList, Line};
 use crate::world::{self, Part};
@@ -49,6 +50,13 @@ impl State {
         std::mem::swap(&mut self.world.partitions[0], &mut self.deleted);
     }
 
+    pub(super) fn partition(&self, it: Assignment) -> &Partition {
+        match self.is_set_aside(it) {
+            true => &self.deleted,
+            false => &self.world.partitions[usize::from(it.partition.0)],
+        }
+    }
+
     pub(super) fn partition_mut(&mut self, it: Assignment) -> &mut Partition {
         match self.is_set_aside(it) {
             true => &mut self.deleted,
@@ -60,10 +68,7 @@ impl State {
     pub(super) fn journal(&self, placement: Placement, shard: usize) -> Committed {
         let world = &self.world;
         let written = |it: Assignment| {
-            let mut partition = Partition::clone(match self.is_set_aside(it) {
-                true => &self.deleted,
-                false => &world.partitions[usize::from(it.partition.0)],
-            });
+            let mut partition = self.partition(it).clone();
             partition.parked.clear();
             partition.verification.clear();
             partition
@@ -98,6 +103,10 @@ impl State {
             stream: old.stream.into_iter().filter(is_response).collect(),
             ..Shard::default()
         };
+        // A marker is addressed to a term before it waits at the gate.
+        self.shards[1 - shard]
+            .gate
+            .retain(|it| !matches!(it.message, Message::WriteTxnMarkers(_)));
         for (it, partition) in placement.of(shard).zip(&journal.partitions) {
             self.partition_mut(it).clone_from(partition);
         }

@@ -9,7 +9,7 @@ use super::state::State;
 use crate::coordinator::Coordinator;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
-use crate::message::{Message, WriteTxnMarkers};
+use crate::message::{MarkerAnswer, Message, WriteTxnMarkers};
 use crate::step::Out;
 use crate::types::{PartitionIndex, TransactionalId};
 use crate::world;
@@ -120,7 +120,8 @@ impl Shards {
 
     /// The shard that takes a step; `None` while its metadata makes the client retry. Any shard will do for a step of a client or
     /// the controller.
-    fn shard_of(&self, state: &State, action: &Action) -> Option<usize> {
+    #[doc(hidden)]
+    pub fn shard_of(&self, state: &State, action: &Action) -> Option<usize> {
         let placement = self.scenario.placement;
         let known_to =
             |shard: usize, partition| placement.at(state.shards[shard].metadata, partition);
@@ -175,6 +176,9 @@ impl Shards {
                 {
                     spend(&mut faults.early_timeouts)?;
                 }
+                if self.rules.ignore_late_responses {
+                    abandon(leader.state, &marker);
+                }
                 let error = match self.rules.resend_markers {
                     true => ErrorCode::NotLeaderOrFollower,
                     false => ErrorCode::UnknownTopicOrPartition,
@@ -208,6 +212,21 @@ fn awaited_marker(state: &State, partition: PartitionIndex) -> Option<WriteTxnMa
     match out.messages.first()? {
         Message::WriteTxnMarkers(marker) => Some(*marker),
         _ => None,
+    }
+}
+
+/// Each copy of a marker has its own token. Rounds count from 1, so round 0 stands for a token that is no longer awaited.
+fn abandon(state: &mut State, marker: &WriteTxnMarkers) {
+    let undelivered = state
+        .shards
+        .iter_mut()
+        .flat_map(|it| it.gate.iter_mut().chain(&mut it.stream));
+    for envelope in undelivered.filter(|it| is_marker_or_response(&it.message, marker)) {
+        if let Message::WriteTxnMarkers(WriteTxnMarkers { round, .. })
+        | Message::WriteTxnMarkersAnswer(MarkerAnswer { round, .. }) = &mut envelope.message
+        {
+            *round = 0;
+        }
     }
 }
 

@@ -71,7 +71,7 @@ impl From<Source> for Scenario {
                 Profile::Default,
                 it.runs,
             ),
-            // The default profile describes Kafka and the broker, and neither has shards.
+            // The default profile describes Kafka and a broker with default settings, which has one shard.
             Source::Shards(it) => (
                 Kind::Shards,
                 it.name,

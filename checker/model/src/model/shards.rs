@@ -1,4 +1,4 @@
-//! The shards model: a design for transactions across two Raft groups.
+//! The shards model: transactions across two Raft groups.
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};

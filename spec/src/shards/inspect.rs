@@ -1,0 +1,52 @@
+//! What the replay on real brokers needs to know about a state.
+
+use super::placement::Position;
+use super::{Shards, State};
+use crate::message::Message;
+use crate::partition::Partition;
+
+#[doc(hidden)]
+impl State {
+    /// The messages on their way to a shard, in order, and whether each responds to a verification of an earlier term.
+    pub fn in_flight(&self, shard: usize) -> impl Iterator<Item = (Message, bool)> {
+        let own = &self.shards[shard];
+        own.stream.iter().map(move |it| {
+            let token = it.token.filter(|token| token.shard == shard);
+            (it.message, token.is_some_and(|token| token.term < own.term))
+        })
+    }
+
+    /// A shard's verification requests that have no response, with their tokens, oldest first.
+    pub fn verifying(&self, shard: usize) -> impl Iterator<Item = (u8, Message)> {
+        let requests = self.shards[shard].verifying.iter();
+        requests.filter_map(|it| Some((it.token?.number, it.message)))
+    }
+
+    /// Whether a shard has no election left, and so commits in every step.
+    pub fn commits_at_once(&self, shard: usize) -> bool {
+        self.shards[shard].committed.is_none()
+    }
+}
+
+#[doc(hidden)]
+impl Shards {
+    /// The shard of each data partition, according to the controller.
+    pub fn assignment(&self, state: &State) -> Vec<usize> {
+        let placement = self.scenario.placement;
+        let mut shards = placement.shards[..self.scenario.actors.partitions.into()].to_vec();
+        if let (Position::Recreated, Some(shard)) = (state.controller, placement.recreated) {
+            shards[0] = shard;
+        }
+        shards
+    }
+
+    /// The data partitions that a shard serves according to its own metadata, which may still have a deleted one.
+    pub fn served<'a>(&self, state: &'a State, shard: usize) -> Vec<&'a Partition> {
+        let (placement, metadata) = (self.scenario.placement, state.shards[shard].metadata);
+        let served = placement.of(shard).filter(|it| {
+            it.partition.0 < self.scenario.actors.partitions
+                && placement.at(metadata, it.partition) == Some(*it)
+        });
+        served.map(|it| state.partition(it)).collect()
+    }
+}
