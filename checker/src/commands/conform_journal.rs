@@ -1,15 +1,15 @@
-//! The part of `fencepost conform` that replays the journal and cluster models against the broker.
+//! The part of `fencepost conform` that replays the journal, cluster and shards models against the broker.
 
 use crate::args::{Conform, ConformProfile};
-use fencepost_conformance::journal_replay::{Replay, replay, replay_cluster};
+use fencepost_conformance::journal_replay::{Replay, replay, replay_cluster, replay_shards};
 use fencepost_junit as junit;
 use fencepost_model::exit::Failure;
 use fencepost_model::output::{bold, print_text};
 use fencepost_model::parallel::in_order;
 use fencepost_model::select;
-use fencepost_spec::cluster;
 use fencepost_spec::journal::catalogue as journal;
 use fencepost_spec::scenario::{Profile, RuleSet};
+use fencepost_spec::{cluster, shards};
 use std::thread::available_parallelism;
 
 /// No limit on the number of paths.
@@ -26,16 +26,29 @@ const SMALL: [&str; 7] = [
     "cluster-offsets",
 ];
 
+/// Even a sample needs the whole state graph, which only these have time for in the default profile.
+const SMALL_SHARDS: [&str; 4] = [
+    "shards-elections",
+    "shards-pipeline",
+    "shards-offsets",
+    "shards-topic-leaves",
+];
+
 #[derive(Clone, Copy)]
 pub(super) enum Entry {
     Journal(&'static journal::Entry),
     Cluster(&'static cluster::Entry),
+    Shards(&'static shards::Entry),
 }
 
 impl Entry {
     fn all() -> impl Iterator<Item = Self> {
         let clusters = cluster::CATALOGUE.iter().map(Self::Cluster);
-        journal::CATALOGUE.iter().map(Self::Journal).chain(clusters)
+        journal::CATALOGUE
+            .iter()
+            .map(Self::Journal)
+            .chain(clusters)
+            .chain(shards::CATALOGUE.iter().map(Self::Shards))
     }
 
     pub(super) fn find(name: &str) -> Option<Self> {
@@ -46,6 +59,7 @@ impl Entry {
         match self {
             Self::Journal(it) => it.name,
             Self::Cluster(it) => it.name,
+            Self::Shards(it) => it.name,
         }
     }
 
@@ -53,8 +67,9 @@ impl Entry {
         let runs = match self {
             Self::Journal(it) => it.runs,
             Self::Cluster(it) => it.runs,
+            Self::Shards(_) => return vec![RuleSet::Tv1, RuleSet::Tv2].into_iter(),
         };
-        runs.iter().map(|(rules, _)| *rules)
+        Vec::from_iter(runs.iter().map(|(rules, _)| *rules)).into_iter()
     }
 
     /// The most paths that a profile replays, if it has this scenario.
@@ -62,6 +77,8 @@ impl Entry {
         let of_check = match self {
             Self::Journal(it) => it.profile,
             Self::Cluster(it) => it.profile,
+            Self::Shards(it) if SMALL_SHARDS.contains(&it.name) => Profile::Default,
+            Self::Shards(_) => Profile::Nightly,
         };
         match (profile, of_check == Profile::Default) {
             (ConformProfile::Default, true) if SMALL.contains(&self.name()) => Some(EXHAUSTIVE),
@@ -86,6 +103,7 @@ impl Selected {
         match self.entry {
             Entry::Journal(entry) => replay(entry, self.rules, self.max_paths),
             Entry::Cluster(entry) => replay_cluster(entry, self.rules, self.max_paths),
+            Entry::Shards(entry) => replay_shards(entry, self.rules, self.max_paths),
         }
     }
 }
@@ -132,7 +150,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Vec<Replay>, Failure> {
 pub(super) fn claim(runs: &[Replay]) -> String {
     let compared: usize = runs.iter().map(|it| it.model_states).sum();
     let reachable: usize = runs.iter().map(|it| it.reachable_states).sum();
-    let subject = "The broker follows the journal and cluster models";
+    let subject = "The broker follows the journal, cluster and shards models";
     match runs.iter().filter(|it| !it.is_complete()).count() {
         _ if runs.is_empty() => String::new(),
         0 => format!("{subject} on every transition between their {reachable} reachable states."),
@@ -146,11 +164,18 @@ pub(super) fn claim(runs: &[Replay]) -> String {
 fn text(run: &Replay) -> String {
     let verdict = match run.divergence {
         Some(_) => "DIVERGED",
-        None => "agrees",
+        None if run.is_complete() => "agrees",
+        None => "agrees on a sample",
     };
     let deviations = run.deviations.iter();
     let details: String = deviations
         .map(|it| format!("  compared under {}: {}\n", it.rule, it.reason))
+        .chain(run.exclusions.iter().map(|it| {
+            format!(
+                "  {} excluded on {} transitions: {}\n",
+                it.name, it.transitions, it.reason
+            )
+        }))
         .chain(run.divergence.iter().map(|it| format!("{it}\n")))
         .collect();
     format!(

@@ -14,6 +14,7 @@ mod record;
 mod replay;
 mod replay_impl;
 mod replay_list;
+mod replay_shards;
 mod serve;
 mod simulate;
 mod txn;

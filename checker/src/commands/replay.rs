@@ -1,26 +1,35 @@
 //! `fencepost replay`: runs a trace on the model, the implementation or a broker.
 
-use super::{conform_broker, replay_impl, replay_list};
+use super::{conform_broker, replay_impl, replay_list, replay_shards};
 use crate::args::{On, Replay};
 use fencepost_model::commands::replay as on_model;
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::model::Source;
 use fencepost_model::traces::Trace;
 
 pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
     let Some(path) = &args.trace else {
         return replay_list::run(json);
     };
-    let protocol = || {
-        let error = "--bootstrap and --on impl need a trace of the protocol model";
-        Trace::read(path)?
-            .protocol()
-            .ok_or(Failure::Usage(error.to_owned()))
+    let protocol = |trace: Trace| {
+        let error = "--bootstrap needs a trace of the protocol model, and --on impl one of that or the shards model";
+        trace.protocol().ok_or(Failure::Usage(error.to_owned()))
     };
     match (&args.bootstrap, args.on) {
-        (Some(bootstrap), _) => {
-            conform_broker::replay(path, &protocol()?, bootstrap, &args.client, json)
+        (Some(bootstrap), _) => conform_broker::replay(
+            path,
+            &protocol(Trace::read(path)?)?,
+            bootstrap,
+            &args.client,
+            json,
+        ),
+        (None, On::Impl) => {
+            let trace = Trace::read(path)?;
+            match trace.target.scenario.source {
+                Source::Shards(entry) => replay_shards::run(path, &trace, entry, json),
+                _ => replay_impl::run(path, &protocol(trace)?, json),
+            }
         }
-        (None, On::Impl) => replay_impl::run(path, &protocol()?, json),
         (None, On::Spec) => on_model::run(path, json),
     }
 }

@@ -2,22 +2,21 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
-use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use fencepost::types::Timestamp;
 use fencepost_broker::node::{
     Clock, ConnectionId, Event, Node, NodeConfig, Outgoing, Reply, Unwatched,
 };
-use fencepost_broker::protocol::client::{Encoder, decode};
 use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{
     Entry, Group, Metadata, MetadataImage, Options, Position, Random, SimDisk, Storage,
 };
-use kafka_protocol::protocol::Request;
 use uuid::Uuid;
 
+use super::call::Server;
 use super::log::Log;
 
 pub(super) const START: Clock = Clock {
@@ -29,7 +28,7 @@ pub(super) const START: Clock = Clock {
 pub(super) const DATA_TOPIC: &str = "Data";
 
 /// The connection whose responses bypass the commit gate.
-const OBSERVER: ConnectionId = ConnectionId(0);
+pub(super) const OBSERVER: ConnectionId = ConnectionId(0);
 
 /// What a journal entry is, in the terms of the model's records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +52,6 @@ pub(super) struct Broker {
     /// The entries that the caller has yet to match with the model's records.
     pub appended: Vec<(Position, Kind)>,
     topics: BTreeMap<Uuid, String>,
-    /// Chooses among equivalent request versions.
     random: Random,
 }
 
@@ -102,29 +100,6 @@ impl Broker {
         broker
     }
 
-    /// Sends a client's request at any of these versions. Returns the node's response, whether or not the gate releases it.
-    pub(super) fn call<R: Request>(
-        &mut self,
-        versions: RangeInclusive<i16>,
-        request: &R,
-    ) -> Result<R::Response, String> {
-        self.advance(Duration::from_millis(2));
-        self.connection.0 += 1;
-        self.open(self.connection);
-        let (response, after) = self.exchange(self.connection, versions, request)?;
-        self.collect(Some((self.connection, after)));
-        Ok(response)
-    }
-
-    /// Reads the node's state, durable or not, without involving the gate.
-    pub(super) fn observe<R: Request>(
-        &mut self,
-        versions: RangeInclusive<i16>,
-        request: &R,
-    ) -> Result<R::Response, String> {
-        Ok(self.exchange(OBSERVER, versions, request)?.0)
-    }
-
     /// Advances the clock, and runs the timers that are due.
     pub(super) fn pass(&mut self, time: Duration) {
         self.wake_after(time);
@@ -141,14 +116,12 @@ impl Broker {
         self.step(Event::Opened { connection, host });
     }
 
-    fn exchange<R: Request>(
+    fn exchange(
         &mut self,
         connection: ConnectionId,
-        versions: RangeInclusive<i16>,
-        request: &R,
-    ) -> Result<(R::Response, Position), String> {
-        let version = versions.start() + self.random.below(versions.len() as u64) as i16;
-        let request = Encoder("").encode(version, request).map_err(text)?.into();
+        frame: Bytes,
+    ) -> Result<(Bytes, Position), String> {
+        let request = frame.into();
         let mut outgoing = self.step(Event::Request {
             connection,
             request,
@@ -157,22 +130,7 @@ impl Broker {
             // JoinGroup completes on the next tick.
             outgoing = self.wake_after(Duration::from_millis(200));
         }
-        match &outgoing[..] {
-            [
-                Outgoing {
-                    reply: Reply::Frame(frame),
-                    after,
-                    ..
-                },
-            ] => {
-                let response = decode::<R>(version, frame.slice(size_of::<i32>()..));
-                Ok((response.map_err(text)?, *after))
-            }
-            _ => Err(format!(
-                "expected one response to API key {} v{version}, got {outgoing:?}",
-                R::KEY
-            )),
-        }
+        only_response(&outgoing)
     }
 
     fn advance(&mut self, time: Duration) {
@@ -186,13 +144,7 @@ impl Broker {
     }
 
     fn step(&mut self, event: Event) -> Vec<Outgoing> {
-        let (mut events, mut outgoing) = (VecDeque::from([event]), Vec::new());
-        while let Some(event) = events.pop_front() {
-            outgoing.extend(self.node.step(event, self.clock));
-            let jobs = self.node.take_jobs().into_iter();
-            events.extend(jobs.map(|job| Event::Done(job.run())));
-        }
-        outgoing
+        run_node(&mut self.node, event, self.clock)
     }
 
     /// Passes the node's new entries and a response to the log.
@@ -220,6 +172,51 @@ impl Broker {
                 Some(_) | None => Kind::Metadata,
             },
         }
+    }
+}
+
+impl Server for Broker {
+    fn random(&mut self) -> &mut Random {
+        &mut self.random
+    }
+
+    /// Returns the node's response, whether or not the gate releases it.
+    fn respond(&mut self, frame: Bytes) -> Result<Bytes, String> {
+        self.advance(Duration::from_millis(2));
+        self.connection.0 += 1;
+        self.open(self.connection);
+        let (response, after) = self.exchange(self.connection, frame)?;
+        self.collect(Some((self.connection, after)));
+        Ok(response)
+    }
+
+    fn respond_ungated(&mut self, frame: Bytes) -> Result<Bytes, String> {
+        Ok(self.exchange(OBSERVER, frame)?.0)
+    }
+}
+
+/// Handles an event, and the jobs that it starts.
+pub(super) fn run_node(node: &mut Node, event: Event, clock: Clock) -> Vec<Outgoing> {
+    let (mut events, mut outgoing) = (VecDeque::from([event]), Vec::new());
+    while let Some(event) = events.pop_front() {
+        outgoing.extend(node.step(event, clock));
+        let jobs = node.take_jobs().into_iter();
+        events.extend(jobs.map(|job| Event::Done(job.run())));
+    }
+    outgoing
+}
+
+/// The frame, and the position that it depends on.
+pub(super) fn only_response(outgoing: &[Outgoing]) -> Result<(Bytes, Position), String> {
+    match outgoing {
+        [
+            Outgoing {
+                reply: Reply::Frame(frame),
+                after,
+                ..
+            },
+        ] => Ok((frame.clone(), *after)),
+        _ => Err(format!("expected one response, got {outgoing:?}")),
     }
 }
 

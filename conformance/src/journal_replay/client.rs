@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use fencepost::batch::NewRecord;
 use fencepost::client::{BatchId, ProduceBatch};
-use fencepost::types::{ProducerId, ProducerIdAndEpoch, TopicPartition};
+use fencepost::types::{ProducerId, ProducerIdAndEpoch, Timestamp, TopicPartition};
 use fencepost_broker::protocol::producer as wire;
 use fencepost_lockstep::map::{self, GROUP};
 use fencepost_spec::fault::Fault;
@@ -15,6 +15,7 @@ use fencepost_spec::message::{Message, TxnOffsetCommit};
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::{self as model, Identity, TransactionVersion};
 use fencepost_spec::world::State;
+use fencepost_storage::Random;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
@@ -28,6 +29,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::broker::{Broker, DATA_TOPIC, text};
+use super::call::{Call, Server};
 
 pub(super) const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -45,17 +47,35 @@ pub(super) struct Client {
     producer_ids: BTreeMap<model::ProducerId, i64>,
     /// One member stands for all of the model's, which are fenced by generation.
     member_id: StrBytes,
+    records: u64,
 }
 
-impl Client {
-    /// Sends a request and compares its response. Returns the producer ID in it, to be adopted if it is released.
-    pub(super) fn exchange(
-        &self,
-        broker: &mut Broker,
-        request: &Message,
+/// The fields of a response that the model has too.
+pub(super) struct Response {
+    error: i16,
+    producer: (i64, i16),
+    offset: i64,
+}
+
+impl Response {
+    fn of(error: i16) -> Self {
+        Self {
+            error,
+            producer: (-1, -1),
+            offset: 0,
+        }
+    }
+
+    /// Returns the producer ID in it, to be adopted if it is released.
+    pub(super) fn compare(
+        self,
         expected: &Message,
     ) -> Result<Option<(model::ProducerId, i64)>, String> {
-        let (error, producer, offset) = self.send(broker, request)?;
+        let Self {
+            error,
+            producer,
+            offset,
+        } = self;
         let (code, identity, committed) = match *expected {
             Message::CoordinatorAnswer(m) => (m.error, m.identity, 0),
             Message::ProduceAnswer { error, .. } | Message::TxnOffsetCommitAnswer { error, .. } => {
@@ -73,15 +93,26 @@ impl Client {
         )?;
         Ok(identity.map(|it| (it.producer_id, producer.0)))
     }
+}
 
-    /// Returns the response's error code, producer ID and epoch, and committed offset.
+impl Client {
     pub(super) fn send(
-        &self,
+        &mut self,
         broker: &mut Broker,
         request: &Message,
-    ) -> Result<(i16, (i64, i16), i64), String> {
-        let (mut producer, mut offset) = ((-1, -1), 0);
-        let error = match request {
+    ) -> Result<Response, String> {
+        let now = broker.clock.now;
+        let call = self.encode(request, broker.random(), now)?;
+        (call.decode)(broker.respond(call.frame)?)
+    }
+
+    pub(super) fn encode(
+        &mut self,
+        request: &Message,
+        random: &mut Random,
+        now: Timestamp,
+    ) -> Result<Call<Response>, String> {
+        match request {
             Message::InitProducerId(m) => {
                 let current = m.expected.map(|it| self.producer(it)).transpose()?;
                 let id = m
@@ -89,9 +120,12 @@ impl Client {
                     .map(|it| wire::transactional_id(&name(it)));
                 let request =
                     wire::init_producer_id("", current, TRANSACTION_TIMEOUT.as_millis() as i32);
-                let response = broker.call(4..=5, &request.with_transactional_id(id))?;
-                producer = (response.producer_id.0, response.producer_epoch);
-                response.error_code
+                Call::new(random, 4..=5, &request.with_transactional_id(id), |it| {
+                    Response {
+                        producer: (it.producer_id.0, it.producer_epoch),
+                        ..Response::of(it.error_code)
+                    }
+                })
             }
             Message::AddPartitionsToTxn(m) => {
                 let partition = TopicPartition::new(DATA_TOPIC, m.partition.0.into());
@@ -100,9 +134,12 @@ impl Client {
                     self.producer(m.identity)?,
                     [&partition],
                 );
-                let response = broker.call(2..=3, &request)?;
-                response.results_by_topic_v3_and_below[0].results_by_partition[0]
-                    .partition_error_code
+                Call::new(random, 2..=3, &request, |it| {
+                    Response::of(
+                        it.results_by_topic_v3_and_below[0].results_by_partition[0]
+                            .partition_error_code,
+                    )
+                })
             }
             Message::AddOffsetsToTxn(m) => {
                 let (id, epoch) = wire::on_wire(Some(self.producer(m.identity)?));
@@ -111,7 +148,7 @@ impl Client {
                     .with_producer_id(id)
                     .with_producer_epoch(epoch)
                     .with_group_id(group());
-                broker.call(2..=4, &request)?.error_code
+                Call::new(random, 2..=4, &request, |it| Response::of(it.error_code))
             }
             Message::EndTxn(m) => {
                 let request = wire::end_txn(
@@ -123,9 +160,10 @@ impl Client {
                     TransactionVersion::Tv1 => 2..=4,
                     TransactionVersion::Tv2 => 5..=5,
                 };
-                let response = broker.call(versions, &request)?;
-                producer = (response.producer_id.0, response.producer_epoch);
-                response.error_code
+                Call::new(random, versions, &request, |it| Response {
+                    producer: (it.producer_id.0, it.producer_epoch),
+                    ..Response::of(it.error_code)
+                })
             }
             Message::Produce(m) => {
                 let batch = ProduceBatch {
@@ -140,24 +178,26 @@ impl Client {
                     .transactional_id
                     .ok_or("only transactional batches are replayed")?;
                 // No key repeats, so compaction removes only aborted records, as in the model.
-                let key = Bytes::from(broker.connection.0.to_string());
+                self.records += 1;
+                let key = Bytes::from(self.records.to_string());
                 let value = Bytes::from(vec![m.payload.0]);
-                let record = NewRecord::new(broker.clock.now, Some(key), Some(value));
+                let record = NewRecord::new(now, Some(key), Some(value));
                 let request = wire::produce(&name(id), &batch, vec![record]).map_err(text)?;
                 let version = wire::produce_version(batch.version);
-                let response = broker.call(version..=version, &request)?;
-                response.responses[0].partition_responses[0].error_code
+                Call::new(random, version..=version, &request, |it| {
+                    Response::of(it.responses[0].partition_responses[0].error_code)
+                })
             }
-            Message::TxnOffsetCommit(m) => self.commit_offset(broker, m)?,
-            Message::OffsetFetch(_) => {
-                let (error, committed) =
-                    committed_offset(&broker.call(7..=7, &offset_fetch(true))?);
-                offset = committed;
-                error
-            }
-            other => return Err(format!("not a client's request: {other:?}")),
-        };
-        Ok((error, producer, offset))
+            Message::TxnOffsetCommit(m) => self.commit_offset(random, m),
+            Message::OffsetFetch(_) => Call::new(random, 7..=7, &offset_fetch(true), |it| {
+                let (error, offset) = committed_offset(&it);
+                Response {
+                    offset,
+                    ..Response::of(error)
+                }
+            }),
+            other => Err(format!("not a client's request: {other:?}")),
+        }
     }
 
     /// Checks that the two sides' producer IDs correspond one to one.
@@ -174,7 +214,7 @@ impl Client {
         same("owners of the producer ID", 1, owners.count())
     }
 
-    fn producer(&self, identity: Identity) -> Result<ProducerIdAndEpoch, String> {
+    pub(super) fn producer(&self, identity: Identity) -> Result<ProducerIdAndEpoch, String> {
         let id = self.producer_ids.get(&identity.producer_id);
         Ok(ProducerIdAndEpoch {
             producer_id: id
@@ -184,7 +224,11 @@ impl Client {
         })
     }
 
-    fn commit_offset(&self, broker: &mut Broker, m: &TxnOffsetCommit) -> Result<i16, String> {
+    fn commit_offset(
+        &self,
+        random: &mut Random,
+        m: &TxnOffsetCommit,
+    ) -> Result<Call<Response>, String> {
         let (id, epoch) = wire::on_wire(Some(self.producer(m.identity)?));
         let partition =
             TxnOffsetCommitRequestPartition::default().with_committed_offset(m.offset.0.into());
@@ -200,13 +244,15 @@ impl Client {
             .with_member_id(m.member.map(|_| self.member_id.clone()).unwrap_or_default())
             .with_topics(vec![topic]);
         let version = 4 + i16::from(m.version == TransactionVersion::Tv2);
-        Ok(broker.call(version..=version, &request)?.topics[0].partitions[0].error_code)
+        Call::new(random, version..=version, &request, |it| {
+            Response::of(it.topics[0].partitions[0].error_code)
+        })
     }
 
     /// Takes the group to its next generation.
     pub(super) fn rebalance(
         &mut self,
-        broker: &mut Broker,
+        broker: &mut impl Server,
         expected: &State,
     ) -> Result<(), String> {
         let Some(expected) = &expected.group else {

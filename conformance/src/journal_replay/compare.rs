@@ -2,8 +2,9 @@
 
 use std::ops::RangeInclusive;
 
-use fencepost::batch::{RecordBatch, scan};
+use fencepost::batch::{ControlRecord, RecordBatch, scan};
 use fencepost_broker::protocol::producer as wire;
+use fencepost_lockstep::map;
 use fencepost_spec::partition::{Partition, RecordKind};
 use fencepost_spec::types::{IsolationLevel, PartitionIndex, TransactionalId};
 use fencepost_spec::world::State;
@@ -12,6 +13,7 @@ use kafka_protocol::messages::fetch_response::AbortedTransaction;
 use kafka_protocol::messages::{DescribeTransactionsRequest, FetchRequest, FetchResponse};
 
 use super::broker::{Broker, DATA_TOPIC};
+use super::call::Server;
 use super::client::{committed_offset, name, offset_fetch, same};
 
 /// A partition as a consumer reads it from the start.
@@ -84,7 +86,7 @@ pub(super) fn fetch(
     }
 }
 
-fn read_committed(broker: &mut Broker, partition: PartitionIndex) -> Result<Fetched, String> {
+fn read_committed(broker: &mut impl Server, partition: PartitionIndex) -> Result<Fetched, String> {
     fetch(partition, IsolationLevel::ReadCommitted, |versions, it| {
         broker.observe(versions, it)
     })
@@ -95,6 +97,40 @@ pub(super) fn states(broker: &mut Broker, model: &State, partitions: u8) -> Resu
     for partition in &model.partitions[..partitions.into()] {
         logs(partition, &read_committed(broker, partition.index)?)?;
     }
+    transactions(broker, model)?;
+    offsets(broker, model)
+}
+
+/// Also compares the markers and the undecided records, so the log must not be compacted.
+pub(super) fn whole_log(broker: &mut impl Server, model: &Partition) -> Result<(), String> {
+    let fetched = fetch(
+        model.index,
+        IsolationLevel::ReadUncommitted,
+        |versions, it| broker.observe(versions, it),
+    )?;
+    let expected = model.log.iter().map(|it| {
+        let marker = match it.kind {
+            RecordKind::Marker(result) => Some(map::result(result)),
+            RecordKind::Data | RecordKind::Emptied => None,
+        };
+        (Some(it.identity.producer_epoch.0), marker)
+    });
+    let found = fetched.batches.iter().map(|it| {
+        let marker = match it.control_record() {
+            Ok(Some(ControlRecord::EndTxn(it))) => Some(it.result),
+            _ => None,
+        };
+        (it.producer().map(|it| it.producer_epoch.get()), marker)
+    });
+    same(
+        "producer epoch and marker of each batch",
+        Vec::from_iter(expected),
+        found.collect(),
+    )?;
+    logs(model, &read_committed(broker, model.index)?)
+}
+
+pub(super) fn transactions(broker: &mut impl Server, model: &State) -> Result<(), String> {
     for (id, metadata) in (0..).map(TransactionalId).zip(&model.log.committed) {
         let request = DescribeTransactionsRequest::default()
             .with_transactional_ids(vec![wire::transactional_id(&name(id))]);
@@ -106,6 +142,10 @@ pub(super) fn states(broker: &mut Broker, model: &State, partitions: u8) -> Resu
             described.map(|it| (it.transaction_state.to_string(), it.producer_epoch)),
         )?;
     }
+    Ok(())
+}
+
+pub(super) fn offsets(broker: &mut impl Server, model: &State) -> Result<(), String> {
     if let Some(group) = &model.group {
         let (_, offset) = committed_offset(&broker.observe(1..=7, &offset_fetch(false))?);
         same("committed offset", group.committed.0.into(), offset)?;

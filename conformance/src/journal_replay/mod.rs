@@ -1,9 +1,10 @@
-//! Replays the journal and cluster models against the broker's node, commit gate and storage, on a simulated disk.
+//! Replays the journal, cluster and shards models against the broker's node, commit gate and storage, on a simulated disk.
 //!
 //! A node cannot be copied, so the model is searched first, and a new node replays each of a set of paths that together take
 //! every transition. The paths are the same in every run.
 
 mod broker;
+mod call;
 mod client;
 mod cluster;
 mod compare;
@@ -11,6 +12,7 @@ mod graph;
 mod log;
 mod path;
 mod replica;
+mod shards;
 mod single_node;
 
 use std::fmt::Display;
@@ -22,13 +24,16 @@ use fencepost_spec::cluster::{Cluster, Entry as ClusterEntry};
 use fencepost_spec::journal::Node;
 use fencepost_spec::journal::catalogue::Entry;
 use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::shards::{Action as ShardsAction, Entry as ShardsEntry, Shards};
 use fencepost_storage::Random;
 use serde::Serialize;
 use stateright::Model;
 
 use cluster::ClusterPath;
 use graph::Graph;
+pub use path::Exclusion;
 use path::{Replayer, Step};
+use shards::ShardsPath;
 use single_node::SingleNodePath;
 
 /// Ends a sampled path on which a client retries for ever.
@@ -56,6 +61,8 @@ pub struct Replay {
     pub crashes: u64,
     /// The rules under which the model ran instead of the scenario's.
     pub deviations: Vec<Deviation>,
+    /// What was not compared on some transitions.
+    pub exclusions: Vec<Exclusion>,
     /// Wall time.
     pub seconds: f64,
     /// The steps up to the first difference, and the difference.
@@ -66,6 +73,17 @@ impl Replay {
     /// Whether the broker agreed on every transition, and so in every state.
     pub fn is_complete(&self) -> bool {
         self.divergence.is_none() && self.transitions == self.reachable_transitions
+    }
+
+    fn count(&mut self, exclusion: Exclusion) {
+        match self
+            .exclusions
+            .iter_mut()
+            .find(|it| it.name == exclusion.name)
+        {
+            Some(known) => known.transitions += 1,
+            None => self.exclusions.push(exclusion),
+        }
     }
 }
 
@@ -91,6 +109,36 @@ pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Repla
         rules: rules.name(),
         ..run(&model, paths, |seed| ClusterPath::new(&responding, seed))
     }
+}
+
+/// As [`replay`], for a scenario of the shards model.
+#[doc(hidden)]
+pub fn replay_shards(entry: &ShardsEntry, rules: RuleSet, paths: u64) -> Replay {
+    let model = Shards::new(entry, rules, None);
+    Replay {
+        scenario: entry.name,
+        rules: rules.name(),
+        ..run(&model, paths, |seed| ShardsPath::new(&model, seed))
+    }
+}
+
+/// Replays one path of the shards model or of a mutant. The error has the number of steps that agreed, and the difference.
+#[doc(hidden)]
+pub fn replay_shards_trace(
+    model: &Shards,
+    actions: &[ShardsAction],
+) -> Result<(), (usize, String)> {
+    let mut brokers = ShardsPath::new(model, 0).map_err(|it| (0, it))?;
+    let mut state = model.initial();
+    for (agreed, action) in actions.iter().enumerate() {
+        let next = model.next_state(&state, *action);
+        let next = next.ok_or_else(|| (agreed, format!("{action} is not enabled")))?;
+        brokers
+            .take(*action, Step::new(&state, &next, true))
+            .map_err(|it| (agreed, it))?;
+        state = next;
+    }
+    Ok(())
 }
 
 /// The same node, responding even if the error is retriable or the client no longer waits, as the broker does.
@@ -125,6 +173,9 @@ where
                 actions.push(action);
                 let is_new = !is_compared[transition];
                 broker.take(action, Step::new(&state, &next, is_new))?;
+                if let Some(exclusion) = broker.take_exclusion().filter(|_| is_new) {
+                    replay.count(exclusion);
+                }
                 (state, is_compared[transition]) = (next, true);
             }
             Ok(())

@@ -8,8 +8,10 @@ use fencepost_spec::journal::{Action, Node, Record, State};
 use fencepost_spec::message::Message;
 use fencepost_spec::types::ProducerId;
 use fencepost_spec::world;
+use serde::Serialize;
 
 use super::broker::{Broker, Kind, text};
+use super::call::Server;
 use super::client::{self, Client, TRANSACTION_TIMEOUT, same};
 use super::compare;
 
@@ -22,6 +24,33 @@ pub(super) trait Replayer {
 
     /// Takes the model's action, and compares the responses.
     fn take(&mut self, action: Self::Action, step: Step<'_, Self::State>) -> Result<(), String>;
+
+    /// What the last step has left uncompared.
+    fn take_exclusion(&mut self) -> Option<Exclusion> {
+        None
+    }
+}
+
+/// An aspect of some transitions that is not compared. The rest of each is, and its path continues.
+#[derive(Clone, Copy, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Exclusion {
+    /// Its name.
+    pub name: &'static str,
+    /// What is not compared, and why.
+    pub reason: &'static str,
+    /// The distinct transitions that it applied to.
+    pub transitions: usize,
+}
+
+impl Exclusion {
+    pub(super) const fn new(name: &'static str, reason: &'static str) -> Self {
+        Self {
+            name,
+            reason,
+            transitions: 1,
+        }
+    }
 }
 
 /// A transition of the model.
@@ -190,7 +219,10 @@ impl<'a> Path<'a> {
             new_response(before, &responded)
         });
         let response = response.ok_or("the model does not respond")?;
-        let producer_id = self.client.exchange(&mut self.broker, request, &response)?;
+        let producer_id = self
+            .client
+            .send(&mut self.broker, request)?
+            .compare(&response)?;
         let connection = self.broker.connection;
         if sent.is_some() {
             self.undelivered.push(Undelivered {

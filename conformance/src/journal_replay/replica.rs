@@ -6,9 +6,9 @@ use std::sync::Arc;
 use fencepost::types::{LeaderEpoch, Timestamp};
 use fencepost_broker::cluster::engine_config;
 use fencepost_storage::replica::{
-    Applier, Directory, EncodedGroup, LeaderState, ReplicaStore, convert,
+    Applier, Directory, EncodedGroup, FollowerState, LeaderState, ReplicaStore, convert,
 };
-use fencepost_storage::{Config, Disk, Options, SimDisk, Stored};
+use fencepost_storage::{Config, Disk, Entry, Options, SimDisk, Stored};
 
 use super::broker::START;
 
@@ -22,6 +22,11 @@ pub(super) struct Replica {
 
 impl Replica {
     pub(super) fn new() -> io::Result<Self> {
+        Ok(Self::with_state()?.0)
+    }
+
+    /// An empty replica, and the state from which its broker starts.
+    pub(super) fn with_state() -> io::Result<(Self, FollowerState)> {
         let disk: Arc<dyn Disk> = Arc::new(SimDisk::new(0));
         // Every path creates replicas, and each preallocates journal files.
         let options = Options {
@@ -33,16 +38,24 @@ impl Replica {
         Self::following(store.map_err(io::Error::other)?)
     }
 
-    fn following(store: ReplicaStore) -> io::Result<Self> {
-        let (applier, _) = store.follow(engine_config(0).tracked)?;
-        Ok(Self { store, applier })
+    fn following(store: ReplicaStore) -> io::Result<(Self, FollowerState)> {
+        let (applier, state) = store.follow(engine_config(0).tracked)?;
+        Ok((Self { store, applier }, state))
     }
 
-    /// Applies what it lacks of the committed log.
-    pub(super) fn apply(&mut self, log: &[EncodedGroup]) -> io::Result<()> {
-        log.iter()
-            .try_for_each(|it| self.applier.apply(it, |_| ()))
-            .map_err(io::Error::other)
+    /// Applies what it lacks of the committed log. Returns the metadata in that, which the engine would pass to the broker.
+    pub(super) fn apply(&mut self, log: &[EncodedGroup]) -> io::Result<Vec<Entry>> {
+        let (tracked, mut metadata) = (engine_config(0).tracked, Vec::new());
+        for group in log {
+            let observe = |entry: &Entry| match entry {
+                Entry::Batch { at, .. } if *at != tracked => {}
+                Entry::Batch { .. } | Entry::Metadata(_) => metadata.push(entry.clone()),
+            };
+            self.applier
+                .apply(group, observe)
+                .map_err(io::Error::other)?;
+        }
+        Ok(metadata)
     }
 
     pub(super) fn checkpoint(&mut self) -> io::Result<()> {
@@ -67,7 +80,7 @@ impl Replica {
             .is_none()
         {}
         self.store.install()?;
-        Self::following(self.store)
+        Ok(Self::following(self.store)?.0)
     }
 
     pub(super) fn lead(&mut self, term: i32) -> io::Result<LeaderState> {

@@ -9,7 +9,7 @@ use fencepost_storage::{Entry, Group, PartitionId};
 use thiserror::Error;
 use uuid::Uuid;
 
-use crate::identity::ReplicaId;
+use crate::identity::{Identity, ReplicaId};
 use crate::sharding::ShardId;
 
 /// Timeouts and size limits. None of them affects safety.
@@ -198,6 +198,31 @@ pub struct Status {
     pub replicas: Vec<ReplicaStatus>,
     /// Identifies the Raft group once it is founded. A recovery starts a new lineage.
     pub lineage: Option<Uuid>,
+}
+
+impl Status {
+    /// What the engine of [`Identity::of_sole_voter`] would report as the leader. The lineage is the directory ID.
+    #[doc(hidden)]
+    pub fn of_sole_voter(identity: &Identity, term: u64) -> Self {
+        let replica = ReplicaStatus {
+            id: identity.id,
+            address: identity.address.clone(),
+            is_voter: true,
+            replicated: None,
+            is_reachable: true,
+            silent_for: None,
+            supports_shards: true,
+        };
+        Self {
+            term,
+            leader: Some(identity.id.node),
+            has_caught_up: true,
+            is_in_sync: true,
+            replicas: vec![replica],
+            lineage: Some(identity.id.directory),
+            ..Self::default()
+        }
+    }
 }
 
 /// A voter or a learner.

@@ -43,6 +43,21 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// A member without a data directory, for a test that plays the engine's part.
+    #[doc(hidden)]
+    pub fn of_sole_voter(node: i32, address: String, sharding: Sharding) -> Self {
+        Self {
+            cluster: "test".to_owned(),
+            id: ReplicaId {
+                node,
+                directory: Uuid::from_u64_pair(1, node as u64),
+            },
+            founders: BTreeMap::from([(node, address.clone())]),
+            address,
+            sharding,
+        }
+    }
+
     /// What all founders must agree on.
     pub(crate) fn founders_text(&self) -> String {
         match self.sharding.shards {

@@ -1,6 +1,8 @@
 //! Each saved trace replays with the outcome that its header expects.
 
-use crate::support::{code, fencepost, root, stderr};
+use crate::support::{code, fencepost, json, root, stderr};
+use fencepost_spec::shards;
+use fencepost_tests::cpu;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
@@ -28,6 +30,31 @@ fn every_journal_counterexample_replays_with_its_expected_outcome() {
     let found = traces("journal");
     assert!(found.len() >= 20, "{} traces", found.len());
     replay_all(found);
+}
+
+#[test]
+fn every_counterexample_of_a_shard_mutant_diverges_from_the_brokers() {
+    let _cores = cpu::reserve(1);
+    let directory = tempfile::tempdir().unwrap();
+    let mut arguments = vec!["mutants", "--traces", directory.path().to_str().unwrap()];
+    arguments.extend(shards::MUTANTS.iter().map(|it| it.id));
+    let output = fencepost(&arguments);
+    assert_eq!(code(&output), 0, "{}", stderr(&output));
+    let mut diverged = BTreeSet::new();
+    for entry in fs::read_dir(&directory).unwrap() {
+        let path = entry.unwrap().path();
+        let report = json(&fencepost(&[
+            "replay",
+            "--json",
+            "--on",
+            "impl",
+            path.to_str().unwrap(),
+        ]));
+        // A cluster that fails to start would diverge before the first step.
+        assert!(report["ok"] == true && report["agreed"] != 0, "{report}");
+        diverged.insert(report["mutant"].to_string());
+    }
+    assert_eq!(diverged.len(), shards::MUTANTS.len());
 }
 
 #[test]

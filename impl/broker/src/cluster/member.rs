@@ -232,6 +232,11 @@ impl Member {
             .map_or(&self.follower, |it| &it.node)
     }
 
+    /// The leader's node, with which a test can bypass the commit gate.
+    pub fn leader_node(&mut self) -> Option<&mut Node> {
+        self.leader.as_mut().map(|it| &mut it.node)
+    }
+
     /// As [`Node::limit_fetches`].
     pub fn limit_fetches(&mut self, max_bytes: usize) {
         self.leader

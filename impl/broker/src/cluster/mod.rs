@@ -6,6 +6,7 @@
 
 mod clients;
 mod forwarded;
+pub mod inspect;
 mod interface;
 mod lag;
 mod leader;
@@ -18,6 +19,7 @@ mod shard_routing;
 mod shard_streams;
 mod watchdog;
 
+pub use crate::faults::timers::Timer;
 pub use interface::{Input, NodeTag, Output};
 pub use member::Member;
 

@@ -9,10 +9,10 @@ mod elections;
 pub(crate) mod injected_errors;
 pub(crate) mod injector;
 mod restart;
+pub(crate) mod timers;
 
 use std::io;
 use std::sync::mpsc;
-use std::time::Duration;
 
 use fencepost::coordinator::{self, Leadership};
 use fencepost::group;
@@ -74,7 +74,7 @@ pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
             (false, false) => announce(state, 0, resigned),
             (true, false) | (false, true) => {}
         },
-        Fault::ExpireTransactions => expire_transactions(state, injector),
+        Fault::ExpireTransactions => timers::expire_transactions(&mut Router::new(state, injector)),
         Fault::ExpireSessions => expire_sessions(&mut Router::new(state, injector)),
         Fault::AcceptAnyReplicationFactor => state.config.any_replication_factor = true,
         Fault::DelayMarkers(topic, partition) => injector.held.markers_of.push((topic, partition)),
@@ -89,18 +89,6 @@ pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
         }
     }
     Router::new(state, injector).run();
-}
-
-/// Runs the coordinator's timeout task with the clock ahead by the longest timeout, and then restores the clock.
-fn expire_transactions(state: &mut State, injector: &mut Injector) {
-    let longest = state.config.coordinator.transaction_max_timeout_ms;
-    let ahead = Duration::from_millis(u64::from(longest.unsigned_abs()) + 1);
-    state.timers.shift.passed += ahead;
-    state
-        .queue
-        .push(coordinator::Input::AbortTimedOutTransactions);
-    Router::new(state, injector).run();
-    state.timers.shift.passed -= ahead;
 }
 
 fn expire_sessions(router: &mut Router<'_>) {

@@ -352,6 +352,12 @@ impl Node {
         faults::inject(Fault::Error(injected), &mut self.state, &mut self.injector);
     }
 
+    /// Fires a timer early, and returns whether it was running. The next step returns the responses.
+    #[doc(hidden)]
+    pub fn fire(&mut self, timer: faults::timers::Timer) -> bool {
+        faults::timers::fire(timer, &mut self.router()).is_some()
+    }
+
     pub(crate) fn inject(&mut self, fault: Fault, clock: Clock) -> Vec<Output> {
         self.advance(clock);
         faults::inject(fault, &mut self.state, &mut self.injector);

@@ -14,7 +14,7 @@ const MAX_HOLD: Duration = Duration::from_millis(100);
 
 /// The deadline and the requests of each transactional ID.
 #[derive(Debug, Default)]
-pub(super) struct HeldRequests(BTreeMap<TransactionalId, (Duration, Vec<Input>)>);
+pub(crate) struct HeldRequests(BTreeMap<TransactionalId, (Duration, Vec<Input>)>);
 
 impl HeldRequests {
     /// Holds a request, or returns it if it need not wait.
@@ -37,6 +37,11 @@ impl HeldRequests {
 
     pub(super) fn release(&mut self, id: &TransactionalId) -> Vec<Input> {
         self.0.remove(id).map(|(_, held)| held).unwrap_or_default()
+    }
+
+    /// For a test with one transactional ID.
+    pub(crate) fn take_newest(&mut self) -> Option<Input> {
+        self.0.values_mut().find_map(|(_, held)| held.pop())
     }
 
     pub(super) fn take_expired(&mut self, now: Duration) -> Vec<Input> {

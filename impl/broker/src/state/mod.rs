@@ -73,7 +73,7 @@ pub(crate) struct State {
     pub(crate) store: Store,
     pub(crate) queue: Queue,
     pub(crate) pending: Pending,
-    held: HeldRequests,
+    pub(crate) held: HeldRequests,
     pub(crate) outbox: ShardOutbox,
     pub(crate) fetches: Fetches,
     pub(crate) connections: Connections,

@@ -36,10 +36,11 @@ impl<'a> Router<'a> {
 
     /// Runs until no state machine has any input left.
     pub(crate) fn run(&mut self) {
+        // Their topic was deleted, but one of that name may exist again.
         for write in self.state.replicas.topics.take_orphaned_writes() {
             self.complete(
                 write.0,
-                Outcome::Rejected(ResponseError::UnknownTopicOrPartition),
+                Outcome::Rejected(ResponseError::NotLeaderOrFollower),
             );
         }
         for event in self.state.replicas.topics.take_group_events() {
@@ -102,13 +103,18 @@ impl<'a> Router<'a> {
             .outbox
             .take_failed(&self.state.config.topology, elapsed)
         {
-            let error = match self.state.pending.waiter_mut(token) {
-                // The marker is resent. Only metadata shows that a partition is deleted (KAFKA-20734, mutant H09).
-                Some(Waiter::Marker(..)) => ErrorCode::RequestTimedOut,
-                _ => verification::UNAVAILABLE,
-            };
-            self.complete(token, Outcome::Rejected(response_error(error)));
+            self.time_out(token);
         }
+    }
+
+    /// Gives up a request to another shard.
+    pub(crate) fn time_out(&mut self, token: u64) {
+        let error = match self.state.pending.waiter_mut(token) {
+            // The marker is resent. Only metadata shows that a partition is deleted (KAFKA-20734, mutant H09).
+            Some(Waiter::Marker(..)) => ErrorCode::RequestTimedOut,
+            _ => verification::UNAVAILABLE,
+        };
+        self.complete(token, Outcome::Rejected(response_error(error)));
     }
 
     fn drain(&mut self) {
@@ -141,7 +147,7 @@ impl<'a> Router<'a> {
         }
     }
 
-    fn step_coordinator(&mut self, input: Input, now: Timestamp) {
+    pub(crate) fn step_coordinator(&mut self, input: Input, now: Timestamp) {
         self.state
             .coordinator
             .set_protocol_fixes(self.state.config.protocol_fixes);

@@ -48,6 +48,11 @@ impl ShardOutbox {
         self.outstanding.len()
     }
 
+    /// The outstanding requests, oldest first.
+    pub(crate) fn tokens(&self) -> impl DoubleEndedIterator<Item = u64> {
+        self.outstanding.keys().copied()
+    }
+
     /// Ends the requests that have timed out or whose receiver no longer leads, and returns their tokens.
     pub(super) fn take_failed(&mut self, topology: &Topology, now: Duration) -> Vec<u64> {
         let failed = self.outstanding.extract_if(.., |_, (to, sent)| {

@@ -1,0 +1,96 @@
+//! `fencepost replay --on impl` for a trace of the shards model, which runs on real shard leaders.
+
+use fencepost_conformance::journal_replay::replay_shards_trace;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::model::Model;
+use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_model::traces::{self, NotEnabled, Trace};
+use fencepost_spec::shards::{Action, Entry, Shards};
+use serde::Serialize;
+use std::path::Path;
+
+/// The fields are those for a trace of the protocol model.
+#[derive(Serialize)]
+struct Report<'a> {
+    trace: String,
+    on: &'static str,
+    story: &'a str,
+    scenario: &'static str,
+    rules: &'static str,
+    mutant: Option<&'static str>,
+    steps: usize,
+    agreed: usize,
+    happened: String,
+}
+
+/// A mutant's trace must diverge, and any other must agree.
+pub(super) fn run(
+    path: &Path,
+    trace: &Trace,
+    entry: &'static Entry,
+    json: bool,
+) -> Result<Exit, Failure> {
+    let (model, mutant, steps) = (
+        Shards::build(entry, trace.target),
+        trace.target.mutant_id(),
+        trace.lines.len(),
+    );
+    let (ok, agreed, happened) =
+        match actions(&model, trace).map(|it| replay_shards_trace(&model, &it)) {
+            Ok(Ok(())) => (
+                mutant.is_none(),
+                steps,
+                "The brokers match the model at every step.".to_owned(),
+            ),
+            Ok(Err((agreed, difference))) => (
+                mutant.is_some(),
+                agreed,
+                format!("The brokers diverge: {difference}."),
+            ),
+            Err(error) => (false, 0, format!("The model rejects the trace: {error}.")),
+        };
+    if json {
+        let report = Report {
+            trace: path.display().to_string(),
+            on: "impl",
+            story: &trace.description,
+            scenario: entry.name,
+            rules: trace.target.rules_name(),
+            mutant,
+            steps,
+            agreed,
+            happened,
+        };
+        print_json(ok, &report)?;
+    } else {
+        let lines = (1..=agreed + 1)
+            .zip(&trace.lines)
+            .map(|(number, (_, line))| format!("  {number:>3}. {line}\n"));
+        print_text(&format!(
+            "{}\n  {}, on the leaders of two shards\n{}  {agreed} of {steps} steps agree. {happened}\n  {}\n",
+            bold(&trace.description),
+            trace.target.title(),
+            String::from_iter(lines),
+            if ok {
+                "As expected."
+            } else {
+                "NOT AS EXPECTED."
+            }
+        ))?;
+    }
+    Ok(Exit::of_report(ok))
+}
+
+fn actions(model: &Shards, trace: &Trace) -> Result<Vec<Action>, NotEnabled> {
+    let mut state = model.initial();
+    let follow = |choice| {
+        let (action, next) = model.successors(&state).swap_remove(choice);
+        state = next;
+        action
+    };
+    Ok(traces::replay(trace)?
+        .choices
+        .into_iter()
+        .map(follow)
+        .collect())
+}
