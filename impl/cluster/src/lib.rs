@@ -51,7 +51,7 @@ pub use codec::Wire;
 pub use directory::{Replica, init, init_shard, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
-pub use recovery::{DATA_LOSS_MARKER, LastEntry, inspect, recover};
+pub use recovery::{DATA_LOSS_MARKER, LastEntry, differ_by_recovery, inspect, recover};
 pub use sharding::{
     CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, shard_of_producer,
 };

@@ -111,7 +111,8 @@ pub fn recover(
         EntryPayload::Membership(membership.map_err(io::Error::other)?),
     ];
     log.update(|state| {
-        state.lineage = Some(Uuid::from_u64_pair(disk.random(), disk.random()));
+        let (founding, _) = state.lineage.unwrap_or_default().as_u64_pair();
+        state.lineage = Some(Uuid::from_u64_pair(founding, disk.random()));
         state.vote = Some(Vote::new(term, id));
     });
     for (index, payload) in (last.index + 1..).zip(payloads) {
@@ -123,6 +124,12 @@ pub fn recover(
     log.flush()?;
     log.confirm()?;
     Ok(identity)
+}
+
+/// Whether two lineages of one founding are separated by a recovery. A recovery keeps the first half of the lineage, because a
+/// cluster without shards has no other record of its earlier ones.
+pub fn differ_by_recovery(a: Uuid, b: Uuid) -> bool {
+    a != b && a.as_u64_pair().0 == b.as_u64_pair().0
 }
 
 /// The journal position after the log's last entry.

@@ -1,6 +1,6 @@
 //! The controller admits shards to the cluster, and records their members, so that shards find each other after a restart.
 
-use fencepost_cluster::{CONTROLLER, MAX_SHARDS, ShardId};
+use fencepost_cluster::{CONTROLLER, MAX_SHARDS, ShardId, differ_by_recovery};
 use uuid::Uuid;
 
 use crate::metadata_log::record::Record;
@@ -23,9 +23,24 @@ pub(crate) struct Candidate<'a> {
 
 /// Registers a shard, or updates its registration. The error is the reason for rejecting it.
 pub(crate) fn register(state: &mut State, candidate: Candidate<'_>) -> Result<(), String> {
-    let Some(own) = own_registration(state) else {
+    let Some(mut own) = own_registration(state) else {
         return Ok(());
     };
+    match (candidate.origin, own.lineages.as_slice()) {
+        (None, _) => {}
+        (origin, _) if origin == state.metadata.registry().origin() => {}
+        // The controller was recovered from a backup that is older than its first shard.
+        (Some(origin), &[current])
+            if !state.is_sharded() && differ_by_recovery(origin, current) =>
+        {
+            own.lineages.insert(0, origin);
+        }
+        (Some(_), _) => {
+            return Err(
+                "it has the metadata of another shard 0 with the same cluster ID".to_owned(),
+            );
+        }
+    }
     check(state, &candidate)?;
     let new = registration(
         state.metadata.registry(),
@@ -68,12 +83,6 @@ fn check(state: &State, candidate: &Candidate<'_>) -> Result<(), String> {
         &state.config.topology,
         candidate.shard,
     );
-    if candidate
-        .origin
-        .is_some_and(|it| Some(it) != registry.origin())
-    {
-        return Err("it has the metadata of another shard 0 with the same cluster ID".to_owned());
-    }
     match registry.lineages(shard) {
         [.., current] if *current == candidate.lineage => return Ok(()),
         former if former.contains(&candidate.lineage) => {

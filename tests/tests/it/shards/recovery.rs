@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use fencepost_conformance::suite::wire::{ErrorCode, TransactionResult};
+use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition, TransactionResult};
 use fencepost_tests::cluster::{Cluster, eventually};
 use tempfile::TempDir;
 
@@ -139,4 +139,25 @@ fn an_empty_shard_replaces_a_lost_one_once_it_is_recovered() {
     assert!(client.init(&ids("new")[1]).id > open[1].id);
     commit_twice(client, &orders);
     client.expect(0, "hanging");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_shard_rejoins_a_controller_whose_backup_predates_it() {
+    let mut cluster = Cluster::new(2, &[]);
+    cluster.found(&[1]);
+    let client = client(&cluster, 1);
+    client.topic("orders", 1);
+    let backup = back_up(&mut cluster, 1);
+    cluster.found_shard(1, &[2]);
+    cluster.await_replicas();
+    assert_eq!(
+        client.connect().grow_topic("orders", 2).unwrap(),
+        ErrorCode::NONE
+    );
+    let added = TopicPartition::new("orders", 1);
+    client.commit("shop", client.begin("shop", &added));
+    client.begin("shop", &added);
+    restore(&mut cluster, 1, backup);
+    assert_eq!(client.markers(&added), [true, false]);
 }
