@@ -68,9 +68,9 @@ fn two_shards_of_format_3_open_without_data_loss_and_complete_their_transaction(
         assert_eq!(
             records[..4],
             [
-                "  0 =b by 0/0",
+                "  0 :b None by 0/0",
                 "  1 abort by 0/1",
-                "  2 =a by 17592186045416/0",
+                "  2 :a None by 17592186045416/0",
                 "  3 commit by 17592186045416/1"
             ]
         );
