@@ -7,6 +7,7 @@ use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{Group, Position};
 
 use super::shard_peer::{Heartbeat, Packet};
+use super::shard_progress::Progress;
 use super::shard_streams::Streams;
 use crate::commit::{CommitGate, Journal};
 use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Request, StartError, Unwatched};
@@ -65,6 +66,7 @@ pub(super) struct Leader {
     pub(super) node: Node,
     /// Whether the term began with the marker of `cluster recover`.
     is_recovered: bool,
+    progress: Progress,
     gate: CommitGate<RaftJournal, (), Held>,
     streams: Streams,
     held_bytes: usize,
@@ -107,8 +109,17 @@ impl Leader {
             proposed: node.recovered(),
             round: None,
         };
+        let progress = Progress {
+            node: node.state().config.topology.node,
+            term,
+            elected_at: clock.now.as_millis(),
+            start: node.recovered().0,
+            committed: node.recovered().0,
+            number: 0,
+        };
         Ok(Self {
             term,
+            progress,
             gate: CommitGate::new(journal, node.recovered()),
             node,
             is_recovered,
@@ -161,6 +172,20 @@ impl Leader {
         assert!(released.is_none(), "a replicated gate holds every response");
     }
 
+    /// `None` until the node has the engine's first status.
+    pub(super) fn id(&self) -> Option<LeaderId> {
+        let topology = &self.node.state().config.topology;
+        topology.lineage().map(|lineage| LeaderId {
+            shard: topology.shard(),
+            lineage,
+            term: self.term,
+        })
+    }
+
+    pub(super) fn progress(&self) -> Progress {
+        self.progress
+    }
+
     /// Heartbeats pass no gate, so whatever other shards act on comes from the `committed` state.
     pub(super) fn heartbeat(
         &self,
@@ -169,7 +194,6 @@ impl Leader {
         brokers: Brokers,
     ) -> Heartbeat {
         Heartbeat {
-            term: self.term,
             origin: self.node.state().metadata.registry().origin(),
             is_serving: !committed.awaits_metadata(),
             is_recovered: self.is_recovered,
@@ -182,13 +206,10 @@ impl Leader {
 
     /// Handles a packet from another shard's leader.
     pub(super) fn receive(&mut self, from: &ShardSender, packet: Packet, clock: Clock) {
-        let topology = &self.node.state().config.topology;
-        let own = topology.lineage().map(|lineage| LeaderId {
-            shard: topology.shard(),
-            lineage,
-            term: self.term,
-        });
-        if own.is_some_and(|it| self.streams.accept(it, from.lineage, &packet)) {
+        if self
+            .id()
+            .is_some_and(|it| self.streams.accept(it, from.lineage, &packet))
+        {
             let from = LeaderId {
                 shard: from.shard,
                 lineage: from.lineage,
@@ -221,6 +242,7 @@ impl Leader {
 
     pub(super) fn committed(&mut self) -> Vec<(Recipient, Action)> {
         let position = self.gate.journal().proposed;
+        self.progress.committed = position.0;
         let mut released = Vec::new();
         for ((), held) in self.gate.commit(position) {
             match held {

@@ -1,6 +1,7 @@
 //! Passes each client request to this node's leader, to its follower or to another node, as leadership moves.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::time::Duration;
 
 use fencepost_cluster::{self as engine, Command, Identity, ShardSender, Status, Wire};
@@ -17,6 +18,7 @@ use super::peer::{Announcement, Announcements, Envelope, PeerMessage};
 use super::routing::{Action, Situation, route};
 use super::shard_directory::ShardDirectory;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
+use super::shard_progress::Progress;
 use super::shard_routing;
 use super::watchdog::Watchdog;
 use crate::metadata_log::registry::Registry;
@@ -268,7 +270,7 @@ impl Member {
             }
             engine::Event::Applied(entries) => self.follower.follow(entries)?,
             engine::Event::FromShard(from, payload) => match ShardPeerMessage::decode(payload) {
-                Ok(message) => self.receive_from_shard(from, message),
+                Ok(message) => self.receive_from_shard(from, message)?,
                 Err(error) => warn!(from = from.node, %error, "ignoring a broker's message"),
             },
             engine::Event::Installed(state) => {
@@ -375,11 +377,23 @@ impl Member {
         }
     }
 
-    fn receive_from_shard(&mut self, from: ShardSender, message: ShardPeerMessage) {
+    fn receive_from_shard(
+        &mut self,
+        from: ShardSender,
+        message: ShardPeerMessage,
+    ) -> io::Result<()> {
         match message {
-            ShardPeerMessage::Heartbeat(number, heartbeat) => {
-                if !self.shards.is_stale(&from, heartbeat.term, number) {
-                    self.receive_heartbeat(from, number, heartbeat);
+            ShardPeerMessage::Heartbeat(progress, heartbeat) => {
+                let registry = newest_registry(&self.leader, &self.follower);
+                if let Some(input) = self.shards.fence(&from, &progress, registry) {
+                    self.outputs.push(Output::Engine(input));
+                } else if !self.shards.is_stale(&from, &progress) {
+                    self.receive_heartbeat(from, progress, heartbeat);
+                }
+            }
+            ShardPeerMessage::Fenced(id, reason) => {
+                if self.leader.as_ref().and_then(Leader::id) == Some(id) {
+                    return Err(io::Error::other(reason));
                 }
             }
             ShardPeerMessage::Stream(packet) => {
@@ -402,9 +416,10 @@ impl Member {
                 .shards
                 .log_rejection(self.config.topology.shard(), &reason),
         }
+        Ok(())
     }
 
-    fn receive_heartbeat(&mut self, from: ShardSender, number: u64, heartbeat: Heartbeat) {
+    fn receive_heartbeat(&mut self, from: ShardSender, progress: Progress, heartbeat: Heartbeat) {
         if let Some(leader) = &mut self.leader
             && let Err(reason) = leader.node.register_shard(heartbeat.candidate(&from))
         {
@@ -417,7 +432,7 @@ impl Member {
         let is_new = !self.shards.knows(&from);
         if self
             .shards
-            .insert(from, (number, heartbeat), registry, self.clock.elapsed)
+            .insert(from, (progress, heartbeat), registry, self.clock.elapsed)
         {
             self.refresh();
             // It drops this shard's packets until it has a heartbeat.
@@ -437,7 +452,9 @@ impl Member {
             let heartbeat =
                 leader.heartbeat(self.follower.state(), &self.status, self.own_brokers());
             let now = self.clock.elapsed;
-            let inputs = self.shards.broadcast(heartbeat, registry, now);
+            let inputs = self
+                .shards
+                .broadcast((leader.progress(), heartbeat), registry, now);
             self.outputs.extend(inputs.into_iter().map(Output::Engine));
         }
     }

@@ -15,6 +15,7 @@ mod peer;
 mod routing;
 mod shard_directory;
 mod shard_peer;
+mod shard_progress;
 mod shard_routing;
 mod shard_streams;
 mod watchdog;

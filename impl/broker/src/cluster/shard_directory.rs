@@ -7,13 +7,17 @@ use fencepost_cluster::{CONTROLLER, Input, ShardId, ShardSender, Sharding};
 
 use super::peer::FORMER_LEADER_RETENTION;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
+use super::shard_progress::Progress;
 use crate::metadata_log::registry::Registry;
 use crate::state::topology::{Brokers, LeaderId, OtherShard};
+
+/// About 5 s, with the default election timeout.
+const HEARTBEATS_UNTIL_WARNING: u64 = 30;
 
 #[derive(Debug)]
 struct Received {
     from: ShardSender,
-    number: u64,
+    progress: Progress,
     heartbeat: Heartbeat,
     expires: Duration,
 }
@@ -41,25 +45,49 @@ impl ShardDirectory {
     }
 
     /// Whether a later heartbeat has overtaken this one.
-    pub(super) fn is_stale(&self, from: &ShardSender, term: u64, number: u64) -> bool {
+    pub(super) fn is_stale(&self, from: &ShardSender, progress: &Progress) -> bool {
         self.of(from)
-            .is_some_and(|it| (it.heartbeat.term, it.number) >= (term, number))
+            .is_some_and(|it| !progress.is_after(&it.progress))
+    }
+
+    /// The engine's input that stops the sender of a heartbeat, if it would acknowledge writes on an outdated directory.
+    pub(super) fn fence(
+        &self,
+        from: &ShardSender,
+        progress: &Progress,
+        registry: &Registry,
+    ) -> Option<Input> {
+        let reason = match (registry.lineages(from.shard), self.of(from)) {
+            ([former @ .., _], _) if former.contains(&from.lineage) => {
+                "its shard was replaced by `fencepost cluster recover`. Stop all the old members, and delete their directories"
+            }
+            (_, Some(known)) if progress.contradicts(&known.progress) => {
+                "it is older than what its shard has committed. To restore a backup, run `fencepost cluster recover` on it"
+            }
+            _ => return None,
+        };
+        let leader = LeaderId {
+            shard: from.shard,
+            lineage: from.lineage,
+            term: progress.term,
+        };
+        Some(ShardPeerMessage::Fenced(leader, reason.to_owned()).to(&from.address))
     }
 
     /// Notes a heartbeat if its shard is registered. Returns whether anything has changed but its age.
     pub(super) fn insert(
         &mut self,
         from: ShardSender,
-        (number, heartbeat): (u64, Heartbeat),
+        (progress, heartbeat): (Progress, Heartbeat),
         registry: &Registry,
         now: Duration,
     ) -> bool {
-        let is_same = self
-            .of(&from)
-            .is_some_and(|it| now < it.expires && it.heartbeat == heartbeat);
+        let is_same = self.of(&from).is_some_and(|it| {
+            now < it.expires && it.progress.term == progress.term && it.heartbeat == heartbeat
+        });
         let received = Received {
             from,
-            number,
+            progress,
             heartbeat,
             expires: now + self.timeout,
         };
@@ -89,7 +117,7 @@ impl ShardDirectory {
     /// The engine's inputs that send a heartbeat to every known member of the other shards.
     pub(super) fn broadcast(
         &mut self,
-        heartbeat: Heartbeat,
+        (mut progress, heartbeat): (Progress, Heartbeat),
         registry: &Registry,
         now: Duration,
     ) -> Vec<Input> {
@@ -107,9 +135,16 @@ impl ShardDirectory {
                 .is_none_or(|it| it.expires <= now)
         {
             addresses.extend(self.own.controllers.values());
+            if self.heartbeats_sent == HEARTBEATS_UNTIL_WARNING && self.rejections.is_empty() {
+                tracing::warn!(
+                    ?addresses,
+                    "no leader of shard 0 responds; check --controllers, the cluster ID and the logs of shard 0"
+                );
+            }
         }
         self.heartbeats_sent += 1;
-        let message = ShardPeerMessage::Heartbeat(self.heartbeats_sent, heartbeat);
+        progress.number = self.heartbeats_sent;
+        let message = ShardPeerMessage::Heartbeat(progress, heartbeat);
         addresses.into_iter().map(|it| message.to(it)).collect()
     }
 
@@ -165,7 +200,7 @@ impl Received {
             from,
             heartbeat,
             expires,
-            ..
+            progress,
         } = self;
         let is_serving = now < *expires && heartbeat.is_serving;
         if is_serving {
@@ -181,10 +216,10 @@ impl Received {
             elected: (now < *expires).then_some(LeaderId {
                 shard: from.shard,
                 lineage: from.lineage,
-                term: heartbeat.term,
+                term: progress.term,
             }),
             leader: is_serving.then_some(from.node),
-            term: heartbeat.term,
+            term: progress.term,
             members: heartbeat.members.clone(),
             fenced_below: heartbeat.fenced_below,
         }

@@ -4,6 +4,7 @@ use fencepost_cluster::{Input, Lane, ShardSender, Wire, wire};
 use uuid::Uuid;
 
 use super::peer::Envelope;
+use super::shard_progress::Progress;
 use crate::metadata_log::shard_record::ShardMember;
 use crate::node::Reply;
 use crate::security::session::Endpoint;
@@ -13,8 +14,8 @@ use crate::state::topology::LeaderId;
 
 #[derive(Debug)]
 pub(super) enum ShardPeerMessage {
-    /// From a leader to all members of the other shards, with a number that rises in each term.
-    Heartbeat(u64, Heartbeat),
+    /// From a leader to all members of the other shards.
+    Heartbeat(Progress, Heartbeat),
     /// From a leader to another leader.
     Stream(Packet),
     /// A client's request for the leader of this term, which authorizes it.
@@ -22,12 +23,13 @@ pub(super) enum ShardPeerMessage {
     Reply(u64, Reply),
     /// Why the controller does not register the receiver's shard.
     Rejected(String),
+    /// Why this leader must stop.
+    Fenced(LeaderId, String),
 }
 
 /// The state of the sender's shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Heartbeat {
-    pub(super) term: u64,
     /// The controller's first lineage, once the shard has metadata.
     pub(super) origin: Option<Uuid>,
     /// Whether it has committed a complete copy of the metadata.
@@ -78,21 +80,22 @@ pub(super) fn lane_of(message: &ShardMessage) -> Lane {
 }
 
 wire!(struct LeaderId { shard, lineage, term });
-wire!(struct Heartbeat { term, origin, is_serving, is_recovered, fenced_below, members, live, former_leaders });
+wire!(struct Heartbeat { origin, is_serving, is_recovered, fenced_below, members, live, former_leaders });
 wire!(struct Packet { term, sequence, to, messages });
 wire!(enum ShardPeerMessage {
-    0 => Heartbeat(number, heartbeat),
+    0 => Heartbeat(progress, heartbeat),
     1 => Stream(packet),
     2 => Forward(to, id, envelope),
     3 => Reply(id, reply),
     4 => Rejected(reason),
+    5 => Fenced(leader, reason),
 });
 
 impl ShardPeerMessage {
     /// The engine's input that sends this message to a peer address.
     pub(super) fn to(&self, address: &str) -> Input {
         let lane = match self {
-            Self::Heartbeat(..) | Self::Rejected(_) => Lane::Shard,
+            Self::Heartbeat(..) | Self::Rejected(_) | Self::Fenced(..) => Lane::Shard,
             Self::Stream(packet) => packet.lane(),
             Self::Forward(..) | Self::Reply(..) => Lane::ShardBulk,
         };

@@ -21,7 +21,7 @@ pub(crate) struct Candidate<'a> {
     pub(crate) members: &'a [ShardMember],
 }
 
-/// Registers a shard, or updates its registration. The error is the reason for rejecting it.
+/// Registers a shard, or updates its registration. The error is the reason for rejecting it. The caller fences a replaced lineage.
 pub(crate) fn register(state: &mut State, candidate: Candidate<'_>) -> Result<(), String> {
     let Some(mut own) = own_registration(state) else {
         return Ok(());
@@ -85,11 +85,6 @@ fn check(state: &State, candidate: &Candidate<'_>) -> Result<(), String> {
     );
     match registry.lineages(shard) {
         [.., current] if *current == candidate.lineage => return Ok(()),
-        former if former.contains(&candidate.lineage) => {
-            return Err(
-                "it was replaced by `fencepost cluster recover`; stop its old members".to_owned(),
-            );
-        }
         // An empty shard would acknowledge markers for records that it has lost, and issue its producer IDs again.
         [_, ..] if candidate.origin.is_none() && !candidate.replaces_lost_shard => {
             return Err("the cluster already has this shard, with other data. If all that data is lost, stop the new members and run \

@@ -2,8 +2,10 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition, TransactionResult};
+use fencepost_harness::wait::poll_until;
 use fencepost_tests::cluster::{Cluster, eventually};
 use tempfile::TempDir;
 
@@ -23,12 +25,17 @@ fn back_up(cluster: &mut Cluster, node: i32) -> TempDir {
     backup
 }
 
-fn restore(cluster: &mut Cluster, node: i32, backup: TempDir) {
-    let member = cluster.member(node);
+fn put_back(cluster: &mut Cluster, node: i32, backup: TempDir) {
     let process = cluster.process(node);
     process.kill().unwrap();
     fs::remove_dir_all(process.data()).unwrap();
     fs::rename(&backup, process.data()).unwrap();
+}
+
+fn restore(cluster: &mut Cluster, node: i32, backup: TempDir) {
+    put_back(cluster, node, backup);
+    let member = cluster.member(node);
+    let process = cluster.process(node);
     let output = recover(process.data(), &member);
     assert!(output.status.success(), "{output:?}");
     process.restart().unwrap();
@@ -160,4 +167,35 @@ fn a_shard_rejoins_a_controller_whose_backup_predates_it() {
     client.begin("shop", &added);
     restore(&mut cluster, 1, backup);
     assert_eq!(client.markers(&added), [true, false]);
+}
+
+fn await_exit(cluster: &mut Cluster, node: i32) {
+    let process = cluster.process(node);
+    assert!(
+        poll_until(Duration::from_secs(60), || !process.is_running()),
+        "node {node} keeps running"
+    );
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_shard_stops_on_a_backup_that_was_not_recovered_and_on_a_replaced_directory() {
+    for node in [1, 2] {
+        let mut cluster = start(&[&[1], &[2]], &[]);
+        let client = client(&cluster, 3 - node);
+        let orders = client.topic_on("orders", &[1, 2]);
+        let [stale, replaced, recovered] = [(); 3].map(|()| back_up(&mut cluster, node));
+        commit_twice(client, &client.topic_on("stock", &[1, 2]));
+        let topics = client.connect().list_topics().unwrap();
+        put_back(&mut cluster, node, stale);
+        cluster.process(node).restart().unwrap();
+        await_exit(&mut cluster, node);
+        assert_eq!(eventually(|| client.connect().list_topics()), topics);
+
+        restore(&mut cluster, node, recovered);
+        commit_twice(client, &orders);
+        put_back(&mut cluster, node, replaced);
+        cluster.process(node).restart().unwrap();
+        await_exit(&mut cluster, node);
+    }
 }

@@ -1,0 +1,71 @@
+//! Orders a shard's heartbeats, and detects a shard that was started on a backup without `cluster recover`.
+//!
+//! Raft cannot notice that all voters have gone back in time, but the other shards remember what the last leader had committed.
+
+use std::cmp::Ordering;
+
+use fencepost_cluster::wire;
+
+/// How far a leader's journal has got.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Progress {
+    pub(super) node: i32,
+    pub(super) term: u64,
+    /// Wall-clock milliseconds. They only tell apart two elections for one term.
+    pub(super) elected_at: i64,
+    /// The committed journal position at the election.
+    pub(super) start: u64,
+    pub(super) committed: u64,
+    /// Counts the heartbeats.
+    pub(super) number: u64,
+}
+
+wire!(struct Progress { node, term, elected_at, start, committed, number });
+
+impl Progress {
+    pub(super) fn is_after(&self, known: &Self) -> bool {
+        (self.term, self.number) > (known.term, known.number)
+    }
+
+    /// Whether the sender has lost committed state, **if it still leads this term**. Otherwise its heartbeat was merely delayed.
+    pub(super) fn contradicts(&self, known: &Self) -> bool {
+        match self.term.cmp(&known.term) {
+            // Another node may be a deposed leader that does not know it yet.
+            Ordering::Less => self.node == known.node,
+            Ordering::Equal => (self.node, self.elected_at) != (known.node, known.elected_at),
+            Ordering::Greater => self.start < known.committed,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_leader_that_raft_would_not_allow_contradicts_the_known_one() {
+        let progress = |node, term, elected_at, start| Progress {
+            node,
+            term,
+            elected_at,
+            start,
+            committed: start + 10,
+            number: 0,
+        };
+        let known = progress(1, 5, 100, 20);
+        for (case, other, contradicts) in [
+            ("the same leader", known, false),
+            ("its successor", progress(2, 6, 50, 30), false),
+            ("a deposed leader", progress(2, 4, 50, 0), false),
+            (
+                "a successor that lacks an entry",
+                progress(2, 6, 200, 29),
+                true,
+            ),
+            ("the same term again", progress(1, 5, 200, 20), true),
+            ("an earlier term again", progress(1, 4, 200, 0), true),
+        ] {
+            assert_eq!(other.contradicts(&known), contradicts, "{case}");
+        }
+    }
+}
