@@ -110,12 +110,19 @@ impl Registry {
         &self.placements
     }
 
-    /// Chooses shards for `added` more partitions of a topic: those with the fewest of that topic, and then of all topics.
-    pub(crate) fn choose(&self, current: &[ShardId], added: usize) -> Vec<ShardId> {
+    /// Chooses shards for `added` more partitions of a topic: those with the fewest of that topic, and then of all topics. It avoids
+    /// unsuitable shards, unless all are.
+    pub(crate) fn choose(
+        &self,
+        current: &[ShardId],
+        added: usize,
+        is_suitable: impl Fn(ShardId) -> bool,
+    ) -> Vec<ShardId> {
         let of_topic = current.iter().counts();
         let count = |it: Option<&usize>| it.copied().unwrap_or(0);
-        let shards = self.shards.keys();
+        let shards = self.shards.keys().max_set_by_key(|it| is_suitable(**it));
         let mut loads = shards
+            .into_iter()
             .map(|it| (count(of_topic.get(it)), count(self.loads.get(it)), *it))
             .collect_vec();
         let next = || {
@@ -148,8 +155,8 @@ mod tests {
                 loads().max().unwrap() - loads().min().unwrap() <= 1
             };
             for topic in (0..50).map(Uuid::from_u128) {
-                let placed = registry.choose(&[], 1 + random.below(12) as usize);
-                let grown = [placed.clone(), registry.choose(&placed, 3)].concat();
+                let placed = registry.choose(&[], 1 + random.below(12) as usize, |_| true);
+                let grown = [placed.clone(), registry.choose(&placed, 3, |_| false)].concat();
                 assert!(is_even(&placed) && is_even(&grown), "{grown:?}");
                 registry.apply(ShardRecord::Placement(topic, Some(placed.clone())));
                 match random.below(3) {

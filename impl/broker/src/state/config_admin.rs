@@ -14,7 +14,6 @@ use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::topic_defaults_entry;
 use crate::protocol::rejection::ApiError;
-use crate::settings::cluster::check_min_isr;
 use crate::settings::describe::MIN_ISR;
 use crate::settings::dynamic::{self, Scope};
 
@@ -138,7 +137,7 @@ impl ConfigAdmin<'_> {
         if let Some(Ok(required)) = config.get(MIN_ISR).map(|it| it.parse())
             && topology.cluster.is_some()
         {
-            check_min_isr(MIN_ISR, required, topology.min_voters()).map_err(invalid)?;
+            topology.check_min_isr(required).map_err(invalid)?;
         }
         layer.clone_from(&config);
         dynamic::check_combination(&proposed, &self.config.topic_defaults).map_err(invalid)?;

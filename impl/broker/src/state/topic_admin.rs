@@ -22,6 +22,7 @@ use crate::protocol::limits::{check_metadata_size, config_bytes};
 use crate::protocol::rejection::{ApiError, response_error};
 use crate::settings::cluster::check_min_isr;
 use crate::settings::describe::MIN_ISR;
+use crate::settings::dynamic::Scope;
 use crate::settings::topic;
 
 /// The most partitions in one topic.
@@ -148,7 +149,9 @@ impl<'a> TopicAdmin<'a> {
         if let Some(required) = min_isr.and_then(|it| it.parse().ok())
             && self.config.topology.cluster.is_some()
         {
-            check_min_isr(MIN_ISR, required, self.config.topology.min_voters())
+            self.config
+                .topology
+                .check_min_isr(required)
                 .map_err(|it| invalid(&it))?;
         }
         if is_internal(name)
@@ -207,7 +210,7 @@ impl<'a> TopicAdmin<'a> {
             .and_then(|()| self.check_count(0, partitions))
             .inspect_err(|error| self.log_rejection(name, error))?;
         let id = self.ids.uuid();
-        self.place(id, Vec::new(), partitions, assigned);
+        self.place(id, Vec::new(), partitions, assigned, self.min_isr(&config));
         self.log.store.record(Metadata::TopicCreated {
             id,
             name: name.to_owned(),
@@ -237,6 +240,7 @@ impl<'a> TopicAdmin<'a> {
                 self.topics.shards_of(topic),
                 partitions - current,
                 assigned,
+                self.min_isr(&topic.config),
             );
             self.log
                 .store
@@ -246,16 +250,33 @@ impl<'a> TopicAdmin<'a> {
         Ok(())
     }
 
+    fn min_isr(&self, topic: &Config) -> usize {
+        let mut layers = [topic]
+            .into_iter()
+            .chain(self.log.image.configs().get(&Scope::Cluster));
+        layers
+            .find_map(|it| it.get(MIN_ISR)?.parse().ok())
+            .unwrap_or(self.config.min_insync_replicas)
+    }
+
     fn place(
         &mut self,
         id: Uuid,
         mut shards: Vec<ShardId>,
         added: i32,
         assigned: Option<Vec<ShardId>>,
+        min_isr: usize,
     ) {
+        // A shard that was added or recovered with too few voters would reject every write. A founding shard has none until it starts.
+        let is_suitable = |shard| match self.config.topology.replicas_of(shard).len() {
+            0 => true,
+            voters => check_min_isr(MIN_ISR, min_isr, voters).is_ok(),
+        };
         let registry = self.log.image.registry();
         if registry.is_sharded() {
-            shards.extend(assigned.unwrap_or_else(|| registry.choose(&shards, added as usize)));
+            shards.extend(
+                assigned.unwrap_or_else(|| registry.choose(&shards, added as usize, is_suitable)),
+            );
             self.record_placement(id, Some(shards));
         }
     }

@@ -11,6 +11,8 @@ use uuid::Uuid;
 
 use crate::metadata_log::shard_record::ShardMember;
 use crate::security::session::Endpoint;
+use crate::settings::cluster::check_min_isr;
+use crate::settings::describe::MIN_ISR;
 
 /// The ID of a broker that belongs to no cluster.
 const SINGLE_NODE: i32 = 1;
@@ -244,9 +246,18 @@ impl Topology {
     }
 
     /// The number of voters in the smallest shard.
-    pub(crate) fn min_voters(&self) -> usize {
+    fn min_voters(&self) -> usize {
         let counts = self.shards().map(|it| self.replicas_of(it).len());
         counts.filter(|it| *it > 0).min().unwrap_or(0)
+    }
+
+    pub(crate) fn check_min_isr(&self, required: usize) -> Result<(), String> {
+        check_min_isr(MIN_ISR, required, self.min_voters()).map_err(|reason| {
+            match self.others.is_empty() {
+                true => reason,
+                false => format!("{reason} of the smallest shard"),
+            }
+        })
     }
 
     pub(crate) fn replication_factor(&self) -> i16 {

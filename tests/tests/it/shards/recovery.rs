@@ -1,6 +1,7 @@
 //! `cluster recover` of one shard from a backup that is older than what the other shard knows.
 
 use std::fs;
+use std::net::TcpStream;
 use std::process::Command;
 use std::time::Duration;
 
@@ -169,10 +170,10 @@ fn a_shard_rejoins_a_controller_whose_backup_predates_it() {
     assert_eq!(client.markers(&added), [true, false]);
 }
 
-fn await_exit(cluster: &mut Cluster, node: i32) {
-    let process = cluster.process(node);
+fn await_exit(cluster: &Cluster, node: i32) {
+    let has_exited = || TcpStream::connect(cluster.addresses(node).client).is_err();
     assert!(
-        poll_until(Duration::from_secs(60), || !process.is_running()),
+        poll_until(Duration::from_secs(60), has_exited),
         "node {node} keeps running"
     );
 }
@@ -189,13 +190,13 @@ fn a_shard_stops_on_a_backup_that_was_not_recovered_and_on_a_replaced_directory(
         let topics = client.connect().list_topics().unwrap();
         put_back(&mut cluster, node, stale);
         cluster.process(node).restart().unwrap();
-        await_exit(&mut cluster, node);
+        await_exit(&cluster, node);
         assert_eq!(eventually(|| client.connect().list_topics()), topics);
 
         restore(&mut cluster, node, recovered);
         commit_twice(client, &orders);
         put_back(&mut cluster, node, replaced);
         cluster.process(node).restart().unwrap();
-        await_exit(&mut cluster, node);
+        await_exit(&cluster, node);
     }
 }

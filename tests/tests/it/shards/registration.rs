@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use fencepost_conformance::suite::wire::{Connection, ErrorCode};
+use fencepost_conformance::suite::wire::{Connection, ErrorCode, TopicSpec};
 use fencepost_harness::wait::poll_until;
 use fencepost_tests::cluster::{Cluster, eventually};
 use fencepost_tests::program::program;
@@ -66,6 +66,27 @@ fn shards_join_a_running_cluster_that_had_none() {
     commit_twice(last, &last.topic_on("stock", &[1, 2, 3]));
 }
 
+#[test]
+#[ignore = "nightly"]
+fn new_partitions_avoid_a_shard_with_too_few_voters() {
+    let mut cluster = Cluster::new(3, &[]);
+    cluster.found(&[1, 2]);
+    cluster.await_replicas();
+    let mut connection = client(&cluster, 1).connect();
+    let mut topic = TopicSpec::one_partition("orders");
+    topic
+        .configs
+        .push(("min.insync.replicas".into(), "2".into()));
+    assert_eq!(connection.create_topic(&topic).unwrap(), ErrorCode::NONE);
+    cluster.found_shard(1, &[3]);
+    cluster.await_replicas();
+    assert_eq!(connection.grow_topic("orders", 4).unwrap(), ErrorCode::NONE);
+    eventually(|| {
+        let partitions = placement(&cluster, 3, "orders")?;
+        expect(partitions.iter().map(|it| it.1.len()).collect(), vec![2; 4])
+    });
+}
+
 /// It would acknowledge markers for records that it does not have, and reissue producer IDs.
 #[test]
 #[ignore = "nightly"]
@@ -122,10 +143,11 @@ fn a_node_id_of_another_shard_is_rejected() {
     );
     // Its ID is free, but its directory belongs to shard 0.
     others.join(3);
-    assert!(
-        cluster
-            .admin(&["add", &others.member(3), "--shard=1", "--timeout=1s"])
-            .is_err()
+    assert_fails(
+        &cluster,
+        &["add", &others.member(3), "--shard=1"],
+        2,
+        "is in shard 0, not 1",
     );
     let client = client(&cluster, 1);
     commit_twice(client, &client.topic_on("orders", &[1, 2]));
