@@ -51,11 +51,12 @@ async fn check(rpc: &Rpc, node: i32, address: &str) -> Result<(ReplicaId, BasicN
     if node == identity.id.node {
         return Ok((identity.id, BasicNode::new(address)));
     }
-    let Some((peer, founders)) = rpc.probe(address).await else {
+    let Some(response) = rpc.probe(address).await else {
         return Err(format!(
             "node {node} at {address} does not respond. All founding voters must start once"
         ));
     };
+    let (peer, founders) = response.map_err(|reason| format!("{address} {reason}"))?;
     if peer.id.node != node || peer.cluster != identity.cluster {
         return Err(format!(
             "{address} is node {} of cluster {:?}",

@@ -65,8 +65,13 @@ impl Inbound {
             };
             self.rpc.received(&from, offered, health);
         }
+        let shard = self.rpc.host.identity.sharding.shard;
         match body {
             Body::Offer(_) => {}
+            Body::Response(id, Response::Probe(..)) if group != u32::from(shard) => {
+                let reason = format!("is in shard {group}, not {shard}; check --shard");
+                self.rpc.complete(from.id, id, Response::Failed(reason));
+            }
             Body::Response(id, response) => self.rpc.complete(from.id, id, response),
             Body::Broker(payload) => {
                 if self.is_member(from.id) {
@@ -107,7 +112,11 @@ impl Inbound {
             identity.sharding.shard,
             matches!(message.body, Body::Shard(_)),
         );
-        if is_between_shards == (message.group == u32::from(shard)) {
+        let is_probe = matches!(
+            (message.to, &message.body),
+            (None, Body::Request(_, Request::Probe)) | (_, Body::Response(_, Response::Probe(..)))
+        );
+        if !is_probe && is_between_shards == (message.group == u32::from(shard)) {
             return Err(format!(
                 "node {} at {:?} is in shard {}, and is mistaken about the shard of this node, which is {shard}",
                 from.id.node, from.address, message.group

@@ -142,11 +142,13 @@ impl Admin {
         directory: Option<Uuid>,
         address: &str,
     ) -> Result<ReplicaId, CommandError> {
-        let Some((peer, _)) = self.rpc.probe(address).await else {
+        let Some(response) = self.rpc.probe(address).await else {
             return Err(CommandError::Pending(format!(
                 "no node responds at the peer address {address}"
             )));
         };
+        let invalid = |problem| CommandError::Invalid(format!("{address} {problem}"));
+        let (peer, _) = response.map_err(invalid)?;
         let this = self.rpc.sender();
         let problem = if peer.cluster != this.cluster {
             format!(
@@ -171,7 +173,7 @@ impl Admin {
         } else {
             return Ok(peer.id);
         };
-        Err(CommandError::Invalid(format!("{address} {problem}")))
+        Err(invalid(problem))
     }
 
     /// A node acknowledges entries before it applies them, so one of an earlier release could become a voter and then stop.

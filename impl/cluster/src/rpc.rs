@@ -176,15 +176,16 @@ impl Rpc {
             .is_ok()
     }
 
-    /// Finds out which node listens at an address, and its list of founders.
-    pub(crate) async fn probe(&self, address: &str) -> Option<(Sender, String)> {
+    /// Finds out which node listens at an address, and its list of founders. The error describes a node of another shard.
+    pub(crate) async fn probe(&self, address: &str) -> Option<Result<(Sender, String), String>> {
         let (response, _) = self.begin(None, address, Lane::Control, Request::Probe);
         match timeout(self.host.config.election_timeout, response)
             .await
             .ok()?
             .ok()?
         {
-            Response::Probe(sender, founders) => Some((sender, founders)),
+            Response::Probe(sender, founders) => Some(Ok((sender, founders))),
+            Response::Failed(reason) => Some(Err(reason)),
             _ => None,
         }
     }

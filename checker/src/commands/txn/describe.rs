@@ -78,10 +78,13 @@ fn table(rows: &[Row]) -> String {
     if rows.is_empty() {
         return String::new();
     }
-    let mut text = format!("{:<15} producer ID  transactional ID\n", "state");
+    let heading = "producer ID";
+    let widths = rows.iter().map(|it| it.producer_id.to_string().len());
+    let width = widths.fold(heading.len(), usize::max);
+    let mut text = format!("{:<15} {heading:>width$}  transactional ID\n", "state");
     for it in rows {
         let mut line = format!(
-            "{:<15} {:>11}  {}",
+            "{:<15} {:>width$}  {}",
             it.state, it.producer_id, it.transactional_id
         );
         if let Some(ms) = it.open_for_ms {

@@ -167,6 +167,10 @@ impl fmt::Display for ShardStatus {
                 "leader {leader}, term {}, {} entries committed",
                 self.term, self.committed_entries
             )?,
+            None if self.members.is_empty() => writeln!(
+                out,
+                "no leader, and no known member: start all founders, and check their logs"
+            )?,
             None => writeln!(
                 out,
                 "no leader in term {}: a majority of the voters must run and reach each other",
