@@ -191,7 +191,7 @@ fn a_shard_stops_on_a_backup_that_was_not_recovered_and_on_a_replaced_directory(
         put_back(&mut cluster, node, stale);
         cluster.process(node).restart().unwrap();
         await_exit(&cluster, node);
-        assert_eq!(eventually(|| client.connect().list_topics()), topics);
+        assert_eq!(eventually(|| Ok(client.connect().list_topics()?)), topics);
 
         restore(&mut cluster, node, recovered);
         commit_twice(client, &orders);
