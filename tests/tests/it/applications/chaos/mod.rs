@@ -127,7 +127,7 @@ fn faults_reach_a_correct_application_and_it_passes() {
 fn faults_beyond_the_budget_are_untested() {
     let _cores = cpu::reserve(1);
     let Some(go) = Go.command() else { return };
-    // Its 53 faults then take over 53 s.
+    // Its 55 faults then take over 55 s.
     let command = script(r#"sleep 1; exec "$@""#, &go);
     let (report, stderr) =
         Fixture::copier().run("--progress --jobs 1 --hold 1s --budget 30s", &command, 0);
@@ -136,7 +136,7 @@ fn faults_beyond_the_budget_are_untested() {
     let last = report["runs"].as_array().unwrap().last().unwrap();
     assert_eq!(last["status"], "untested");
     assert_eq!(last["reason"], "the time budget is used up");
-    assert!(stderr.contains("] 1/53 "), "{stderr}");
+    assert!(stderr.contains("] 1/55 "), "{stderr}");
 }
 
 #[test]
