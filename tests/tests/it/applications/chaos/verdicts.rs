@@ -42,7 +42,7 @@ fn finds_bugs_that_need_a_particular_fault() {
     let cases: [Case; 13] = [
         ("commit_on_sigterm", "--fault sigterm", 1, &["lost-output", "after SIGTERM"]),
         ("unstable_offsets", "--fault pending-offsets", 1, &["duplicate-output", "require_stable (KIP-447)"]),
-        ("no_generation", "--partitions 1 --fault takeover@AddPartitionsToTxn", 1, &["no group generation"]),
+        ("no_generation", "--partitions 1 --fault takeover@AddOffsetsToTxn", 1, &["no group generation"]),
         ("plain_audit", "--output audit --fault to", 1, &["kill@Produce:to=audit", "(no transaction)", "transactional producer"]),
         ("uncommitted_payments", "--input payments --fault kill@EndTxn:default", 1, &["duplicate-output", "every topic"]),
         ("uncommitted_payments", "--fault kill@EndTxn:default", 0, &["payments"]),
