@@ -187,6 +187,9 @@ fn a_shard_stops_on_a_backup_that_was_not_recovered_and_on_a_replaced_directory(
         let orders = client.topic_on("orders", &[1, 2]);
         let [stale, replaced, recovered] = [(); 3].map(|()| back_up(&mut cluster, node));
         commit_twice(client, &client.topic_on("stock", &[1, 2]));
+        for id in ids("open") {
+            client.begin_on(&id, &orders);
+        }
         let topics = client.connect().list_topics().unwrap();
         put_back(&mut cluster, node, stale);
         cluster.process(node).restart().unwrap();
@@ -194,6 +197,8 @@ fn a_shard_stops_on_a_backup_that_was_not_recovered_and_on_a_replaced_directory(
         assert_eq!(eventually(|| Ok(client.connect().list_topics()?)), topics);
 
         restore(&mut cluster, node, recovered);
+        // A producer that starts before both shards have aborted their transactions is fenced too.
+        assert!(orders.iter().all(|it| !client.markers(it).contains(&true)));
         commit_twice(client, &orders);
         put_back(&mut cluster, node, replaced);
         cluster.process(node).restart().unwrap();
