@@ -28,7 +28,8 @@ fn back_up(cluster: &mut Cluster, node: i32) -> TempDir {
 
 fn put_back(cluster: &mut Cluster, node: i32, backup: TempDir) {
     let process = cluster.process(node);
-    process.kill().unwrap();
+    // A fenced broker has already exited.
+    let _ = process.kill();
     fs::remove_dir_all(process.data()).unwrap();
     fs::rename(&backup, process.data()).unwrap();
 }
