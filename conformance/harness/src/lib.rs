@@ -16,5 +16,5 @@ pub mod relay;
 mod serve;
 pub mod wait;
 
-pub use port::free_address;
+pub use port::{free_address, free_addresses};
 pub use serve::Serve;
