@@ -26,7 +26,7 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    let stopped = match stop::asked() {
+    let stopped = match stop::requested() {
         Ok(stopped) => stopped,
         Err(problem) => {
             eprintln!("cannot install the signal handler: {problem}");

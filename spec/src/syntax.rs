@@ -17,10 +17,10 @@ pub struct Unreadable {
 
 /// The non-empty lines, trimmed and without comments, with their numbers (from 1).
 pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let said = text
+    let lines = text
         .lines()
         .map(|text| text.split('#').next().unwrap_or_default().trim());
-    (1..).zip(said).filter(|(_, text)| !text.is_empty())
+    (1..).zip(lines).filter(|(_, text)| !text.is_empty())
 }
 
 /// `key: value`, with any white space around the colon: no word of an action ends with one.

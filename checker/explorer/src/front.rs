@@ -182,11 +182,14 @@ async fn model(
 /// Views of a run, or stateright's script and steps from the model's process.
 async fn behind(
     State(front): Shared,
-    Path((scenario, rules, mutant, asked)): Path<(String, String, String, String)>,
+    Path((scenario, rules, mutant, subpath)): Path<(String, String, String, String)>,
     Query(opened): Query<Opened>,
 ) -> Result<Response, Problem> {
     let model = named(&(scenario, rules, mutant))?;
-    if let Some((run, view)) = asked.strip_prefix("run").and_then(|it| it.rsplit_once('/')) {
+    if let Some((run, view)) = subpath
+        .strip_prefix("run")
+        .and_then(|it| it.rsplit_once('/'))
+    {
         let (choices, view) = (address::choices(run), view.to_owned());
         let property = opened.at.as_deref().and_then(Id::parse);
         return blocking(move || {
@@ -198,19 +201,20 @@ async fn behind(
         })
         .await;
     }
-    let kind = match asked.as_str() {
+    let kind = match subpath.as_str() {
         "app.js" | "knockout-3.5.0.js" => "text/javascript; charset=utf-8",
         steps if is_steps(steps) => "application/json",
         _ => return Err(Problem::nothing("stateright's Explorer has no such page.")),
     };
     // Use a separate task: this one is cancelled if its client disconnects, which would terminate stateright's server.
-    let answer = tokio::spawn(async move { front.models.get(model, &format!("/{asked}")).await });
-    let answer = answer.await.map_err(Problem::internal)??;
-    if !answer.status.is_success() {
-        let why = String::from_utf8_lossy(&answer.body).into_owned();
-        return Err(Problem::new(answer.status, why));
+    let response =
+        tokio::spawn(async move { front.models.get(model, &format!("/{subpath}")).await });
+    let response = response.await.map_err(Problem::internal)??;
+    if !response.status.is_success() {
+        let why = String::from_utf8_lossy(&response.body).into_owned();
+        return Err(Problem::new(response.status, why));
     }
-    Ok(([(header::CONTENT_TYPE, kind)], answer.body).into_response())
+    Ok(([(header::CONTENT_TYPE, kind)], response.body).into_response())
 }
 
 /// The explanation of a run, which is empty unless it violates a property or rotates a producer ID, or the run as a download.
@@ -236,8 +240,8 @@ fn view_of(trace: &Trace, view: &str) -> Result<Response, Failure> {
 }
 
 /// Whether the path requests the successors of a run, given as a list of numbers.
-fn is_steps(asked: &str) -> bool {
-    let Some(places) = asked.strip_prefix(".states") else {
+fn is_steps(subpath: &str) -> bool {
+    let Some(places) = subpath.strip_prefix(".states") else {
         return false;
     };
     let digits = |place: &str| place.len() <= 9 && place.bytes().all(|b| b.is_ascii_digit());

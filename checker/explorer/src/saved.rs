@@ -45,8 +45,8 @@ impl Saved {
         if names.is_empty() {
             // Their file names are unique.
             let own = |name| Path::new(name).file_name().map(PathBuf::from);
-            let shipped = builtin_traces::names().into_iter();
-            return shipped
+            let builtin = builtin_traces::names().into_iter();
+            return builtin
                 .filter_map(|name| Some(Listed::new(name.to_owned(), own(name)?)))
                 .collect();
         }
@@ -120,9 +120,9 @@ mod tests {
         assert!(first.starts_with("traces/counterexample/"), "{first}");
         assert!(saved.path(first).is_some());
         let empty = tempfile::tempdir().expect("a temporary folder");
-        let shipped = Saved::new(empty.path().to_owned()).list();
-        assert_eq!(shipped.len(), builtin_traces::names().len());
-        for list in [list, shipped] {
+        let builtin = Saved::new(empty.path().to_owned()).list();
+        assert_eq!(builtin.len(), builtin_traces::names().len());
+        for list in [list, builtin] {
             let of_node = |it: &&Listed| {
                 it.file
                     .as_ref()

@@ -162,7 +162,12 @@ fn search(
 }
 
 fn conclude(query: &Query, report: &mut Explained, text: &mut String) -> Exit {
-    let any = |test: fn(&Report) -> bool| report.ways.iter().any(|way| test(&way.report));
+    let any = |test: fn(&Report) -> bool| {
+        report
+            .ways
+            .iter()
+            .any(|explanation| test(&explanation.report))
+    };
     let (exit, verdict) = if any(|it| it.steps.is_some()) {
         (Exit::AsExpected, None)
     } else if any(|it| !it.incomplete.is_empty()) || !any(|it| it.searched > 0) {

@@ -92,10 +92,11 @@ fn counterexample(
         max_states: None,
         ..options.clone()
     };
-    let mut ours = search::search(target, None, &options)?
+    let mut native = search::search(target, None, &options)?
         .counterexamples
         .into_iter();
-    ours.find(|it| it.property == found.property)
+    native
+        .find(|it| it.property == found.property)
         .ok_or_else(|| {
             Failure::Internal(format!(
                 "the engines disagree: only stateright finds a violation of {} in {}:\n{}",

@@ -21,8 +21,8 @@ impl Named {
                 let states = cells.chunk_by(|left, right| left.state == right.state);
                 let states: Vec<_> = states
                     .map(|cells| {
-                        let answers: Vec<_> = cells.iter().map(|cell| cell.answer).collect();
-                        format!("in {} {}", cells[0].state, answers.join(", "))
+                        let responses: Vec<_> = cells.iter().map(|cell| cell.answer).collect();
+                        format!("in {} {}", cells[0].state, responses.join(", "))
                     })
                     .collect();
                 format!("{}: {}", cells[0].request, states.join("; "))

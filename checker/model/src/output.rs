@@ -57,8 +57,8 @@ pub fn print_report<R: Serialize>(
 
 /// Whether text may be coloured: stdout is a terminal and NO_COLOR is not set.
 pub fn coloured() -> bool {
-    let refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    !refused && io::stdout().is_terminal()
+    let disabled = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    !disabled && io::stdout().is_terminal()
 }
 
 /// Text in bold, if styling is enabled.

@@ -59,10 +59,10 @@ pub fn note(text: &str) {
     write(&format!("{text}\n"));
 }
 
-/// A callback that reports search progress, more often on a terminal or if `asked` is set.
-pub fn progress(name: &str, asked: bool) -> ProgressFn {
+/// A callback that reports search progress, more often on a terminal or if `requested` is set.
+pub fn progress(name: &str, requested: bool) -> ProgressFn {
     let name = name.to_owned();
-    let pace = Pace::of(asked);
+    let pace = Pace::of(requested);
     Arc::new(move |search| {
         pace.report(|| {
             format!(
@@ -83,10 +83,10 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// Uses a short interval on a terminal or if `asked` is set.
-    pub fn of(asked: bool) -> Self {
+    /// Uses a short interval on a terminal or if `requested` is set.
+    pub fn of(requested: bool) -> Self {
         let terminal = io::stderr().is_terminal();
-        let every = match (terminal, asked) {
+        let every = match (terminal, requested) {
             (true, _) => TERMINAL,
             (false, true) => REQUESTED_INTERVAL,
             (false, false) => ELSEWHERE,

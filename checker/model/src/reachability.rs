@@ -234,9 +234,9 @@ fn shortest<M: Model>(
     let Some(query) = QueryModel::new(model, condition) else {
         return Ok((None, 0, None));
     };
-    let answer = M::find(&query, options)?;
-    let Some(path) = answer.way else {
-        return Ok((None, answer.distinct, answer.incomplete));
+    let result = M::find(&query, options)?;
+    let Some(path) = result.way else {
+        return Ok((None, result.distinct, result.incomplete));
     };
     let mut trace = Trace::new::<M>(target, Expect::Holds, &path.actions);
     trace.description = format!("A run in which {condition:#}.");
@@ -253,7 +253,7 @@ fn shortest<M: Model>(
         };
         replay.execution.steps[turn.step].satisfies.push(note);
     }
-    Ok((Some(Match { trace, replay }), answer.distinct, None))
+    Ok((Some(Match { trace, replay }), result.distinct, None))
 }
 
 /// A match in the protocol model with its actions and states, which incident analysis inspects.
@@ -284,9 +284,16 @@ pub fn search(
     let Some(matched) = matched else {
         return Ok((report, None));
     };
-    let way = matched.trace.protocol().and_then(|file| file.replay().ok());
-    match matched.trace.target.protocol().zip(way) {
-        Some((run, way)) => Ok((report, Some(Found { run, way, matched }))),
+    let path = matched.trace.protocol().and_then(|file| file.replay().ok());
+    match matched.trace.target.protocol().zip(path) {
+        Some((run, path)) => Ok((
+            report,
+            Some(Found {
+                run,
+                way: path,
+                matched,
+            }),
+        )),
         None => Err(Failure::Internal("a match does not replay".to_owned())),
     }
 }

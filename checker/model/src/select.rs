@@ -70,14 +70,14 @@ pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
     let mut runs = Vec::new();
     for name in names {
         // Some scenarios have the same name as a fault.
-        let struck = match scenario::find(name) {
+        let combinations = match scenario::find(name) {
             Some(_) => Vec::new(),
             None => pairs::named(name),
         };
-        if struck.is_empty() {
+        if combinations.is_empty() {
             runs.extend(some_runs_of(scenario(name)?, rules)?);
         }
-        for entry in struck {
+        for entry in combinations {
             runs.extend(some_runs_of(entry, rules)?);
         }
     }

@@ -43,7 +43,8 @@ impl Model for Combined {
 /// Never returns [`TooManyProperties`]: the model is within the limit.
 pub fn checks() -> Result<Checks<Combined>, TooManyProperties> {
     let checks = property_checks(|it: &Combined| &it.0, 0)?;
-    Ok(checks.stepping(|judged, from, action, to| judged.0.take_into(from, &action, to, |_| ())))
+    Ok(checks
+        .stepping(|combined, from, action, to| combined.0.take_into(from, &action, to, |_| ())))
 }
 
 impl Combined {

@@ -36,12 +36,12 @@ impl Observer<World> for Contested<'_> {
         self.candidates.clear();
         world.candidates(state, &mut self.candidates);
         for action in &self.candidates {
-            let answer = |order| world.first_refusal(state, action, order);
-            let Some(kafkas) = answer(&Precedence::KAFKA) else {
+            let response = |order| world.first_refusal(state, action, order);
+            let Some(kafkas) = response(&Precedence::KAFKA) else {
                 continue;
             };
             let others = self.orders.iter();
-            let others = others.filter(|order| answer(order) != Some(kafkas));
+            let others = others.filter(|order| response(order) != Some(kafkas));
             self.seen.extend(others);
         }
     }

@@ -26,7 +26,7 @@ pub struct FaultInteraction {
 struct InteractionObserver {
     faults: Faults,
     budgets: Budgets,
-    struck: HashSet<u128>,
+    injected: HashSet<u128>,
     others: HashSet<u128>,
 }
 
@@ -35,7 +35,7 @@ impl InteractionObserver {
         Self {
             faults,
             budgets: world.scenario.budgets,
-            struck: HashSet::new(),
+            injected: HashSet::new(),
             others: HashSet::new(),
         }
     }
@@ -49,21 +49,21 @@ impl InteractionObserver {
 impl Observer<Instrumented> for InteractionObserver {
     fn fork(&self) -> Self {
         Self {
-            struck: HashSet::new(),
+            injected: HashSet::new(),
             others: HashSet::new(),
             ..*self
         }
     }
 
     fn join(&mut self, other: Self) {
-        self.struck.extend(other.struck);
+        self.injected.extend(other.injected);
         self.others.extend(other.others);
     }
 
     fn state(&mut self, _: &Instrumented, state: &State) {
         let digest = state.digest_without_budgets().bits();
         match self.all_injected(state) {
-            true => self.struck.insert(digest),
+            true => self.injected.insert(digest),
             false => self.others.insert(digest),
         };
     }
@@ -84,12 +84,12 @@ impl Instrumented {
         let observer = InteractionObserver::of(&self.world, faults);
         let (found, observer) = run_bfs_observed(self, checks, options, observer);
         let only: HashSet<_> = observer
-            .struck
+            .injected
             .difference(&observer.others)
             .copied()
             .collect();
         let met = FaultInteraction {
-            struck: observer.struck.len() as u64,
+            struck: observer.injected.len() as u64,
             mattered: only.len() as u64,
             way: match with_path && !only.is_empty() {
                 true => shortest_path(&self.world, only, options)?,
@@ -153,10 +153,10 @@ impl Instrumented {
             }
         }
         let all = sum.found();
-        let struck = u64::from(all.witness("struck").is_some());
+        let injected = u64::from(all.witness("struck").is_some());
         let met = FaultInteraction {
-            struck,
-            mattered: struck,
+            struck: injected,
+            mattered: injected,
             way: None,
         };
         Ok((all, met))

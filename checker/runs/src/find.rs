@@ -46,7 +46,7 @@ pub fn find_in<M: Observable + SearchModel + 'static>(
     )?;
     let checks = checks.stepping(|query, from, action, to| query.step(from, &action, to));
     let mut found = run_bfs(query, &checks, options);
-    let way = found.violations.pop().map(|hit| Path {
+    let path = found.violations.pop().map(|hit| Path {
         actions: hit.trace.actions,
         states: hit
             .trace
@@ -56,8 +56,8 @@ pub fn find_in<M: Observable + SearchModel + 'static>(
             .collect(),
     });
     Ok(QueryResult {
-        incomplete: found.incomplete.filter(|_| way.is_none()),
+        incomplete: found.incomplete.filter(|_| path.is_none()),
         distinct: found.distinct,
-        way,
+        way: path,
     })
 }

@@ -258,23 +258,27 @@ impl Instrumented {
     /// Minimises the counterexamples, keeping the shortest per property and last action.
     fn minimised(&self, mut found: Found, checks: &Checks<Self>) -> Found {
         let shorter = |hit: &Hit<State, Action>| hit.minimised(self, checks);
-        let mut ways: BTreeMap<_, Hit<State, Action>> = BTreeMap::new();
+        let mut by_action: BTreeMap<_, Hit<State, Action>> = BTreeMap::new();
         for hit in found.ways.iter().chain(&found.violations).map(shorter) {
             let key = (hit.bit, hit.trace.actions.last().map(Action::verb_number));
-            let known = ways.get(&key).map_or(usize::MAX, |way| way.trace.len());
+            let known = by_action
+                .get(&key)
+                .map_or(usize::MAX, |shortest| shortest.trace.len());
             if hit.trace.len() < known {
-                ways.insert(key, hit);
+                by_action.insert(key, hit);
             }
         }
         found.violations = found
             .violations
             .iter()
             .filter_map(|hit| {
-                let of_it = ways.values().filter(|way| way.bit == hit.bit);
-                of_it.min_by_key(|way| way.trace.len()).cloned()
+                let of_it = by_action
+                    .values()
+                    .filter(|shortest| shortest.bit == hit.bit);
+                of_it.min_by_key(|shortest| shortest.trace.len()).cloned()
             })
             .collect();
-        found.ways = ways.into_values().collect();
+        found.ways = by_action.into_values().collect();
         found
     }
 }

@@ -94,8 +94,8 @@ fn join(all: &mut Found, more: Found) {
             all.violations.retain(|it| it.bit != bit);
             all.violations.push(hit);
             all.ways.retain(|it| it.bit != bit);
-            let ways = more.ways.iter().filter(|it| it.bit == bit);
-            all.ways.extend(ways.cloned());
+            let by_action = more.ways.iter().filter(|it| it.bit == bit);
+            all.ways.extend(by_action.cloned());
         }
     }
     all.violations.sort_by_key(|hit| hit.bit);

@@ -40,7 +40,7 @@ pub struct Checks<M: Model> {
     violated: Evaluator<M>,
     terminal: Evaluator<M>,
     reached: Option<Evaluator<M>>,
-    ways: Option<ActionKind<M>>,
+    action_kind: Option<ActionKind<M>>,
     step: Option<Step<M>>,
     canonical: Option<Canonical<M>>,
     packing: Option<Packing<M::State>>,
@@ -55,7 +55,7 @@ impl<M: Model> Checks<M> {
             violated: Box::new(|_, _| 0),
             terminal: Box::new(|_, _| 0),
             reached: None,
-            ways: None,
+            action_kind: None,
             step: None,
             canonical: None,
             packing: None,
@@ -95,11 +95,14 @@ impl<M: Model> Checks<M> {
         Ok(self)
     }
 
-    /// Also keeps each property's first hit per kind of last action, which `way` numbers. Only the transition that first reached a
+    /// Also keeps each property's first hit per kind of last action, which `action_kind` numbers. Only the transition that first reached a
     /// state counts, and only if its predecessor satisfies the property.
     #[must_use]
-    pub fn ways(mut self, way: impl Fn(&M, &M::Action) -> u16 + Send + Sync + 'static) -> Self {
-        self.ways = Some(Box::new(way));
+    pub fn ways(
+        mut self,
+        action_kind: impl Fn(&M, &M::Action) -> u16 + Send + Sync + 'static,
+    ) -> Self {
+        self.action_kind = Some(Box::new(action_kind));
         self
     }
 
@@ -136,7 +139,7 @@ impl<M: Model> Checks<M> {
     /// How a spilled frontier is encoded.
     pub(crate) fn codec(&self, spill: Spill<M::State>) -> Codec<M::State> {
         match self.packing {
-            Some((pack, unpack)) => Codec::Together(pack, unpack),
+            Some((pack, unpack)) => Codec::Segmented(pack, unpack),
             None => Codec::Each(spill),
         }
     }
@@ -188,17 +191,17 @@ impl<M: Model> Checks<M> {
 
     /// Whether hits are kept per kind of last action.
     pub(crate) fn groups_by_action(&self) -> bool {
-        self.ways.is_some()
+        self.action_kind.is_some()
     }
 
     /// The kind of the action at `position` of `state`, if kinds are enabled.
-    pub(crate) fn way(&self, model: &M, state: &M::State, position: u16) -> Option<u16> {
-        let way = self.ways.as_ref()?;
+    pub(crate) fn action_kind(&self, model: &M, state: &M::State, position: u16) -> Option<u16> {
+        let action_kind = self.action_kind.as_ref()?;
         let mut actions = Vec::new();
         model.actions(state, &mut actions);
         actions
             .get(usize::from(position))
-            .map(|action| way(model, action))
+            .map(|action| action_kind(model, action))
     }
 
     /// The names of the properties, bit 0 first.

@@ -255,7 +255,7 @@ impl<M: SearchModel> Search<'_, M> {
             collision_probability: collision_probability(self.distinct),
             incomplete: unsure.or(stopped).or(depth).or(actions).or(boundary),
             violations: found.violations,
-            ways: found.ways,
+            ways: found.by_action,
             witnesses: found.witnesses,
         }
     }

@@ -18,10 +18,10 @@ pub(crate) struct HitsByAction {
 }
 
 impl HitsByAction {
-    /// Records that state number `state` violates these bits, with `way` as the kind of its last action.
-    pub(crate) fn record(&mut self, bits: u64, way: u16, state: u64) {
+    /// Records that state number `state` violates these bits, with `action_kind` as the kind of its last action.
+    pub(crate) fn record(&mut self, bits: u64, action_kind: u16, state: u64) {
         for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {
-            let first = self.first.entry((bit, way)).or_insert(state);
+            let first = self.first.entry((bit, action_kind)).or_insert(state);
             *first = state.min(*first);
         }
     }
@@ -37,8 +37,8 @@ impl HitsByAction {
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
-        for ((bit, way), state) in &other.first {
-            self.record(1 << bit, *way, *state);
+        for ((bit, action_kind), state) in &other.first {
+            self.record(1 << bit, *action_kind, *state);
         }
         self.terminal.extend(&other.terminal);
         self.terminal.sort_unstable();
@@ -49,7 +49,7 @@ impl HitsByAction {
     pub(crate) fn first(&self) -> impl Iterator<Item = (u32, u16, u64)> {
         self.first
             .iter()
-            .map(|((bit, way), state)| (*bit, *way, *state))
+            .map(|((bit, action_kind), state)| (*bit, *action_kind, *state))
     }
 
     /// The state number and violated bits of each terminal violation.
@@ -57,10 +57,10 @@ impl HitsByAction {
         &self.terminal
     }
 
-    /// The first hit per bit and way, including terminal violations, which `way_of` classifies.
+    /// The first hit per bit and action kind, including terminal violations, which `action_kind_of` classifies.
     pub(crate) fn all(
         &self,
-        mut way_of: impl FnMut(u64) -> Option<u16>,
+        mut action_kind_of: impl FnMut(u64) -> Option<u16>,
     ) -> BTreeMap<(u32, u16), (u64, HitPlace)> {
         let mut all: BTreeMap<_, _> = self
             .first
@@ -68,12 +68,12 @@ impl HitsByAction {
             .map(|(key, state)| (*key, (*state, HitPlace::State)))
             .collect();
         for (state, bits) in &self.terminal {
-            let Some(way) = way_of(*state) else {
+            let Some(action_kind) = action_kind_of(*state) else {
                 continue;
             };
             for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {
                 let first = all
-                    .entry((bit, way))
+                    .entry((bit, action_kind))
                     .or_insert((*state, HitPlace::Terminal));
                 if *state < first.0 {
                     *first = (*state, HitPlace::Terminal);
@@ -105,11 +105,15 @@ mod tests {
     #[test]
     fn the_lowest_terminal_states_are_kept_regardless_of_insertion_order() {
         let most = MOST_TERMINAL as u64;
-        let mut ways = HitsByAction::default();
+        let mut by_action = HitsByAction::default();
         for state in (most..2 * most).chain(0..most / 2) {
-            ways.record_terminal(1, state);
+            by_action.record_terminal(1, state);
         }
-        let kept: Vec<_> = ways.terminal().iter().map(|(state, _)| *state).collect();
+        let kept: Vec<_> = by_action
+            .terminal()
+            .iter()
+            .map(|(state, _)| *state)
+            .collect();
         let expected: Vec<_> = (0..most / 2).chain(most..most + most / 2).collect();
         assert_eq!(kept, expected);
     }

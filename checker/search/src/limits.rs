@@ -14,8 +14,8 @@ pub(crate) struct Limits<'a> {
     options: &'a Options,
     started: Instant,
     /// `None` until the first query, so that short runs are limited too.
-    memory_asked: Option<Instant>,
-    progress_told: Instant,
+    memory_checked: Option<Instant>,
+    progress_reported: Instant,
 }
 
 impl<'a> Limits<'a> {
@@ -24,8 +24,8 @@ impl<'a> Limits<'a> {
         Self {
             options,
             started: now,
-            memory_asked: None,
-            progress_told: now,
+            memory_checked: None,
+            progress_reported: now,
         }
     }
 
@@ -36,11 +36,11 @@ impl<'a> Limits<'a> {
     /// Returns any limit reached, and reports progress when due.
     pub(crate) fn check(&mut self, progress: &Progress, level_done: bool) -> Option<Reason> {
         let now = Instant::now();
-        if let Some(tell) = &self.options.progress
-            && (level_done || now - self.progress_told >= PROGRESS_EVERY)
+        if let Some(report) = &self.options.progress
+            && (level_done || now - self.progress_reported >= PROGRESS_EVERY)
         {
-            self.progress_told = now;
-            tell(progress);
+            self.progress_reported = now;
+            report(progress);
         }
         if self
             .options
@@ -58,10 +58,10 @@ impl<'a> Limits<'a> {
         }
         if let Some(max) = self.options.max_memory
             && self
-                .memory_asked
-                .is_none_or(|asked| now - asked >= MEMORY_EVERY)
+                .memory_checked
+                .is_none_or(|checked| now - checked >= MEMORY_EVERY)
         {
-            self.memory_asked = Some(now);
+            self.memory_checked = Some(now);
             if resident_bytes().unwrap_or(progress.memory) >= max {
                 return Some(Reason::MaxMemory);
             }

@@ -12,13 +12,13 @@ pub(crate) struct PathHits {
     violated: Vec<Option<PathHit>>,
     reached: Vec<Option<PathHit>>,
     /// The shortest hit per bit and kind of last action.
-    ways: BTreeMap<(u32, u16), PathHit>,
+    by_action: BTreeMap<(u32, u16), PathHit>,
 }
 
 /// The hits with their traces.
 pub(crate) struct Replayed<M: SearchModel> {
     pub(crate) violations: Hits<M>,
-    pub(crate) ways: Hits<M>,
+    pub(crate) by_action: Hits<M>,
     pub(crate) witnesses: Hits<M>,
 }
 
@@ -26,7 +26,7 @@ impl<M: SearchModel> Default for Replayed<M> {
     fn default() -> Self {
         Self {
             violations: Vec::new(),
-            ways: Vec::new(),
+            by_action: Vec::new(),
             witnesses: Vec::new(),
         }
     }
@@ -50,7 +50,7 @@ impl PathHits {
         Self {
             violated: empty(checks.property_names().len()),
             reached: empty(checks.witness_names().len()),
-            ways: BTreeMap::new(),
+            by_action: BTreeMap::new(),
         }
     }
 
@@ -112,14 +112,19 @@ impl PathHits {
         let (Some(before), Some(last)) = (before, path.actions.last()) else {
             return;
         };
-        let Some(way) = checks.way(model, before, *last) else {
+        let Some(action_kind) = checks.action_kind(model, before, *last) else {
             return;
         };
         for bit in (0..u64::BITS).filter(|bit| broken >> bit & 1 == 1) {
             let is_longer = |hit: &PathHit| hit.path.actions.len() <= path.actions.len();
-            if !self.ways.get(&(bit, way)).is_some_and(is_longer) {
+            if !self
+                .by_action
+                .get(&(bit, action_kind))
+                .is_some_and(is_longer)
+            {
                 let path = path.clone();
-                self.ways.insert((bit, way), PathHit { place, path });
+                self.by_action
+                    .insert((bit, action_kind), PathHit { place, path });
             }
         }
     }
@@ -132,11 +137,11 @@ impl PathHits {
     ) -> Option<Replayed<M>> {
         let first =
             |hits: Vec<Option<PathHit>>| (0..).zip(hits).filter_map(|(bit, hit)| Some((bit, hit?)));
-        let ways = self.ways.into_iter().map(|((bit, _), hit)| (bit, hit));
+        let by_action = self.by_action.into_iter().map(|((bit, _), hit)| (bit, hit));
         let names = checks.property_names();
         Some(Replayed {
             violations: replay(model, first(self.violated), names)?,
-            ways: replay(model, ways, names)?,
+            by_action: replay(model, by_action, names)?,
             witnesses: replay(model, first(self.reached), checks.witness_names())?,
         })
     }

@@ -169,7 +169,7 @@ impl<M: SearchModel> Walker<'_, M> {
             collision_probability: collision_probability(self.distinct),
             incomplete: Some(unsure.unwrap_or(incomplete)),
             violations: found.violations,
-            ways: found.ways,
+            ways: found.by_action,
             witnesses: found.witnesses,
         }
     }

@@ -66,7 +66,7 @@ impl<S: Clone, A: Clone> Trace<S, A> {
             list.clear();
             model.actions(trace.tip(), &mut list);
             if position >= list.len() {
-                return Err(trace.refused());
+                return Err(trace.not_enabled());
             }
             let action = list.swap_remove(position);
             trace.step(model, action)?;
@@ -93,7 +93,7 @@ impl<S: Clone, A: Clone> Trace<S, A> {
             list.clear();
             model.actions(trace.tip(), &mut list);
             if !list.contains(&action) {
-                return Err(trace.refused());
+                return Err(trace.not_enabled());
             }
             trace.step(model, action)?;
         }
@@ -122,7 +122,7 @@ impl<S: Clone, A: Clone> Trace<S, A> {
     ) -> Result<(), ReplayError> {
         let next = model
             .next_state(self.tip(), action.clone())
-            .ok_or(self.refused())?;
+            .ok_or(self.not_enabled())?;
         self.actions.push(action);
         self.states.push(next);
         Ok(())
@@ -133,7 +133,7 @@ impl<S: Clone, A: Clone> Trace<S, A> {
         &self.states[self.states.len() - 1]
     }
 
-    fn refused(&self) -> ReplayError {
+    fn not_enabled(&self) -> ReplayError {
         ReplayError::NotEnabled {
             step: self.actions.len() + 1,
         }

@@ -28,27 +28,27 @@ struct Line {
 
 /// Runs the command.
 pub(super) fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
-    let asked_for = |cluster: &&Cluster| cluster.transaction_version == args.transaction_version;
-    let clusters: Vec<&Cluster> = CLUSTERS.iter().filter(asked_for).collect();
+    let is_selected = |cluster: &&Cluster| cluster.transaction_version == args.transaction_version;
+    let clusters: Vec<&Cluster> = CLUSTERS.iter().filter(is_selected).collect();
     if args.words.is_empty() && !args.differing && !json {
         print_text(&contents(args.transaction_version, &clusters))?;
         return Ok(Exit::AsExpected);
     }
-    let stories = clusters
+    let sessions = clusters
         .iter()
         .flat_map(|cluster| cluster.stories().into_iter().map(|it| (*cluster, it)));
-    let mut found: Vec<(&Cluster, Vec<Answer>)> = stories.collect();
+    let mut found: Vec<(&Cluster, Vec<Answer>)> = sessions.collect();
     let words = Word::all(&args.words, found.iter().map(|(_, session)| session));
     found.retain(|(_, session)| matches_all(&words, args.differing, session));
     if found.is_empty() {
         return Err(Failure::Usage(nothing(&args.words, &clusters)));
     }
     if json {
-        let lines = found
-            .into_iter()
-            .flat_map(|(cluster, session)| session.into_iter().map(|answer| line(cluster, answer)));
-        let answers = lines.collect();
-        print_json(true, &Report { answers })?;
+        let lines = found.into_iter().flat_map(|(cluster, session)| {
+            session.into_iter().map(|response| line(cluster, response))
+        });
+        let responses = lines.collect();
+        print_json(true, &Report { answers: responses })?;
     } else {
         for (cluster, session) in &found {
             print_text(&session_text(cluster, session))?;
@@ -60,8 +60,8 @@ pub(super) fn run(args: &Answers, json: bool) -> Result<Exit, Failure> {
 
 /// Explains an empty result: either a word matches no response (with a spelling suggestion), or no response matches all words.
 fn nothing(words: &[String], clusters: &[&Cluster]) -> String {
-    let answers = clusters.iter().flat_map(|it| it.stories().concat());
-    let texts: Vec<_> = answers
+    let responses = clusters.iter().flat_map(|it| it.stories().concat());
+    let texts: Vec<_> = responses
         .map(|it| [it.area, it.before, it.request, it.answered].join(" "))
         .collect();
     let is_part = |it: char| it.is_ascii_alphanumeric() || it == '_';
@@ -101,11 +101,11 @@ struct Word {
 impl Word {
     fn all<'a>(
         words: &[String],
-        stories: impl Iterator<Item = &'a Vec<Answer>> + Clone,
+        sessions: impl Iterator<Item = &'a Vec<Answer>> + Clone,
     ) -> Vec<Self> {
         let word = |text: &String| {
             let text = text.to_lowercase();
-            let alone = stories
+            let alone = sessions
                 .clone()
                 .any(|session| lines(session).any(|line| is_whole_word(&line, &text)));
             Self { text, alone }
@@ -134,30 +134,30 @@ fn lines(session: &[Answer]) -> impl Iterator<Item = String> {
     // Omit the request that led to the state: `EndTxn CompleteAbort` searches for an EndTxn sent in that state.
     let first = session[0].before.split(" by ").next().unwrap_or_default();
     let states = iter::once(first).chain(session.iter().map(|it| it.after.as_str()));
-    session.iter().zip(states).map(|(answer, before)| {
+    session.iter().zip(states).map(|(response, before)| {
         let Answer {
             area,
             request,
             answered,
             ..
-        } = answer;
+        } = response;
         format!("{area} {before} {request} {answered}").to_lowercase()
     })
 }
 
 /// Whether some line of the session contains every word, ignoring case, and is a difference if `differing` is set.
 fn matches_all(words: &[Word], differing: bool, session: &[Answer]) -> bool {
-    session.iter().zip(lines(session)).any(|(answer, line)| {
+    session.iter().zip(lines(session)).any(|(response, line)| {
         let has_words = words.iter().all(|word| word.is_in(&line));
-        has_words && (!differing || answer.standing() == Standing::Differs)
+        has_words && (!differing || response.standing() == Standing::Differs)
     })
 }
 
 /// The areas, each with its number of responses.
 fn contents(transaction_version: i16, clusters: &[&Cluster]) -> String {
     let mut areas: BTreeMap<String, usize> = BTreeMap::new();
-    for answer in clusters.iter().flat_map(|it| it.stories().concat()) {
-        *areas.entry(answer.area).or_default() += 1;
+    for response in clusters.iter().flat_map(|it| it.stories().concat()) {
+        *areas.entry(response.area).or_default() += 1;
     }
     let sum: usize = areas.values().sum();
     let head =
@@ -189,16 +189,16 @@ fn session_text(cluster: &Cluster, session: &[Answer]) -> String {
         let widths = session.iter().map(|it| of(it).chars().count());
         widths.max().unwrap_or(0)
     };
-    let (request, answered) = (wide(|it| &it.request), wide(|it| &it.answered));
-    for answer in session {
+    let (request, response) = (wide(|it| &it.request), wide(|it| &it.answered));
+    for reply in session {
         let line = format!(
-            "  {:<request$}  {:<answered$}  {}",
-            answer.request, answer.answered, answer.after
+            "  {:<request$}  {:<response$}  {}",
+            reply.request, reply.answered, reply.after
         );
         let _ = writeln!(text, "{}", line.trim_end());
-        match answer.standing() {
+        match reply.standing() {
             Standing::Differs => {
-                let _ = writeln!(text, "  {:<request$}  documented: {}", "", answer.promised);
+                let _ = writeln!(text, "  {:<request$}  documented: {}", "", reply.promised);
             }
             Standing::AsPromised | Standing::Settled | Standing::NotServed => {}
         }
@@ -207,16 +207,16 @@ fn session_text(cluster: &Cluster, session: &[Answer]) -> String {
     text
 }
 
-fn line(cluster: &Cluster, answer: Answer) -> Line {
+fn line(cluster: &Cluster, response: Answer) -> Line {
     Line {
         transaction_version: cluster.transaction_version,
         brokers: cluster.brokers,
-        area: answer.area,
-        before: answer.before,
-        request: answer.request,
-        promised: answer.promised,
-        answered: answer.answered,
-        after: answer.after,
+        area: response.area,
+        before: response.before,
+        request: response.request,
+        promised: response.promised,
+        answered: response.answered,
+        after: response.after,
     }
 }
 
@@ -224,17 +224,17 @@ fn line(cluster: &Cluster, answer: Answer) -> Line {
 mod tests {
     use super::*;
 
-    fn asked(words: &[&str], differing: bool) -> Vec<Vec<Answer>> {
+    fn matching_sessions(words: &[&str], differing: bool) -> Vec<Vec<Answer>> {
         let words: Vec<_> = words.iter().map(ToString::to_string).collect();
-        let mut stories = CLUSTERS[0].stories();
-        let words = Word::all(&words, stories.iter());
-        stories.retain(|session| matches_all(&words, differing, session));
-        stories
+        let mut sessions = CLUSTERS[0].stories();
+        let words = Word::all(&words, sessions.iter());
+        sessions.retain(|session| matches_all(&words, differing, session));
+        sessions
     }
 
     #[test]
     fn a_request_name_does_not_match_inside_an_error_name() {
-        let found = asked(&["Produce"], false);
+        let found = matching_sessions(&["Produce"], false);
         assert!(!found.is_empty());
         for session in &found {
             let has = |it: &Answer| it.request.contains("Produce") || it.area == "produce";
@@ -245,13 +245,13 @@ mod tests {
             );
         }
         // A substring matches if no line contains it as a whole word.
-        assert!(!asked(&["INVALID_PROD"], false).is_empty());
-        assert!(asked(&["nosuch"], false).is_empty());
+        assert!(!matching_sessions(&["INVALID_PROD"], false).is_empty());
+        assert!(matching_sessions(&["nosuch"], false).is_empty());
     }
 
     #[test]
     fn search_terms_filter_by_request_and_state() {
-        let found = asked(&["endtxn", "v5", "CompleteAbort"], false);
+        let found = matching_sessions(&["endtxn", "v5", "CompleteAbort"], false);
         assert!(!found.is_empty());
         for session in &found {
             let request = |it: &Answer| it.request.starts_with("EndTxn v5");
@@ -265,9 +265,9 @@ mod tests {
 
     #[test]
     fn a_late_commit_after_an_abort_is_among_the_differences() {
-        let found = asked(&["EndTxn", "Commit"], true).concat();
+        let found = matching_sessions(&["EndTxn", "Commit"], true).concat();
         let later = |it: &Answer| it.promised == "PRODUCER_FENCED (KAFKA-20785)";
-        let answer = found.iter().find(|it| later(it)).expect("KAFKA-20785");
-        assert_eq!(answer.answered, "INVALID_TXN_STATE");
+        let response = found.iter().find(|it| later(it)).expect("KAFKA-20785");
+        assert_eq!(response.answered, "INVALID_TXN_STATE");
     }
 }

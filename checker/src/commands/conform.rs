@@ -70,7 +70,7 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         return conform_broker::probe(bootstrap, &args.client, json);
     }
     if let Some(bootstrap) = &args.bootstrap {
-        return conform_broker::judge(args, bootstrap, json);
+        return conform_broker::run_against(args, bootstrap, json);
     }
     if args.client.command_config.is_some() {
         return Err(Failure::Usage(
@@ -78,10 +78,10 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         ));
     }
     if let Some(configuration) = args.kafka {
-        return conform_broker::judge_kafka(args, configuration, json);
+        return conform_broker::run_against_kafka(args, configuration, json);
     }
     if args.serve {
-        return conform_broker::judge_serve(args, json);
+        return conform_broker::run_against_serve(args, json);
     }
     if args.walk.is_some() {
         let message = "--walk requires --bootstrap HOST:PORT, --serve or --kafka CONFIGURATION";

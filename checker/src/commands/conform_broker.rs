@@ -93,22 +93,22 @@ pub(crate) fn probe(bootstrap: &str, client: &ClientArgs, json: bool) -> Result<
 }
 
 /// Starts Apache Kafka and runs the suite against it.
-pub(crate) fn judge_kafka(
+pub(crate) fn run_against_kafka(
     args: &Conform,
     configuration: Configuration,
     json: bool,
 ) -> Result<Exit, Failure> {
     replacing_reports(args, || {
         let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
-        let judge = Judge::start(configuration, version)
+        let broker = Judge::start(configuration, version)
             .map_err(|error| Failure::Unreachable(error.to_string()))?;
-        let bootstrap = judge.bootstrap().into();
-        judge_with(args, &bootstrap, Some(judge), json)
+        let bootstrap = broker.bootstrap().into();
+        run_suite_with(args, &bootstrap, Some(broker), json)
     })
 }
 
 /// Runs the suite against a broker.
-pub(crate) fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn run_against(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
     replacing_reports(args, || {
         let bootstrap = &endpoint(bootstrap, &args.client)?;
         if let Some(required) = args.transaction_version {
@@ -119,12 +119,12 @@ pub(crate) fn judge(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit,
                 )));
             }
         }
-        judge_with(args, bootstrap, None, json)
+        run_suite_with(args, bootstrap, None, json)
     })
 }
 
 /// Starts this executable's `serve` and runs the suite against it.
-pub(crate) fn judge_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
+pub(crate) fn run_against_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
     replacing_reports(args, || {
         let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
         let options = options(args, None)?;
@@ -166,13 +166,13 @@ fn replacing_reports(
     })
 }
 
-fn judge_with(
+fn run_suite_with(
     args: &Conform,
     bootstrap: &Endpoint,
-    judge: Option<Judge>,
+    broker: Option<Judge>,
     json: bool,
 ) -> Result<Exit, Failure> {
-    let options = options(args, judge)?;
+    let options = options(args, broker)?;
     let report = cases::run_on(bootstrap, &options, at_once(args), case_printer(json));
     let report = report.map_err(failure)?;
     // If the broker has become unreachable, the report already shows that.
@@ -186,7 +186,7 @@ fn at_once(args: &Conform) -> usize {
     args.parallel.map_or(1, usize::from)
 }
 
-fn options(args: &Conform, judge: Option<Judge>) -> Result<Options, Failure> {
+fn options(args: &Conform, broker: Option<Judge>) -> Result<Options, Failure> {
     if args.rules != RulesArg::All {
         let message =
             "--rules applies only to in-process runs; with a broker, use --transaction-version";
@@ -200,7 +200,7 @@ fn options(args: &Conform, judge: Option<Judge>) -> Result<Options, Failure> {
         globs: args.names.clone(),
         level: args.level,
         known_failures,
-        judge,
+        judge: broker,
         walks: Walks {
             steps: args.walk.map_or(0, |steps| steps as usize),
             seed: args.seed,

@@ -158,10 +158,13 @@ fn names_cases(name: &str) -> bool {
 }
 
 /// Whether a fault pair is compared exhaustively. The others are sampled: most have too many states.
-pub(super) fn of_one_producer(strike: FaultCombination) -> bool {
-    let alone = matches!(strike.cast, ClientSet::Alone | ClientSet::Gone);
+pub(super) fn of_one_producer(combination: FaultCombination) -> bool {
+    let alone = matches!(combination.cast, ClientSet::Alone | ClientSet::Gone);
     let left_out = [Fault::Stranger, Fault::TopicDeletion];
-    alone && !left_out.iter().any(|fault| strike.faults.contains(*fault))
+    alone
+        && !left_out
+            .iter()
+            .any(|fault| combination.faults.contains(*fault))
 }
 
 #[cfg(test)]

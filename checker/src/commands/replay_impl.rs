@@ -43,9 +43,9 @@ pub(super) fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Fa
             step,
             why: format!("{what} ({reason})"),
         },
-        Err(ReplayError::NotEnabled(refused)) => Outcome::NotEnabled {
-            step: refused.step,
-            why: refused.to_string(),
+        Err(ReplayError::NotEnabled(disabled)) => Outcome::NotEnabled {
+            step: disabled.step,
+            why: disabled.to_string(),
         },
     };
     let ok = is_expected(file, &happened);

@@ -221,19 +221,19 @@ fn run_plan(seed: u64, plan: &Plan) -> (Outcome, ValidationStats) {
         plan.transaction_version(),
     )));
     let outcome = simulate(plan, Some(model.clone()));
-    let judged = model.borrow().judged();
-    (outcome, judged)
+    let stats = model.borrow().stats();
+    (outcome, stats)
 }
 
 fn one(seed: u64, size: Size) -> (Seed, Coverage) {
-    let (outcome, judged) = match size.plan(seed) {
+    let (outcome, stats) = match size.plan(seed) {
         None => run_plan(seed, &Plan::new(seed)),
         Some(plan) => (cluster::simulate(&plan), ValidationStats::default()),
     };
     let ran = Seed {
         seed,
         counts: outcome.counts,
-        judged,
+        judged: stats,
         replication: outcome.replication,
         violations: outcome.violations,
     };

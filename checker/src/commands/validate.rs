@@ -57,10 +57,10 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
     let mut recording = Recording::open(&args.recording)?;
     let mut validator = Validator::new(Rules::kafka(version)).with_expiry(args.allow_expiry);
     let begun = Instant::now();
-    let mut refused = None;
+    let mut first_rejection = None;
     while let Some(event) = recording.next_event()? {
-        if let Err(refusal) = validator.event(&event) {
-            refused = Some(refusal);
+        if let Err(rejection) = validator.event(&event) {
+            first_rejection = Some(rejection);
             break;
         }
     }
@@ -72,7 +72,7 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         summary,
         begun: validator.begun(),
         refusals: validator.refusals(),
-        refused,
+        refused: first_rejection,
         given_up_ids: validator.given_up().to_vec(),
         warnings: validator.warnings().to_vec(),
         limitations: validator.limitations(),
@@ -90,9 +90,9 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
     if json {
         print_json(exit == Exit::AsExpected, &report)?;
     }
-    if let Some(damage) = report.refused.as_ref().filter(|_| validator.is_damaged()) {
+    if let Some(corruption) = report.refused.as_ref().filter(|_| validator.is_damaged()) {
         return Err(Failure::Usage(format!(
-            "{}: inconclusive: {damage}; the recording has lost, repeated or reordered a line",
+            "{}: inconclusive: {corruption}; the recording has lost, repeated or reordered a line",
             report.recording
         )));
     }

@@ -107,9 +107,9 @@ fn against_actors(
             "the actor model does not support scenario `retry`".to_owned(),
         ));
     };
-    let judged = Combined(world);
+    let combined = Combined(world);
     let name = "retry_unpruned_tv2";
-    let [own, spawn] = effort.fastest([&|| judged.bench(name, checks), &|| {
+    let [own, spawn] = effort.fastest([&|| combined.bench(name, checks), &|| {
         combined::bench_actors(name, &actors)
     }]);
     measured.add_ratio("world_vs_actor_model".to_owned(), &own, &spawn);

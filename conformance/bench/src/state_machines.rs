@@ -116,8 +116,8 @@ impl Fixture {
         };
         // When the producer ID block is exhausted, the first attempt only requests the next block.
         for _ in 0..2 {
-            let asked = Input::Request(Correlation(id as u64), request(&self.names[id]));
-            let effects = self.coordinator.step(asked, NOW);
+            let input = Input::Request(Correlation(id as u64), request(&self.names[id]));
+            let effects = self.coordinator.step(input, NOW);
             self.finish(effects)?;
             if self.claims[id].producer_id.is_some() {
                 return Ok(());
@@ -175,14 +175,14 @@ impl Fixture {
         group: &[usize],
         request: impl Fn(&Self, usize) -> Request,
     ) -> Result<Duration, Failure> {
-        let asked = group.iter().map(|id| {
+        let inputs = group.iter().map(|id| {
             let request = request(self, *id);
             Input::Request(Correlation(*id as u64), request)
         });
-        let asked: Vec<Input> = asked.collect();
+        let inputs: Vec<Input> = inputs.collect();
         let mut decided = Vec::with_capacity(GROUP);
         let began = Instant::now();
-        for input in asked {
+        for input in inputs {
             decided.push(self.coordinator.step(input, NOW));
         }
         let took = began.elapsed();
@@ -233,8 +233,8 @@ impl Fixture {
                     let outcomes = partitions.into_iter().map(|it| (it, written)).collect();
                     Input::MarkersAnswered(ticket, outcomes)
                 }
-                Effect::Reply(to, answer) => {
-                    self.on_response(to.0 as usize, &answer)?;
+                Effect::Reply(to, response) => {
+                    self.on_response(to.0 as usize, &response)?;
                     continue;
                 }
                 Effect::AllocateProducerIds => {
@@ -257,8 +257,8 @@ impl Fixture {
     }
 
     /// Records the producer ID and epoch from a response.
-    fn on_response(&mut self, id: usize, answer: &Response) -> Result<(), Failure> {
-        let producer = match answer {
+    fn on_response(&mut self, id: usize, response: &Response) -> Result<(), Failure> {
+        let producer = match response {
             Response::InitProducerId(Ok(initialised)) => initialised.producer,
             Response::EndTxn(Ok(Some(producer))) => *producer,
             Response::AddPartitionsToTxn(Ok(_))

@@ -22,9 +22,9 @@ use crate::violation::{Violation, ViolationKind};
 /// Without a fault, the application is only restarted.
 pub(crate) fn trial(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Run {
     let start = Instant::now();
-    let result = match judge(baseline, fault) {
+    let result = match run_and_check(baseline, fault) {
         // Another socket can take the broker's port while it restarts.
-        Err(Error::Start(_)) => judge(baseline, fault),
+        Err(Error::Start(_)) => run_and_check(baseline, fault),
         result => result,
     };
     let mut run = result.unwrap_or_else(|error| {
@@ -38,7 +38,7 @@ pub(crate) fn trial(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Run {
     run
 }
 
-fn judge(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> {
+fn run_and_check(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> {
     let (context, mut expected) = (baseline.context(), baseline.expected());
     let conditions = Conditions::disturbed(context, fault);
     let mut result = attempt(context, expected, conditions.clone())?;
@@ -66,7 +66,7 @@ fn judge(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> {
             &baseline.first,
             context.experiment,
         ),
-        Err(doubt) => (run.status, run.reason) = (Status::Inconclusive, Some(doubt.to_string())),
+        Err(cause) => (run.status, run.reason) = (Status::Inconclusive, Some(cause.to_string())),
     }
     if context.experiment.comparison == Comparison::Latest {
         run.violations = Violation::paired_by_key(run.violations);

@@ -9,7 +9,7 @@ use tokio::runtime::Builder;
 ///
 /// # Errors
 /// If the signal handler cannot be installed.
-pub(crate) fn asked() -> io::Result<Receiver<()>> {
+pub(crate) fn requested() -> io::Result<Receiver<()>> {
     let (stop, stopped) = mpsc::channel();
     on_signal(stop.clone())?;
     std::thread::spawn(move || {

@@ -137,19 +137,19 @@ impl Core {
     #[test]
     fn lines_that_are_gone_or_stand_twice_are_named_with_their_file() {
         for (before, times) in [("3", 0), ("1", 2)] {
-            let said = placed(&[before]).expect_err("it does not stand there once");
+            let error = placed(&[before]).expect_err("it does not stand there once");
             let wanted =
                 format!("found {times} times instead of once in impl/src/core.rs:\n{before}");
-            assert_eq!(said, wanted);
+            assert_eq!(error, wanted);
         }
     }
 
     #[test]
     fn a_constant_has_no_switch() {
-        let said = placed(&["const LIMIT: u8 = 1;"]).expect_err("it is in no function");
+        let error = placed(&["const LIMIT: u8 = 1;"]).expect_err("it is in no function");
         assert!(
-            said.starts_with("in no function: impl/src/core.rs"),
-            "{said}"
+            error.starts_with("in no function: impl/src/core.rs"),
+            "{error}"
         );
     }
 }

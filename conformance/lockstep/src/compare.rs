@@ -164,13 +164,13 @@ pub(super) fn compare(
 ) -> Result<State, Mismatch> {
     count(frame, after, &mut tally.exclusions);
     let mut found = normal(frame, after);
-    if abstract_into(&mut found, frame, production, since).map_err(refused)? {
+    if abstract_into(&mut found, frame, production, since).map_err(rejected)? {
         return Err(Mismatch::States(Box::new((normal(frame, after), found))));
     }
     for partition in &after.partitions {
         let stable = production
             .last_stable_offset(partition.index)
-            .map_err(refused)?;
+            .map_err(rejected)?;
         let expected = partition.last_stable_offset();
         if let Some(stable) = stable
             && stable != expected
@@ -183,10 +183,10 @@ pub(super) fn compare(
         }
     }
     for (partition, replica) in after.partitions.iter().zip(production.replicas()) {
-        compare_follower(partition, replica.follower_log().map_err(refused)?)?;
+        compare_follower(partition, replica.follower_log().map_err(rejected)?)?;
     }
     if let Some((partition, offsets)) = after.offsets_partition().zip(production.offsets()) {
-        compare_follower(partition, offsets.follower_log().map_err(refused)?)?;
+        compare_follower(partition, offsets.follower_log().map_err(rejected)?)?;
     }
     Ok(found)
 }
@@ -210,7 +210,7 @@ fn compare_follower(model: &Partition, mut found: Option<List<Record, 6>>) -> Re
     })
 }
 
-pub(super) fn refused(difference: Difference) -> Mismatch {
+pub(super) fn rejected(difference: Difference) -> Mismatch {
     Mismatch::Refused(difference.to_string())
 }
 

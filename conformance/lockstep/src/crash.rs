@@ -2,7 +2,7 @@
 //! recovered from the bytes alone must equal the result of the model's load or recovery at that point.
 
 use super::compacted::align;
-use super::compare::{forget_batches, refused, takes_snapshots};
+use super::compare::{forget_batches, rejected, takes_snapshots};
 use super::snapshots::with_expired_producers;
 use super::{Lockstep, Mismatch};
 use crate::actors::{Difference, Frame, Moment, Production, RecoveredPartition, Write};
@@ -145,7 +145,7 @@ impl Lockstep {
         for write in taken.writes {
             let sent = match write {
                 Write::TransactionState { broker, record } => {
-                    match taken.accepted(*broker, record).map_err(refused)? {
+                    match taken.accepted(*broker, record).map_err(rejected)? {
                         None => continue,
                         sent => sent,
                     }
@@ -159,7 +159,7 @@ impl Lockstep {
                 points.take(kind, moment);
                 if !has_passed
                     && let Some((model, production)) =
-                        crash_at(&frame, taken, (write, sent), moment).map_err(refused)?
+                        crash_at(&frame, taken, (write, sent), moment).map_err(rejected)?
                 {
                     return Err(Mismatch::Value {
                         what: format!("after a crash, {} {}", moment.name(), kind.name()),

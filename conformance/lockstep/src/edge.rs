@@ -1,6 +1,6 @@
 //! One step, on both sides.
 
-use super::compare::{Since, abstracted, compare, normal, refused};
+use super::compare::{Since, abstracted, compare, normal, rejected};
 use super::crash::{Passed, Taken};
 use super::fail_over;
 use super::keep_prepared::{self, Rejection};
@@ -105,7 +105,7 @@ impl Lockstep {
     pub fn start(&self, tally: &mut Counters) -> Result<(State, After), Mismatch> {
         let initial = self.world.initial();
         let production =
-            Production::new(&self.world.scenario, &self.world.rules, &initial).map_err(refused)?;
+            Production::new(&self.world.scenario, &self.world.rules, &initial).map_err(rejected)?;
         let found = compare(&self.frame(&initial), &initial, &production, None, tally)?;
         Ok((initial, After { production, found }))
     }
@@ -144,7 +144,7 @@ impl Lockstep {
             tally.exclusions.adapt(snapshots::ADAPTED);
         }
         if self.compares
-            && let Some(read) = read_step(production, &frame, action).map_err(refused)?
+            && let Some(read) = read_step(production, &frame, action).map_err(rejected)?
             && read.model != read.production
         {
             return Err(Mismatch::Value {
@@ -169,7 +169,7 @@ impl Lockstep {
             tally.exclusions.adapt(step);
         }
         if !self.compares {
-            let found = abstracted(&frame, after, &production).map_err(refused)?;
+            let found = abstracted(&frame, after, &production).map_err(rejected)?;
             return Ok(Edge::Taken(Box::new(After { production, found })));
         }
         let since = Since {
@@ -178,7 +178,7 @@ impl Lockstep {
         };
         let found = compare(&frame, after, &production, Some(since), tally)?;
         crashed?;
-        production.probe(began, &frame, after).map_err(refused)?;
+        production.probe(began, &frame, after).map_err(rejected)?;
         if let Action::FailOver(partition) = *action {
             fail_over::compare_truncated(&frame, after, began, partition)?;
         }
@@ -209,7 +209,7 @@ impl Lockstep {
                 return Ok(Single::Cut(Exclusion::Action(excluded)));
             }
             Err(Difference::ThirdCopy) => return Ok(Single::Cut(Exclusion::Action(THIRD_COPY))),
-            Err(difference) => return Err(refused(difference)),
+            Err(difference) => return Err(rejected(difference)),
             Ok(StepOutput::Core(out)) => out,
         };
         let Some(then) = snapshots::take(&self.single, before, action) else {
@@ -347,12 +347,12 @@ fn next_to_settle(state: &State) -> Option<Action> {
             }
         }
     }
-    let answer = state
+    let response = state
         .network
         .iter()
-        .find(|message| is_marker_answer(message) || message.is_answer_to_producer())?;
+        .find(|message| is_marker_response(message) || message.is_answer_to_producer())?;
     Some(Action::Deliver {
-        message: *answer,
+        message: *response,
         broker: None,
     })
 }
@@ -365,7 +365,7 @@ fn remove(state: &mut State, action: &Action) {
     }
 }
 
-fn is_marker_answer(message: &Message) -> bool {
+fn is_marker_response(message: &Message) -> bool {
     match message {
         Message::WriteTxnMarkersAnswer(_) => true,
         Message::InitProducerId(_)
@@ -395,7 +395,7 @@ pub(super) fn taken(action: &Action) -> Option<Message> {
         | Action::LoseMarkerAnswer(marker)
         | Action::FindNoLeader(marker) => Some(Message::WriteTxnMarkers(marker)),
         Action::FailAppend(record) => Some(Message::AppendTxnRecord(record)),
-        Action::SkipTest(answer) => Some(Message::WriteTxnMarkersAnswer(answer)),
+        Action::SkipTest(response) => Some(Message::WriteTxnMarkersAnswer(response)),
         Action::Stranger { .. }
         | Action::CommitRecord
         | Action::Start(_)

@@ -5,7 +5,7 @@
 
 use super::Mismatch;
 use super::compacted::is_compacted;
-use super::compare::{forget_batches, refused, takes_snapshots};
+use super::compare::{forget_batches, rejected, takes_snapshots};
 use crate::actors::{Frame, Production};
 use crate::map::normal_partition;
 use fencepost_spec::fault::Fault;
@@ -34,11 +34,11 @@ pub(super) fn compare_truncated(
     let expected = comparable(frame, normal_partition(&recovered, false));
     for leader in production.replicas()[index]
         .truncated_leaders()
-        .map_err(refused)?
+        .map_err(rejected)?
     {
         let found = leader
             .abstract_state(Some(expected.applied))
-            .map_err(refused)?;
+            .map_err(rejected)?;
         let found = comparable(frame, found);
         if found != expected {
             return Err(Mismatch::Value {

@@ -92,15 +92,15 @@ fn at_coordinator(
     let kept = metadata.is_some_and(|it| it.state == TransactionState::Ongoing);
     // Once it is decided, the model checks a request against the marker's epoch and production against the client's.
     let decided = metadata.is_some_and(|it| it.two_phase && it.state.prepared().is_some());
-    let waits = |code| refuses(code) || code == ErrorCode::ConcurrentTransactions;
+    let waits = |code| is_rejection(code) || code == ErrorCode::ConcurrentTransactions;
     let both = |is: &dyn Fn(ErrorCode) -> bool| model.is_some_and(is) && production.is_some_and(is);
     // Both reject every TV1 EndTxn of a kept transaction, but check its producer ID against different ones.
     let is_tv1 = matches!(message, Message::EndTxn(m) if m.version == TransactionVersion::Tv1);
-    let rejects = |code| refuses(code) || is_tv1 && code != ErrorCode::None;
+    let rejects = |code| is_rejection(code) || is_tv1 && code != ErrorCode::None;
     (kept && both(&rejects) || decided && both(&waits)).then_some(Exclusion::KeptIdentity)
 }
 
-fn refuses(code: ErrorCode) -> bool {
+fn is_rejection(code: ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::ProducerFenced

@@ -98,7 +98,7 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
             product.path(at)
         }),
         complete,
-        properties: Properties::new(&product.judged, &expected, reaches_all),
+        properties: Properties::new(&product.verdicts, &expected, reaches_all),
         crash_points: crash_rows(&product.tally.crash_points),
         exclusions: rows(&product.tally.exclusions),
         seconds,
@@ -126,7 +126,7 @@ struct Pair {
     /// The fingerprints of production's state machines.
     fingerprints: Vec<u128>,
     /// Both sides' states in the form that the properties are checked on.
-    judged: Box<(State, State)>,
+    checked: Box<(State, State)>,
 }
 
 struct Found {
@@ -148,7 +148,7 @@ struct Product<'a> {
     edges: u64,
     refused: u64,
     tally: Counters,
-    judged: PropertyVerdicts,
+    verdicts: PropertyVerdicts,
 }
 
 impl<'a> Product<'a> {
@@ -161,7 +161,7 @@ impl<'a> Product<'a> {
             edges: 0,
             refused: 0,
             tally: Counters::default(),
-            judged: PropertyVerdicts::default(),
+            verdicts: PropertyVerdicts::default(),
         }
     }
 
@@ -180,13 +180,13 @@ impl<'a> Product<'a> {
         };
         let started = self.lockstep.start(&mut self.tally);
         let (state, After { production, found }) = started.map_err(nowhere)?;
-        let judged = self.states_to_judge(&state, found);
+        let checked = self.states_to_check(&state, found);
         let root = Link {
             parent: 0,
             candidate: 0,
         };
         let fingerprints = production.fingerprints(&production, &[]);
-        let first = self.meet(state, (production, fingerprints), judged, root);
+        let first = self.meet(state, (production, fingerprints), checked, root);
         let first = first.map_err(|disagree| nowhere(disagree.into()))?;
         let mut level: Vec<Pair> = first.into_iter().collect();
         while !level.is_empty() {
@@ -215,10 +215,10 @@ impl<'a> Product<'a> {
                 mismatch,
             })
         };
-        let refused = self
+        let rejected = self
             .lockstep
             .refusals(state, &pair.production, &mut self.tally);
-        self.refused += refused.map_err(|(action, mismatch)| found(Some(action), mismatch))?;
+        self.refused += rejected.map_err(|(action, mismatch)| found(Some(action), mismatch))?;
         let mut is_terminal = true;
         let mut candidates = Vec::new();
         world.actions(state, &mut candidates);
@@ -248,9 +248,9 @@ impl<'a> Product<'a> {
             })?);
         }
         if is_terminal {
-            let (model, production) = &*pair.judged;
-            let judged = self.judged.terminal(world, model, production);
-            judged.map_err(|disagree| found(None, disagree.into()))?;
+            let (model, production) = &*pair.checked;
+            let checked = self.verdicts.terminal(world, model, production);
+            checked.map_err(|disagree| found(None, disagree.into()))?;
         }
         Ok(())
     }
@@ -271,20 +271,20 @@ impl<'a> Product<'a> {
             Edge::Taken(after) => *after,
         };
         self.edges += 1;
-        let judged = self.states_to_judge(&after, found);
-        let (model, abstracted) = &*pair.judged;
-        self.judged.step(
+        let checked = self.states_to_check(&after, found);
+        let (model, abstracted) = &*pair.checked;
+        self.verdicts.step(
             &lockstep.world,
             (model, abstracted),
             action,
-            (&judged.0, &judged.1),
+            (&checked.0, &checked.1),
         )?;
         let fingerprints = production.fingerprints(&pair.production, &pair.fingerprints);
-        Ok(self.meet(after, (production, fingerprints), judged, link)?)
+        Ok(self.meet(after, (production, fingerprints), checked, link)?)
     }
 
     /// The model's state once every marker in its log is applied, and production's.
-    fn states_to_judge(&self, model: &State, found: State) -> Box<(State, State)> {
+    fn states_to_check(&self, model: &State, found: State) -> Box<(State, State)> {
         let frame = self.lockstep.frame(model);
         let model = applied(&frame, model);
         let found = properties::with_ghosts(&model, found, takes_snapshots(&frame));
@@ -296,7 +296,7 @@ impl<'a> Product<'a> {
         &mut self,
         state: State,
         (production, fingerprints): (Production, Vec<u128>),
-        judged: Box<(State, State)>,
+        checked: Box<(State, State)>,
         link: Link,
     ) -> Result<Option<Pair>, Disagree> {
         let of_model = Fingerprint::of(&state).bits();
@@ -312,14 +312,14 @@ impl<'a> Product<'a> {
         });
         self.impl_states.insert(of_production);
         self.links.push(link);
-        self.judged
-            .state(&self.lockstep.world, &judged.0, &judged.1)?;
+        self.verdicts
+            .state(&self.lockstep.world, &checked.0, &checked.1)?;
         Ok(Some(Pair {
             index,
             state,
             production,
             fingerprints,
-            judged,
+            checked,
         }))
     }
 

@@ -74,8 +74,8 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
         Clocks::Running => began.production.with_running_clocks(&state),
         Clocks::Fixed => began.production,
     };
-    let refusals = lockstep.refusals(&state, &production, tally);
-    refusals.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
+    let rejections = lockstep.refusals(&state, &production, tally);
+    rejections.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
     for (step, action) in (1..).zip(&actions) {
         let Some(after) = lockstep.world.take(&state, action) else {
             break;
@@ -93,8 +93,9 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
                 return Err(ReplayError::Excluded { step, what, reason });
             }
         }
-        let refusals = lockstep.refusals(&state, &production, tally);
-        refusals.map_err(|(waiting, found)| differs(step, &state, Some(waiting), None, &found))?;
+        let rejections = lockstep.refusals(&state, &production, tally);
+        rejections
+            .map_err(|(waiting, found)| differs(step, &state, Some(waiting), None, &found))?;
     }
     Ok(actions.len())
 }

@@ -47,21 +47,21 @@ pub struct Properties {
 }
 
 impl Properties {
-    pub(super) fn new(judged: &PropertyVerdicts, expected: &[Id], complete: bool) -> Self {
+    pub(super) fn new(verdicts: &PropertyVerdicts, expected: &[Id], complete: bool) -> Self {
         let mask = expected.iter().fold(0, |mask, id| mask | id.bit());
-        let broken = judged.production;
+        let broken = verdicts.production;
         let as_expected = if complete {
             broken == mask
         } else {
             broken & !mask == 0
         };
         Self {
-            states: judged.states,
-            steps: judged.steps,
-            terminal_states: judged.terminal_states,
+            states: verdicts.states,
+            steps: verdicts.steps,
+            terminal_states: verdicts.terminal_states,
             violated: names(broken),
             expected: names(mask),
-            ok: as_expected && broken == judged.model,
+            ok: as_expected && broken == verdicts.model,
         }
     }
 }

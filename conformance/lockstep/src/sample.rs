@@ -2,7 +2,7 @@
 
 use crate::catalogue::DEFAULT;
 use crate::deviations::implemented;
-use crate::walk::{choices, without_strangers};
+use crate::walk::{choices, without_arbitrary_clients};
 use crate::{Counters, Divergence, Lockstep, Walk, parallel};
 use fencepost_spec::coordinator::Coordinator;
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named};
@@ -120,7 +120,7 @@ impl Sampler {
                 taken += self.every_request(&state, &path)?;
             }
             let mut actions = Vec::new();
-            world.actions(&without_strangers(&state), &mut actions);
+            world.actions(&without_arbitrary_clients(&state), &mut actions);
             for action in actions {
                 if let Some(next) = self.lockstep.successor(&state, &action)
                     && visited.insert(next.clone())

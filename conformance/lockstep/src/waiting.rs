@@ -1,10 +1,10 @@
 //! Requests that the model leaves waiting: production must return the response that the model would.
 
-use super::compare::refused;
+use super::compare::rejected;
 use super::edge::{new_messages, same_messages};
 use super::known_differences::known_difference;
 use super::snapshots;
-use super::walk::without_strangers;
+use super::walk::without_arbitrary_clients;
 use super::{Counters, Exclusion, Lockstep, Mismatch};
 use crate::actors::{Frame, Production, StepOutput};
 use crate::map::is_to_coordinator;
@@ -32,25 +32,25 @@ impl Lockstep {
         }
         let mut candidates = Vec::new();
         self.answering
-            .actions(&without_strangers(state), &mut candidates);
+            .actions(&without_arbitrary_clients(state), &mut candidates);
         for action in candidates {
             if is_request(&action) && self.successor(state, &action).is_none() {
-                let answered = self.refusal(state, &action, production, tally);
-                count += u64::from(answered.map_err(|mismatch| (action, mismatch))?);
+                let rejection = self.rejection(state, &action, production, tally);
+                count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
             }
         }
         Ok(count)
     }
 
     /// Returns whether the model has a response to the request. If so, production must return the same one.
-    fn refusal(
+    fn rejection(
         &self,
         state: &State,
         action: &Action,
         production: &Production,
         tally: &mut Counters,
     ) -> Result<bool, Mismatch> {
-        let Some(answered) = snapshots::take(&self.answering, state, action) else {
+        let Some(rejection) = snapshots::take(&self.answering, state, action) else {
             // The network disables this delivery, not the protocol.
             return Ok(false);
         };
@@ -62,12 +62,12 @@ impl Lockstep {
             blocking: false,
             ..self.frame(state)
         };
-        let mut asked = production.clone();
-        let sent = match asked.take(&frame, action).map_err(refused)? {
+        let mut probed = production.clone();
+        let sent = match probed.take(&frame, action).map_err(rejected)? {
             StepOutput::Core(out) => out.messages,
             StepOutput::Client(..) | StepOutput::Own | StepOutput::Excluded(_) => return Ok(false),
         };
-        let mut expected = new_messages(state, action, &answered);
+        let mut expected = new_messages(state, action, &rejection);
         expected.iter_mut().for_each(clear_offset_of_error);
         let known = known_difference(state, action, &expected, &sent);
         match (same_messages(expected, sent), known) {
@@ -78,7 +78,7 @@ impl Lockstep {
             }
             (Err(mismatch), None) => return Err(mismatch),
         }
-        if asked == *production {
+        if probed == *production {
             Ok(true)
         } else {
             Err(Mismatch::Refused(

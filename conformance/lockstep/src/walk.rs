@@ -15,7 +15,7 @@ use stateright::Model;
 use std::mem::{Discriminant, discriminant};
 
 /// The number of consecutive choices without a usable action after which a walk ends.
-const PATIENCE: usize = 16;
+const MAX_MISSES: usize = 16;
 
 /// The scenarios to walk through.
 pub const LARGE_SCENARIOS: [&str; 2] = fencepost_spec::scenario::CROWDS;
@@ -88,7 +88,7 @@ impl Lockstep {
     /// action is enabled, or the sides diverge.
     pub fn walk(&self, choices: &[u32]) -> Walk {
         let mut choices = choices.iter();
-        self.go(PATIENCE, |state| {
+        self.go(MAX_MISSES, |state| {
             choices
                 .next()
                 .map(|choice| in_order(&self.world, state, *choice))
@@ -109,10 +109,10 @@ impl Lockstep {
             let action = actions.next()?;
             candidates.clear();
             match class(action) {
-                Class::Stranger => self.world.actions(state, &mut candidates),
+                Class::ArbitraryClient => self.world.actions(state, &mut candidates),
                 Class::Progress | Class::Fault => {
                     self.world
-                        .actions(&without_strangers(state), &mut candidates);
+                        .actions(&without_arbitrary_clients(state), &mut candidates);
                 }
             }
             // The model can apply actions that it does not offer as steps, so only offered ones count.
@@ -121,11 +121,11 @@ impl Lockstep {
         })
     }
 
-    /// At each step, takes the first action that is enabled and not excluded. Stops after `patience` consecutive choices
+    /// At each step, takes the first action that is enabled and not excluded. Stops after `max_misses` consecutive choices
     /// without one.
     fn go(
         &self,
-        patience: usize,
+        max_misses: usize,
         mut choose: impl FnMut(&State) -> Option<Vec<Action>>,
     ) -> (Walk, Option<Production>) {
         let mut tally = Counters::default();
@@ -153,7 +153,7 @@ impl Lockstep {
             let moved = candidates
                 .any(|action| self.stride(&mut walk, &mut production, &action, &mut tally));
             stays = if moved { 0 } else { stays + 1 };
-            if walk.mismatch.is_some() || stays == patience {
+            if walk.mismatch.is_some() || stays == max_misses {
                 break;
             }
         }
@@ -251,14 +251,14 @@ impl Lockstep {
 fn in_order(world: &World, state: &State, choice: u32) -> Vec<Action> {
     let wanted = match choice % 16 {
         0..12 => Class::Progress,
-        12..14 => Class::Stranger,
+        12..14 => Class::ArbitraryClient,
         _faults => Class::Fault,
     };
     let mut candidates = Vec::new();
-    if wanted == Class::Stranger {
+    if wanted == Class::ArbitraryClient {
         world.actions(state, &mut candidates);
     } else {
-        world.actions(&without_strangers(state), &mut candidates);
+        world.actions(&without_arbitrary_clients(state), &mut candidates);
     }
     let (mut first, rest): (Vec<_>, Vec<_>) =
         candidates.into_iter().partition(|it| class(it) == wanted);
@@ -279,7 +279,7 @@ fn in_order(world: &World, state: &State, choice: u32) -> Vec<Action> {
 }
 
 /// The same state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
-pub(super) fn without_strangers(state: &State) -> State {
+pub(super) fn without_arbitrary_clients(state: &State) -> State {
     State {
         budgets: state.budgets.with(Fault::Stranger, 0),
         ..state.clone()
@@ -289,13 +289,13 @@ pub(super) fn without_strangers(state: &State) -> State {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Class {
     Progress,
-    Stranger,
+    ArbitraryClient,
     Fault,
 }
 
 fn class(action: &Action) -> Class {
     match action {
-        Action::Stranger { .. } => Class::Stranger,
+        Action::Stranger { .. } => Class::ArbitraryClient,
         Action::Deliver { .. }
         | Action::CommitRecord
         | Action::Start(_)

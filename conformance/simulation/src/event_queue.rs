@@ -38,9 +38,9 @@ pub(crate) enum ScheduledEvent {
     /// This fault has timed out waiting for a disk operation.
     Overdue(usize),
     /// Power is lost, if the process with this number is still running.
-    Strike(u64),
+    PowerLoss(u64),
     /// Space is freed on a full disk.
-    Room,
+    DiskSpaceFreed,
     /// The disk stops responding for this long.
     Freeze(Duration),
     /// The cluster's event with this number.

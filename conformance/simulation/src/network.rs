@@ -13,9 +13,9 @@ use fencepost_storage::Random;
 use crate::event_queue::{EventQueue, ScheduledEvent, TaskId};
 
 /// The maximum latency of a normal frame, in microseconds.
-const WAY: u64 = 1500;
+const MAX_LATENCY: u64 = 1500;
 /// The maximum latency of a frame that is delayed in a queue, in microseconds.
-const SLOW_WAY: u64 = 800_000;
+const MAX_QUEUED_LATENCY: u64 = 800_000;
 
 /// One connection.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ struct Link {
     /// The broker's process that accepted it.
     process: Option<u64>,
     /// Responses that the client has not read yet.
-    answers: VecDeque<Bytes>,
+    responses: VecDeque<Bytes>,
     /// Whether the client still considers it open.
     is_open: bool,
     /// Whether it still delivers requests and responses, respectively.
@@ -60,9 +60,13 @@ impl Network {
         }
     }
 
-    fn way(&mut self) -> Duration {
+    fn latency(&mut self) -> Duration {
         let slow = self.late_copies && self.random.chance(1);
-        let most = if slow { SLOW_WAY } else { WAY };
+        let most = if slow {
+            MAX_QUEUED_LATENCY
+        } else {
+            MAX_LATENCY
+        };
         Duration::from_micros(50 + self.random.below(most)) + self.link.0
     }
 
@@ -75,12 +79,12 @@ impl Network {
     ) -> ConnectionId {
         self.next += 1;
         let id = ConnectionId(self.next);
-        let arrives = queue.now() + self.way();
+        let arrives = queue.now() + self.latency();
         let link = Link {
             client,
             node,
             process: None,
-            answers: VecDeque::new(),
+            responses: VecDeque::new(),
             is_open: true,
             carries: (true, true),
             last: (arrives, arrives),
@@ -108,13 +112,13 @@ impl Network {
         what: ScheduledEvent,
         queue: &mut EventQueue,
     ) {
-        let way = self.way();
+        let latency = self.latency();
         if let Some(link) = self.links.get_mut(&id) {
             let bytes = match &what {
                 ScheduledEvent::Request(_, frame) => frame.len(),
                 _ => 0,
             };
-            link.last.0 = link.last.0.max(queue.now() + way) + self.link.1 * bytes as u32;
+            link.last.0 = link.last.0.max(queue.now() + latency) + self.link.1 * bytes as u32;
             queue.at(link.last.0, what);
         }
     }
@@ -140,13 +144,13 @@ impl Network {
 
     /// Sends a response.
     pub(crate) fn send_back(&mut self, id: ConnectionId, reply: Reply, queue: &mut EventQueue) {
-        let way = self.way();
+        let latency = self.latency();
         if let Some(link) = self.links.get_mut(&id) {
             let bytes = match &reply {
                 Reply::Frame(frame) => frame.len(),
                 Reply::Nothing | Reply::Close => 0,
             };
-            link.last.1 = link.last.1.max(queue.now() + way) + self.link.1 * bytes as u32;
+            link.last.1 = link.last.1.max(queue.now() + latency) + self.link.1 * bytes as u32;
             queue.at(link.last.1, ScheduledEvent::Reply(id, reply));
         }
     }
@@ -158,7 +162,7 @@ impl Network {
             return None;
         }
         match reply {
-            Reply::Frame(bytes) => link.answers.push_back(bytes),
+            Reply::Frame(bytes) => link.responses.push_back(bytes),
             Reply::Nothing => return None,
             Reply::Close => (link.is_open, link.carries.1) = (false, false),
         }
@@ -176,8 +180,8 @@ impl Network {
     /// Takes the next response, if one has arrived. Returns an error if none ever will.
     pub(crate) fn take(&mut self, id: ConnectionId) -> Option<Result<Bytes, Cut>> {
         let link = self.links.get_mut(&id)?;
-        match link.answers.pop_front() {
-            Some(answer) => Some(Ok(answer)),
+        match link.responses.pop_front() {
+            Some(response) => Some(Ok(response)),
             None if link.is_open => None,
             None => Some(Err(Cut)),
         }
@@ -197,7 +201,7 @@ impl Network {
             if link.process == Some(process) && link.is_open {
                 link.carries = (false, false);
                 queue.after(
-                    Duration::from_micros(100 + self.random.below(WAY)),
+                    Duration::from_micros(100 + self.random.below(MAX_LATENCY)),
                     ScheduledEvent::ClosedByBroker(*id),
                 );
             }
@@ -219,9 +223,9 @@ impl Network {
         if let Some(link) = self.links.get_mut(&id) {
             link.carries = (requests_arrive, false);
             let last = link.last.0.max(queue.now());
-            let told = if waits { last } else { queue.now() };
+            let closed_at = if waits { last } else { queue.now() };
             let closed = ScheduledEvent::ClosedByBroker(id);
-            queue.at(told + Duration::from_micros(1), closed);
+            queue.at(closed_at + Duration::from_micros(1), closed);
             queue.at(last, ScheduledEvent::ClosedByClient(id));
         }
         true

@@ -36,7 +36,10 @@ mod tests {
     #[test]
     fn a_caught_panic_has_its_location_and_message() {
         assert_eq!(caught(|| 1), Ok(1));
-        let said = caught(|| panic!("no")).expect_err("it panics");
-        assert!(said.contains("panics.rs") && said.contains("no"), "{said}");
+        let message = caught(|| panic!("no")).expect_err("it panics");
+        assert!(
+            message.contains("panics.rs") && message.contains("no"),
+            "{message}"
+        );
     }
 }

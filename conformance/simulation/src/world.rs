@@ -7,7 +7,7 @@ use std::time::Duration;
 use fencepost_broker::node::Event;
 use fencepost_storage::{Fsync, Random, SimDisk};
 
-use crate::broker::{Ending, Machine, NotStarted, Settings, Step};
+use crate::broker::{CrashKind, Machine, NotStarted, Settings, Step};
 use crate::client::{self, Shared};
 use crate::corruption::{CORRUPTIONS, corrupt};
 use crate::coverage::Category;
@@ -101,7 +101,7 @@ impl World {
 
     /// Kills the broker and returns its disk.
     pub(crate) fn into_disk(mut self) -> SimDisk {
-        self.end(Ending::Killed);
+        self.end(CrashKind::Killed);
         self.machine.disk
     }
 
@@ -116,7 +116,7 @@ impl World {
     }
 
     pub(crate) fn restart(&mut self) {
-        self.end(Ending::Killed);
+        self.end(CrashKind::Killed);
     }
 
     pub(crate) fn has_disk_fault(&self) -> bool {
@@ -152,7 +152,7 @@ impl World {
             .as_mut()
             .is_some_and(|it| it.shut_down().is_ok());
         if is_clean {
-            self.end(Ending::Killed);
+            self.end(CrashKind::Killed);
             let mut shared = self.shared.borrow_mut();
             let (fault, location) = corrupt(
                 &self.machine.disk,
@@ -224,7 +224,7 @@ impl World {
 
     /// Ends the faults, then reads every partition and the committed offsets.
     fn look_back(&mut self, workload: &mut Workload) {
-        self.machine.make_room();
+        self.machine.lift_disk_limit();
         self.machine.mend_clock();
         self.is_settling = true;
         let is_running = workload.quiesce(self);
@@ -319,17 +319,17 @@ impl Brokers for World {
                     self.end(how);
                 }
             }
-            ScheduledEvent::Strike(number) => {
+            ScheduledEvent::PowerLoss(number) => {
                 if self
                     .machine
                     .process
                     .as_ref()
                     .is_some_and(|it| it.number == number)
                 {
-                    self.end(Ending::PowerLoss);
+                    self.end(CrashKind::PowerLoss);
                 }
             }
-            ScheduledEvent::Room => self.machine.make_room(),
+            ScheduledEvent::DiskSpaceFreed => self.machine.lift_disk_limit(),
             ScheduledEvent::Freeze(duration) => {
                 self.record("frozen-disk");
                 self.frozen_until = self.now() + duration;
@@ -398,7 +398,7 @@ impl World {
             && let Some(fault) = self.machine.in_journal.take()
         {
             let operations = self.random.below(2);
-            self.arm(fault, Ending::PowerLoss, operations);
+            self.arm(fault, CrashKind::PowerLoss, operations);
         }
         let process = self.machine.process.as_mut();
         let Some(process) = process.filter(|it| it.number == number) else {
@@ -410,7 +410,7 @@ impl World {
             _ if self.machine.is_interrupted().is_some() => self.interrupted(),
             Ok(step) => self.follow(step),
             // A journal failure is fatal to the process.
-            Err(_) if is_excused => self.end(Ending::Killed),
+            Err(_) if is_excused => self.end(CrashKind::Killed),
             Err(error) => self.refuse(format!("the journal failed without a disk fault: {error}")),
         }
     }
@@ -431,8 +431,8 @@ impl World {
                     .elected(CONTROLLER, self.term, recovered, millis);
                 shared.record(None, Kind::Info, What::Start { leader_epoch });
                 if let Some(wait) = self.machine.after_start.take() {
-                    let strikes = ScheduledEvent::Strike(self.machine.starts);
-                    shared.queue.after(wait, strikes);
+                    let power_loss = ScheduledEvent::PowerLoss(self.machine.starts);
+                    shared.queue.after(wait, power_loss);
                 }
                 drop(shared);
                 let clock = self.machine.clock(now);
@@ -440,7 +440,7 @@ impl World {
                 let step = process.map(|it| it.begin(clock, &mut self.random));
                 self.follow(step.unwrap_or_default());
             }
-            Err(NotStarted::Interrupted) => self.end(Ending::Killed),
+            Err(NotStarted::Interrupted) => self.end(CrashKind::Killed),
             Err(NotStarted::Refused(why)) => self.refuse(why),
         }
     }
@@ -464,10 +464,10 @@ impl World {
     }
 
     /// Ends the process and schedules a restart.
-    fn end(&mut self, how: Ending) {
+    fn end(&mut self, how: CrashKind) {
         self.record(match how {
-            Ending::Killed => "kill",
-            Ending::PowerLoss => "power-loss",
+            CrashKind::Killed => "kill",
+            CrashKind::PowerLoss => "power-loss",
         });
         if self.machine.counts.power_losses == 0 {
             self.observed_before_loss = self.observer.borrow().refused();
@@ -476,7 +476,7 @@ impl World {
         let away = Duration::from_micros(1000 + self.random.below(AWAY_MICROS));
         let mut shared = self.shared.borrow_mut();
         let shared = &mut *shared;
-        shared.monitor.is_off |= how == Ending::PowerLoss && self.plan.fsync == Fsync::Never;
+        shared.monitor.is_off |= how == CrashKind::PowerLoss && self.plan.fsync == Fsync::Never;
         shared
             .monitor
             .disturb(CONTROLLER, shared.queue.millis() + away.as_millis() as i64);
@@ -494,11 +494,11 @@ impl World {
 
     fn fault(&mut self, index: usize, kind: FaultKind) {
         match kind {
-            FaultKind::Kill => self.end(Ending::Killed),
-            FaultKind::PowerLoss => self.end(Ending::PowerLoss),
-            FaultKind::KillDuring(operations) => self.arm(index, Ending::Killed, operations),
+            FaultKind::Kill => self.end(CrashKind::Killed),
+            FaultKind::PowerLoss => self.end(CrashKind::PowerLoss),
+            FaultKind::KillDuring(operations) => self.arm(index, CrashKind::Killed, operations),
             FaultKind::PowerLossDuring(operations) => {
-                self.arm(index, Ending::PowerLoss, operations);
+                self.arm(index, CrashKind::PowerLoss, operations);
             }
             FaultKind::PowerLossInJournal => self.machine.in_journal = Some(index),
             FaultKind::PowerLossAfterStart(wait) => self.machine.after_start = Some(wait),
@@ -512,7 +512,7 @@ impl World {
                 self.shared
                     .borrow_mut()
                     .queue
-                    .after(FULL, ScheduledEvent::Room);
+                    .after(FULL, ScheduledEvent::DiskSpaceFreed);
             }
             // As in Kafka, a step back would postpone those timeouts.
             FaultKind::ClockStep(..0) if self.is_settling => {}
@@ -536,7 +536,7 @@ impl World {
         }
     }
 
-    fn arm(&mut self, index: usize, how: Ending, operations: u64) {
+    fn arm(&mut self, index: usize, how: CrashKind, operations: u64) {
         if self.machine.arm(index, how, operations) {
             let mut shared = self.shared.borrow_mut();
             shared.queue.after(OVERDUE, ScheduledEvent::Overdue(index));

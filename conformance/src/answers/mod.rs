@@ -60,14 +60,14 @@ impl Cluster {
     /// Its request sequences, in order. Each has its own transactional ID and topic.
     #[must_use]
     pub fn stories(&self) -> Vec<Vec<Answer>> {
-        let mut stories: Vec<Vec<Answer>> = Vec::new();
-        for answer in self.text.lines().skip(1).filter_map(Answer::parse) {
-            match stories.last_mut() {
-                Some(story) if answer.before == GOES_ON => story.push(answer),
-                _ => stories.push(vec![answer]),
+        let mut sessions: Vec<Vec<Answer>> = Vec::new();
+        for response in self.text.lines().skip(1).filter_map(Answer::parse) {
+            match sessions.last_mut() {
+                Some(session) if response.before == GOES_ON => session.push(response),
+                _ => sessions.push(vec![response]),
             }
         }
-        stories
+        sessions
     }
 }
 
@@ -104,7 +104,7 @@ pub enum Standing {
 impl Answer {
     fn parse(line: &str) -> Option<Self> {
         let mut cells = line.split('\t').map(str::to_owned);
-        let answer = Self {
+        let response = Self {
             area: cells.next()?,
             before: cells.next()?,
             request: cells.next()?,
@@ -112,7 +112,7 @@ impl Answer {
             answered: cells.next()?,
             after: cells.next()?,
         };
-        cells.next().is_none().then_some(answer)
+        cells.next().is_none().then_some(response)
     }
 
     /// How it compares with the documented response.

@@ -29,7 +29,7 @@ impl Oracle {
                 .and_then(|it| it.producer(identity.producer_id).cloned())
                 .is_some_and(|it| it.open.is_none() && it.epoch == identity.producer_epoch)
         });
-        let refused = |after| Allowed {
+        let rejected = |after| Allowed {
             answer: ModelResponse {
                 error: ErrorCode::InvalidTxnState,
                 identity: None,
@@ -39,7 +39,7 @@ impl Oracle {
             cell: None,
             after,
         };
-        closed.into_iter().map(refused).collect()
+        closed.into_iter().map(rejected).collect()
     }
 }
 
@@ -63,12 +63,12 @@ mod tests {
 
     /// Takes the first response without an error.
     fn succeed(oracle: &mut Oracle, request: &Message) -> ModelResponse {
-        let mut allowed = oracle.ask(request);
+        let mut allowed = oracle.allowed_responses(request);
         allowed.retain(|it| it.answer.error == ErrorCode::None);
-        let answer = allowed.first().expect("the model allows a success").answer;
-        allowed.retain(|it| it.answer == answer);
+        let response = allowed.first().expect("the model allows a success").answer;
+        allowed.retain(|it| it.answer == response);
         oracle.observe(allowed.iter());
-        answer
+        response
     }
 
     fn produce(oracle: &mut Oracle, identity: Identity, sequence: i32) -> Message {
@@ -87,7 +87,7 @@ mod tests {
 
     fn errors(oracle: &Oracle, request: &Message) -> Vec<ErrorCode> {
         let mut errors: Vec<_> = oracle
-            .ask(request)
+            .allowed_responses(request)
             .iter()
             .map(|it| it.answer.error)
             .collect();
@@ -127,10 +127,10 @@ mod tests {
             ghost: Ghost::NONE,
         });
         succeed(&mut oracle, &end);
-        let under_way = errors(&oracle, &second);
+        let in_flight = errors(&oracle, &second);
         assert!(
-            under_way.contains(&ErrorCode::InvalidTxnState) && under_way.contains(&ErrorCode::None),
-            "{under_way:?}"
+            in_flight.contains(&ErrorCode::InvalidTxnState) && in_flight.contains(&ErrorCode::None),
+            "{in_flight:?}"
         );
 
         oracle.settle();

@@ -8,7 +8,7 @@ mod marker_race;
 mod response;
 
 pub(crate) use events::Elapsed;
-pub(crate) use response::{ModelResponse, take_answer};
+pub(crate) use response::{ModelResponse, take_response};
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -120,14 +120,14 @@ impl Oracle {
     }
 
     /// Every response that the model allows to `request`, with the state after it.
-    pub(crate) fn ask(&self, request: &Message) -> Vec<Allowed> {
+    pub(crate) fn allowed_responses(&self, request: &Message) -> Vec<Allowed> {
         let mut allowed: Vec<Allowed> = Vec::new();
         let mut seen = HashSet::new();
         let mut open = self.delivered(request);
         while let Some((mut state, cell)) = open.pop() {
-            if let Some(answer) = take_answer(&mut state, request) {
+            if let Some(response) = take_response(&mut state, request) {
                 allowed.push(Allowed {
-                    answer,
+                    answer: response,
                     cell,
                     after: state,
                 });
@@ -145,12 +145,12 @@ impl Oracle {
     }
 
     /// The allowed responses from a broker that is not the coordinator. No state changes.
-    pub(crate) fn ask_elsewhere(&self, request: &Message) -> Vec<Allowed> {
+    pub(crate) fn allowed_elsewhere(&self, request: &Message) -> Vec<Allowed> {
         let mut follower = self.clone();
         for state in &mut follower.states {
             state.coordinators[0].role = Role::Follower;
         }
-        let mut allowed = follower.ask(request);
+        let mut allowed = follower.allowed_responses(request);
         for one in &mut allowed {
             one.after.coordinators[0].role = Role::Leader;
         }
@@ -158,7 +158,7 @@ impl Oracle {
     }
 
     /// Delivers `request` without awaiting its response.
-    pub(crate) fn leave_unanswered(&mut self, request: &Message) {
+    pub(crate) fn send_without_response(&mut self, request: &Message) {
         let mut seen = HashSet::new();
         self.states = self
             .delivered(request)
@@ -192,11 +192,11 @@ impl Oracle {
             message: *request,
             broker: to_coordinator.then_some(BrokerId(0)),
         };
-        let asked = self.reachable().into_iter().filter_map(|mut state| {
+        let with_request = self.reachable().into_iter().filter_map(|mut state| {
             state.network.push(*request);
             self.world.take_with_cell(&state, &deliver)
         });
-        asked.collect()
+        with_request.collect()
     }
 
     /// Keeps the states that could have given a response.
@@ -250,10 +250,10 @@ impl Oracle {
             let own = !matches!(message, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
             let held = self.held == Held::Markers && matches!(message, Message::WriteTxnMarkers(_));
             if own && !held && !message.is_answer_to_producer() {
-                let asks = matches!(message, Message::VerifyPartition(_));
+                let is_verification = matches!(message, Message::VerifyPartition(_));
                 actions.push(Action::Deliver {
                     message: *message,
-                    broker: asks.then_some(BrokerId(0)),
+                    broker: is_verification.then_some(BrokerId(0)),
                 });
             }
         }

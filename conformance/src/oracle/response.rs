@@ -21,16 +21,19 @@ pub(crate) struct ModelResponse {
 }
 
 /// Takes the response to `request` out of the network, if it is there.
-pub(crate) fn take_answer(state: &mut State, request: &Message) -> Option<ModelResponse> {
-    let at = state.network.iter().position(|m| answers(m, request))?;
-    let answer = state.network.remove(at);
+pub(crate) fn take_response(state: &mut State, request: &Message) -> Option<ModelResponse> {
+    let at = state
+        .network
+        .iter()
+        .position(|m| is_response_to(m, request))?;
+    let response = state.network.remove(at);
     let plain = |error| ModelResponse {
         error,
         identity: None,
         ongoing: None,
         offset: None,
     };
-    match answer {
+    match response {
         Message::CoordinatorAnswer(m) => Some(ModelResponse {
             identity: m.identity,
             ongoing: m.ongoing,
@@ -62,27 +65,27 @@ pub(crate) fn take_answer(state: &mut State, request: &Message) -> Option<ModelR
     }
 }
 
-/// Whether `answer` belongs to `request`.
-fn answers(answer: &Message, request: &Message) -> bool {
-    let asked = match request {
+/// Whether `response` belongs to `request`.
+fn is_response_to(response: &Message, request: &Message) -> bool {
+    let expected = match request {
         Message::InitProducerId(m) => m.correlation,
         Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => m.correlation,
         Message::EndTxn(m) => m.correlation,
         Message::Produce(m) => m.correlation,
         Message::TxnOffsetCommit(m) => m.correlation,
         Message::VerifyPartition(m) => {
-            return matches!(answer, Message::VerifyAnswer { partition, identity, sequence, .. }
+            return matches!(response, Message::VerifyAnswer { partition, identity, sequence, .. }
                 if (*partition, *identity, *sequence) == (m.partition, m.identity, m.sequence));
         }
         Message::WriteTxnMarkers(_) => {
-            return matches!(answer, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
+            return matches!(response, Message::WriteTxnMarkersAnswer(m) if m.round == OUR_ROUND);
         }
         _ => return false,
     };
-    match answer {
-        Message::CoordinatorAnswer(m) => m.correlation == asked,
+    match response {
+        Message::CoordinatorAnswer(m) => m.correlation == expected,
         Message::ProduceAnswer { correlation, .. }
-        | Message::TxnOffsetCommitAnswer { correlation, .. } => *correlation == asked,
+        | Message::TxnOffsetCommitAnswer { correlation, .. } => *correlation == expected,
         _ => false,
     }
 }

@@ -93,7 +93,7 @@ impl Watch for Journal {
     /// Records its response, or the lack of one.
     fn answered(&mut self, exchange: Option<u64>, head: &Head, reply: &Reply) {
         let Some(exchange) = exchange else { return };
-        let answer = match reply {
+        let response = match reply {
             Reply::Frame(frame) => {
                 let body = Bytes::copy_from_slice(&frame[LENGTH..]);
                 decode::response(head.api_key, head.version, body)
@@ -101,8 +101,11 @@ impl Watch for Journal {
             Reply::Nothing | Reply::Close => None,
         };
         self.write(|| {
-            Some(match answer {
-                Some(answer) => Event::Answered { exchange, answer },
+            Some(match response {
+                Some(response) => Event::Answered {
+                    exchange,
+                    answer: response,
+                },
                 None => Event::Lost { exchange },
             })
         });

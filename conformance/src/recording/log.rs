@@ -257,12 +257,12 @@ impl Log {
         &mut self,
         request: FetchRequest,
         may_be_compacted: bool,
-        answer: &Fetched,
+        response: &Fetched,
     ) -> Result<Vec<Stored>, String> {
         let (committed, floor) = (request.committed, self.floors.before(request.events.0));
-        let stable = answer.last_stable_offset;
+        let stable = response.last_stable_offset;
         let mut markers = Vec::new();
-        for batch in &answer.batches {
+        for batch in &response.batches {
             markers.extend(self.insert(batch)?);
             self.attempts.fetched(batch)?;
             self.unfetched.remove(&batch.offset);
@@ -271,19 +271,19 @@ impl Log {
                 self.fetched.pop_first();
             }
         }
-        self.check_offsets(request.from, may_be_compacted, answer)?;
+        self.check_offsets(request.from, may_be_compacted, response)?;
         let bound = if committed {
             stable
         } else {
-            answer.high_watermark
+            response.high_watermark
         };
-        if let Some(past) = answer.batches.iter().find(|it| it.last >= bound) {
+        if let Some(past) = response.batches.iter().find(|it| it.last >= bound) {
             return Err(format!("{} is returned past the bound {bound}", text(past)));
         }
-        if stable > answer.high_watermark {
+        if stable > response.high_watermark {
             return Err(format!(
                 "the last stable offset {stable} is past the high watermark {} (S11)",
-                answer.high_watermark
+                response.high_watermark
             ));
         }
         if stable >= 0 && stable < floor.last_stable_offset {
@@ -292,20 +292,20 @@ impl Log {
                 floor.last_stable_offset
             ));
         }
-        self.stable(stable, answer.high_watermark)?;
-        self.outcomes.fetched(committed, answer)?;
+        self.stable(stable, response.high_watermark)?;
+        self.outcomes.fetched(committed, response)?;
         let reached = Floor {
             last_stable_offset: stable,
-            high_watermark: answer.high_watermark,
+            high_watermark: response.high_watermark,
             ..Floor::default()
         };
         self.floors.raise(request.events.1, reached);
-        self.note_watermarks(floor, answer);
+        self.note_watermarks(floor, response);
         Ok(markers)
     }
 
-    fn note_watermarks(&mut self, floor: Floor, answer: &Fetched) {
-        let (stable, high_watermark) = (answer.last_stable_offset, answer.high_watermark);
+    fn note_watermarks(&mut self, floor: Floor, response: &Fetched) {
+        let (stable, high_watermark) = (response.last_stable_offset, response.high_watermark);
         if (0..floor.acknowledged).contains(&high_watermark) {
             self.shortfall = Some((high_watermark, floor.acknowledged));
         }
@@ -324,10 +324,10 @@ impl Log {
         &mut self,
         from: Option<i64>,
         may_be_compacted: bool,
-        answer: &Fetched,
+        response: &Fetched,
     ) -> Result<(), String> {
         let mut next = from;
-        for (index, batch) in answer.batches.iter().enumerate() {
+        for (index, batch) in response.batches.iter().enumerate() {
             let expected = next.unwrap_or(batch.offset);
             // Consumers skip what precedes the fetch offset.
             if index > 0 && batch.offset < expected {

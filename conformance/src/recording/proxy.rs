@@ -300,7 +300,7 @@ impl Shared {
                     .zip(request)
                     .map(|(exchange, request)| Event::Asked { exchange, request }),
             );
-            if decode::is_unanswered(key, version, frame.clone()) {
+            if decode::expects_no_response(key, version, frame.clone()) {
                 self.write(recorded.map(|exchange| Event::Lost { exchange }));
             } else {
                 lock(&link.pending).push_back(Pending::Request {
@@ -340,14 +340,17 @@ impl Shared {
                 }
             };
             if let Some(exchange) = recorded {
-                let answer = decode::response(key, version, frame.clone());
-                if let (Some(interceptor), Some(answer)) = (&self.interceptor, &answer)
-                    && !interceptor.response(exchange, answer)
+                let response = decode::response(key, version, frame.clone());
+                if let (Some(interceptor), Some(response)) = (&self.interceptor, &response)
+                    && !interceptor.response(exchange, response)
                 {
                     return Ok(());
                 }
-                self.write(Some(match answer {
-                    Some(answer) => Event::Answered { exchange, answer },
+                self.write(Some(match response {
+                    Some(response) => Event::Answered {
+                        exchange,
+                        answer: response,
+                    },
                     None => Event::Lost { exchange },
                 }));
             }

@@ -122,7 +122,7 @@ impl std::fmt::Display for Need {
 /// Steps that are held as data.
 pub(super) trait Script: std::fmt::Debug + Sync + RefUnwindSafe {
     /// Runs the steps.
-    fn play(&self, s: &mut TestContext) -> Outcome;
+    fn execute(&self, s: &mut TestContext) -> Outcome;
 }
 
 /// The steps of a case.
@@ -138,11 +138,11 @@ pub(super) enum Body {
 
 impl Body {
     /// Runs the steps.
-    pub(super) fn play(self, s: &mut TestContext) -> Outcome {
+    pub(super) fn execute(self, s: &mut TestContext) -> Outcome {
         match self {
             Self::Written(steps) => steps(s),
             Self::Seeded(steps, seed) => steps(s, seed),
-            Self::Scripted(script) => script.play(s),
+            Self::Scripted(script) => script.execute(s),
         }
     }
 }

@@ -124,15 +124,15 @@ pub struct InProcessReport {
 }
 
 /// The Fencepost-specific cases use small limits, so that they reach them.
-fn config(asked: &InProcessRun) -> LoopbackConfig {
-    let plain = LoopbackConfig::new(asked.transaction_version);
-    if !asked.ours {
+fn config(run: &InProcessRun) -> LoopbackConfig {
+    let plain = LoopbackConfig::new(run.transaction_version);
+    if !run.ours {
         return plain;
     }
     LoopbackConfig {
         coordinator: Config {
             transaction_log_partitions: 2,
-            tombstone_batch_bytes: match asked.transaction_version {
+            tombstone_batch_bytes: match run.transaction_version {
                 TransactionVersion::V0 | TransactionVersion::V1 => FOR_ONE,
                 TransactionVersion::V2 => FOR_SEVERAL,
             },
@@ -148,14 +148,14 @@ fn config(asked: &InProcessRun) -> LoopbackConfig {
 ///
 /// # Errors
 /// As [`run`](super::run).
-pub fn run_fencepost_only_cases(judge: &ManagedBroker) -> Result<Report, SuiteError> {
+pub fn run_fencepost_only_cases(broker: &ManagedBroker) -> Result<Report, SuiteError> {
     let options = Options {
         level: Some(Level::Fault),
-        judge: Some(judge.clone()),
+        judge: Some(broker.clone()),
         ..Options::default()
     };
     run_cases(
-        judge.bootstrap(),
+        broker.bootstrap(),
         fencepost_only::all(),
         &options,
         1,
@@ -169,12 +169,12 @@ pub fn run_fencepost_only_cases(judge: &ManagedBroker) -> Result<Report, SuiteEr
 /// As [`run`](super::run), and where no port can be bound.
 pub fn run_all_in_process(runs: &[InProcessRun]) -> Result<InProcessReport, SuiteError> {
     let next = AtomicUsize::new(0);
-    let ask = || {
+    let run_all = || {
         let mut found = Vec::new();
-        while let Some(asked) = runs.get(next.fetch_add(1, Relaxed)) {
-            let answered = run_in_process(asked, Tamper::NONE);
-            let passed = answered.as_ref().is_ok_and(|report| !has_bad(report));
-            found.push(answered);
+        while let Some(run) = runs.get(next.fetch_add(1, Relaxed)) {
+            let result = run_in_process(run, Tamper::NONE);
+            let passed = result.as_ref().is_ok_and(|report| !has_bad(report));
+            found.push(result);
             if !passed {
                 next.store(runs.len(), Relaxed);
             }
@@ -182,18 +182,18 @@ pub fn run_all_in_process(runs: &[InProcessRun]) -> Result<InProcessReport, Suit
         found
     };
     let found = std::thread::scope(|scope| {
-        let beside = scope.spawn(ask);
-        let mut found = ask();
+        let beside = scope.spawn(run_all);
+        let mut found = run_all();
         found.extend(beside.join().unwrap_or_else(|panic| resume_unwind(panic)));
         found
     });
     let mut report = InProcessReport::default();
-    for answered in found {
-        let answered = answered?;
-        report.passed += answered.passed;
-        report.skipped += answered.skipped;
-        report.exchanges += answered.steps;
-        let bad = answered.cases.into_iter().filter(|it| it.verdict.is_bad());
+    for result in found {
+        let result = result?;
+        report.passed += result.passed;
+        report.skipped += result.skipped;
+        report.exchanges += result.steps;
+        let bad = result.cases.into_iter().filter(|it| it.verdict.is_bad());
         report.bad.extend(bad);
     }
     Ok(report)
@@ -207,23 +207,23 @@ fn has_bad(report: &Report) -> bool {
 ///
 /// # Errors
 /// As [`run`](super::run), and where no port can be bound.
-pub fn run_in_process(asked: &InProcessRun, tamper: Tamper) -> Result<Report, SuiteError> {
+pub fn run_in_process(run: &InProcessRun, tamper: Tamper) -> Result<Report, SuiteError> {
     let loopback = Loopback::start(LoopbackConfig {
         tamper,
-        ..config(asked)
+        ..config(run)
     });
     let loopback = loopback.map_err(|error| SuiteError::NoBroker(error.to_string()))?;
-    let judge = ManagedBroker::of_our_own(asked.configuration, loopback);
+    let broker = ManagedBroker::of_our_own(run.configuration, loopback);
     let options = Options {
-        judge: Some(judge.clone()),
+        judge: Some(broker.clone()),
         timeout: Duration::from_secs(5),
         walks: Walks {
-            steps: asked.walked,
+            steps: run.walked,
             seed: SEED,
             parallel: 1,
         },
         to_the_first: true,
         ..Options::default()
     };
-    run_cases(judge.bootstrap(), asked.cases()?, &options, 1, |_| {})
+    run_cases(broker.bootstrap(), run.cases()?, &options, 1, |_| {})
 }

@@ -35,25 +35,25 @@ impl Schedule {
 pub(super) fn cases(
     cases: Vec<Case>,
     pace: Schedule,
-    play: impl Fn(Case) -> CaseResult + Sync,
+    run_case: impl Fn(Case) -> CaseResult + Sync,
     mut progress: impl FnMut(&CaseResult),
 ) -> Vec<CaseResult> {
-    let together = |(_, case): &(usize, Case)| pace.at_once > 1 && !is_alone(case);
-    let (beside, alone): (Vec<_>, Vec<_>) = cases.into_iter().enumerate().partition(together);
+    let is_parallel = |(_, case): &(usize, Case)| pace.at_once > 1 && !is_alone(case);
+    let (beside, alone): (Vec<_>, Vec<_>) = cases.into_iter().enumerate().partition(is_parallel);
     let mut results = Vec::new();
     for (cases, at_once) in [(beside, pace.at_once), (alone, 1)] {
         let is_over = AtomicBool::new(results.iter().any(|(_, it)| pace.ends_with(it)));
         let next = AtomicUsize::new(0);
-        let play_next = || {
+        let run_next = || {
             let (at, case) = *cases.get(next.fetch_add(1, Ordering::Relaxed))?;
             if is_over.load(Ordering::Relaxed) {
                 return None;
             }
-            let result = play(case);
+            let result = run_case(case);
             is_over.fetch_or(pace.ends_with(&result), Ordering::Relaxed);
             Some((at, result))
         };
-        results.extend(in_parallel(at_once, play_next, |(_, it)| progress(it)));
+        results.extend(in_parallel(at_once, run_next, |(_, it)| progress(it)));
     }
     results.sort_by_key(|(at, _)| *at);
     results.into_iter().map(|(_, result)| result).collect()
@@ -63,23 +63,23 @@ pub(super) fn cases(
 pub(super) fn walks(
     walks: &Walks,
     to_the_first: bool,
-    play: impl Fn(Case) -> CaseResult + Sync,
+    run_case: impl Fn(Case) -> CaseResult + Sync,
     progress: impl FnMut(&CaseResult),
 ) -> Vec<CaseResult> {
     let next = AtomicU64::new(walks.seed);
     let steps = AtomicUsize::new(0);
     let is_over = AtomicBool::new(false);
-    let play_next = || {
+    let run_next = || {
         if is_over.load(Ordering::Relaxed) || steps.load(Ordering::Relaxed) >= walks.steps {
             return None;
         }
-        let result = play(walk::case(next.fetch_add(1, Ordering::Relaxed)));
+        let result = run_case(walk::case(next.fetch_add(1, Ordering::Relaxed)));
         steps.fetch_add(result.steps, Ordering::Relaxed);
         let ends = result.verdict == Verdict::Skip || to_the_first && result.verdict.is_bad();
         is_over.fetch_or(ends, Ordering::Relaxed);
         Some(result)
     };
-    in_parallel(walks.parallel, play_next, progress)
+    in_parallel(walks.parallel, run_next, progress)
 }
 
 /// Collects results from worker threads, in completion order.
@@ -135,7 +135,7 @@ mod tests {
             to_the_first: false,
         };
         let running = AtomicUsize::new(0);
-        let play = |case: Case| {
+        let run_case = |case: Case| {
             let beside = running.fetch_add(1, Ordering::SeqCst);
             std::thread::yield_now();
             let is_right = !is_alone(&case) || beside == 0;
@@ -143,11 +143,11 @@ mod tests {
             let verdict = [Verdict::Fail, Verdict::Pass][usize::from(is_right)];
             result(&case, verdict)
         };
-        let mut told = 0;
-        let results = cases(all.clone(), pace, play, |_| told += 1);
+        let mut reported = 0;
+        let results = cases(all.clone(), pace, run_case, |_| reported += 1);
         let ids = results.iter().map(|it| it.id.as_str());
         assert!(ids.eq(all.iter().map(|case| case.id)));
-        assert_eq!(told, all.len());
+        assert_eq!(reported, all.len());
         assert!(results.iter().all(|it| it.verdict == Verdict::Pass));
         assert!(all.iter().any(is_alone));
     }

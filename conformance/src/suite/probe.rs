@@ -87,21 +87,21 @@ pub fn probed(bootstrap: SocketAddr, timeout: Duration) -> Result<Probed, SuiteE
 /// # Errors
 /// As [`probe`].
 pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, SuiteError> {
-    let answer = api_versions(bootstrap, timeout)?;
+    let response = api_versions(bootstrap, timeout)?;
     let mut route = Router::new(bootstrap.clone(), timeout, Instant::now() + timeout);
     // If Metadata fails, assume one broker, as a run would.
     let brokers = route.any().and_then(Connection::brokers);
     let mut left = Vec::new();
-    let no_two_phase = match lacks_request(&answer, 22, 6) {
+    let no_two_phase = match lacks_request(&response, 22, 6) {
         true => None,
-        false => asked_for_two_phase(&mut route, &mut left).unwrap_or(Some(
+        false => probe_two_phase(&mut route, &mut left).unwrap_or(Some(
             "the broker lacks support for InitProducerId v6 with enable2Pc",
         )),
     };
     let found = Found {
         brokers: brokers.map_or(1, |it| it.len()),
         no_two_phase,
-        answer,
+        answer: response,
     };
     let cases = super::all();
     let levels = Level::ALL
@@ -123,7 +123,7 @@ pub fn probe_on(bootstrap: &Endpoint, timeout: Duration) -> Result<Probed, Suite
 }
 
 /// Only InitProducerId reveals whether two-phase commit is enabled, and it leaves a transactional ID behind.
-fn asked_for_two_phase(
+fn probe_two_phase(
     route: &mut Router,
     left: &mut Vec<String>,
 ) -> Result<Option<&'static str>, WireError> {
@@ -211,10 +211,10 @@ pub fn lacks_transactions(
 
 /// As [`lacks_transactions`], from an ApiVersions response.
 #[must_use]
-pub fn no_transactions(answer: &ApiVersionsResponse) -> Option<String> {
+pub fn no_transactions(response: &ApiVersionsResponse) -> Option<String> {
     let missing = OF_TRANSACTIONS
         .iter()
-        .filter(|(key, _)| !answer.apis.contains_key(key));
+        .filter(|(key, _)| !response.apis.contains_key(key));
     let missing: Vec<&str> = missing.map(|(_, name)| *name).collect();
     (!missing.is_empty()).then(|| {
         let missing = missing.join(", ");
@@ -222,8 +222,8 @@ pub fn no_transactions(answer: &ApiVersionsResponse) -> Option<String> {
     })
 }
 
-fn lacks_request(answer: &ApiVersionsResponse, key: i16, version: i16) -> bool {
-    let range = answer.apis.get(&key);
+fn lacks_request(response: &ApiVersionsResponse, key: i16, version: i16) -> bool {
+    let range = response.apis.get(&key);
     range.is_none_or(|range| negotiate(key, version, *range).is_none())
 }
 
@@ -234,15 +234,15 @@ pub(super) fn api_versions(
 ) -> Result<ApiVersionsResponse, SuiteError> {
     let mut connection = Connection::connect(bootstrap, timeout)
         .map_err(|error| SuiteError::unreachable(bootstrap, &error))?;
-    let answer = connection
+    let response = connection
         .api_versions()
         .map_err(|error| SuiteError::unreachable(bootstrap, &error))?;
-    if answer.error == ErrorCode::NONE {
-        Ok(answer)
+    if response.error == ErrorCode::NONE {
+        Ok(response)
     } else {
         Err(SuiteError::NoBroker(format!(
             "{bootstrap}: ApiVersions: {}",
-            answer.error
+            response.error
         )))
     }
 }
@@ -250,14 +250,14 @@ pub(super) fn api_versions(
 /// The first need of a case that a broker does not meet.
 pub(super) fn lacks(
     case: &Case,
-    answer: &ApiVersionsResponse,
-    judge: Option<Configuration>,
+    response: &ApiVersionsResponse,
+    managed: Option<Configuration>,
 ) -> Option<Need> {
     case.needs.iter().copied().find(|need| match need {
-        Need::Api { key, version, .. } => lacks_request(answer, *key, *version),
-        Need::TransactionVersion(level) => answer.transaction_version() < *level,
+        Need::Api { key, version, .. } => lacks_request(response, *key, *version),
+        Need::TransactionVersion(level) => response.transaction_version() < *level,
         // Only the case itself can see how many brokers there are, and skips where there is one.
         Need::SecondBroker => false,
-        Need::Judge(configuration) => judge != Some(*configuration),
+        Need::Judge(configuration) => managed != Some(*configuration),
     })
 }

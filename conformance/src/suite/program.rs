@@ -27,24 +27,27 @@ pub fn run_on_program(
     // The process comes first, and runs the walks even if it has no case.
     groups.insert(Configuration::OneNode, Vec::new());
     for case in chosen(options)? {
-        groups.entry(asked_in(&case)).or_default().push(case);
+        groups
+            .entry(required_configuration(&case))
+            .or_default()
+            .push(case);
     }
     let mut whole: Option<Report> = None;
     for (configuration, cases) in groups {
-        let judge = match configuration {
+        let broker = match configuration {
             Configuration::OneNode => ManagedBroker::serve(program, transaction_version),
             held => ManagedBroker::beside_serve(held, transaction_version),
         };
-        let judge = judge.map_err(|error| {
+        let broker = broker.map_err(|error| {
             SuiteError::NoBroker(format!("{} failed to start: {error}", program.display()))
         })?;
         let walks = match configuration {
             Configuration::OneNode => options.walks,
             Configuration::TwoBrokers | Configuration::ReplicatedLog => Walks::default(),
         };
-        let bootstrap = judge.bootstrap();
+        let bootstrap = broker.bootstrap();
         let options = Options {
-            judge: Some(judge),
+            judge: Some(broker),
             walks,
             ..options.clone()
         };
@@ -58,7 +61,7 @@ pub fn run_on_program(
 }
 
 /// The configuration that supports the case's faults.
-fn asked_in(case: &Case) -> Configuration {
+fn required_configuration(case: &Case) -> Configuration {
     let needed = case.needs.iter().find_map(|need| match need {
         Need::Judge(configuration) => Some(*configuration),
         Need::SecondBroker | Need::Api { .. } | Need::TransactionVersion(_) => None,

@@ -38,14 +38,14 @@ impl CaseRun {
 
 /// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
 pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseRun {
-    let patience = match case.level {
+    let timeout = match case.level {
         // 32,766 sequential epoch bumps, each with an fsync.
         Level::Slow => 20,
         // A restart can take half a minute on a loaded machine.
         Level::Fault if setting.judge.is_some() => 4,
         Level::Core | Level::Full | Level::Admin | Level::Fault | Level::TwoPhase => 1,
     };
-    let case_limit = (setting.case_limit * patience).min(time);
+    let case_limit = (setting.case_limit * timeout).min(time);
     let config = RunConfig {
         case_limit,
         ..setting.clone()
@@ -57,7 +57,7 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
         .name(case.id.to_owned())
         .spawn(move || {
             let mut s = TestContext::new(&config, case.id);
-            let outcome = setup::create_topic(&mut s).and_then(|()| case.body.play(&mut s));
+            let outcome = setup::create_topic(&mut s).and_then(|()| case.body.execute(&mut s));
             let stop = s.transcript.finish(outcome, &s.router);
             let left = cleanup::remove_resources(&mut s);
             // The receiver is gone if the case timed out.
@@ -71,7 +71,7 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
         return CaseRun::not(Stop::Unclear(format!("cannot start a thread: {error}")));
     }
     match receiver.recv_timeout(grace) {
-        Ok(played) => played,
+        Ok(case_result) => case_result,
         Err(mpsc::RecvTimeoutError::Timeout) => {
             let why = format!("not finished within {} s", grace.as_secs());
             CaseRun::lost(setting, &case, why)

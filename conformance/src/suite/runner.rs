@@ -119,35 +119,35 @@ pub(super) fn run_cases(
     mut progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
     let bootstrap = bootstrap.into();
-    let answer = api_versions(&bootstrap, options.timeout)?;
+    let response = api_versions(&bootstrap, options.timeout)?;
     let setting = RunConfig {
         bootstrap,
         timeout: options.timeout,
         case_limit: options.case_limit,
         prefix: fresh_prefix(),
-        apis: answer.apis.clone(),
-        transaction_version: answer.transaction_version(),
+        apis: response.apis.clone(),
+        transaction_version: response.transaction_version(),
         rules: options
             .rules
             .clone()
-            .unwrap_or_else(|| rules_of(answer.transaction_version())),
+            .unwrap_or_else(|| rules_of(response.transaction_version())),
         judge: options.judge.clone(),
         verifications: Default::default(),
     };
     let begun = Instant::now();
     let watchdog = Watchdog::new(at_once);
-    let play = |case| {
+    let run_one = |case| {
         let left = options.total_limit.saturating_sub(begun.elapsed());
-        one(case, &setting, &answer, options, (left, &watchdog))
+        one(case, &setting, &response, options, (left, &watchdog))
     };
     let pace = Schedule {
         at_once,
         to_the_first: options.to_the_first,
     };
-    let mut results = parallel::cases(cases, pace, play, &mut progress);
+    let mut results = parallel::cases(cases, pace, run_one, &mut progress);
     let is_over = options.to_the_first && results.iter().any(|it| it.verdict.is_bad());
     if !is_over {
-        let walks = parallel::walks(&options.walks, options.to_the_first, play, progress);
+        let walks = parallel::walks(&options.walks, options.to_the_first, run_one, progress);
         results.extend(walks);
     }
     let mut report = summed(&setting, results, begun.elapsed());
@@ -225,13 +225,13 @@ pub(super) fn matching(mut cases: Vec<Case>, globs: &[String]) -> Vec<Case> {
 fn one(
     case: Case,
     setting: &RunConfig,
-    answer: &ApiVersionsResponse,
+    response: &ApiVersionsResponse,
     options: &Options,
     (time, watchdog): (Duration, &Watchdog),
 ) -> CaseResult {
     let begun = Instant::now();
     let configuration = options.judge.as_ref().map(ManagedBroker::configuration);
-    let played = if let Some(need) = lacks(&case, answer, configuration) {
+    let outcome = if let Some(need) = lacks(&case, response, configuration) {
         CaseRun::not(Stop::Skip(format!("the broker lacks {need}")))
     } else if time.is_zero() {
         CaseRun::not(Stop::Skip("the run reached its time limit".to_owned()))
@@ -240,9 +240,9 @@ fn one(
     } else {
         run_case(case, setting, time)
     };
-    watchdog.record(played.stop.as_ref());
+    watchdog.record(outcome.stop.as_ref());
     let known = options.known_failures.reason(case.id);
-    let stop = match played.stop {
+    let stop = match outcome.stop {
         // The principal lacks a permission, which says nothing about the broker.
         Some(Stop::Wrong(found))
             if setting.bootstrap.config().is_secured()
@@ -252,10 +252,10 @@ fn one(
         }
         other => other,
     };
-    let (verdict, reason) = judged(&case, stop, known);
-    let steps = played.exchanges.len();
+    let (verdict, reason) = verdict_of(&case, stop, known);
+    let steps = outcome.exchanges.len();
     let kept = match verdict {
-        Verdict::Fail | Verdict::Known | Verdict::Inconclusive => played.exchanges,
+        Verdict::Fail | Verdict::Known | Verdict::Inconclusive => outcome.exchanges,
         Verdict::Pass | Verdict::Skip | Verdict::UnexpectedPass => Vec::new(),
     };
     CaseResult {
@@ -270,22 +270,22 @@ fn one(
         seconds: begun.elapsed().as_secs_f64(),
         steps,
         exchanges: kept,
-        left: played.left,
+        left: outcome.left,
         reproduce: reproduce(setting, case.id),
     }
 }
 
 fn reproduce(setting: &RunConfig, id: &str) -> String {
     match &setting.judge {
-        Some(judge) => {
-            let arguments = judge.arguments(setting.transaction_version, id);
+        Some(broker) => {
+            let arguments = broker.arguments(setting.transaction_version, id);
             format!("fencepost conform {arguments}")
         }
         None => format!("fencepost conform --bootstrap {} {id}", setting.bootstrap),
     }
 }
 
-fn judged(case: &Case, stop: Option<Stop>, known: Option<&str>) -> (Verdict, String) {
+fn verdict_of(case: &Case, stop: Option<Stop>, known: Option<&str>) -> (Verdict, String) {
     match (stop, known) {
         (None, None) => (Verdict::Pass, String::new()),
         (None, Some(reason)) => (
@@ -303,7 +303,7 @@ fn judged(case: &Case, stop: Option<Stop>, known: Option<&str>) -> (Verdict, Str
             ),
         },
         (Some(Stop::ResponseFailure(unread)), known) => {
-            judged(case, Some(unread.into_verdict()), known)
+            verdict_of(case, Some(unread.into_verdict()), known)
         }
     }
 }
@@ -351,20 +351,23 @@ mod tests {
             requirement: Requirement::May,
             ..must
         };
-        assert_eq!(judged(&must, wrong(), None).0, Verdict::Fail);
-        assert_eq!(judged(&must, wrong(), Some("ours")).0, Verdict::Known);
-        assert_eq!(judged(&may, wrong(), None).0, Verdict::Inconclusive);
-        assert_eq!(judged(&must, None, None).0, Verdict::Pass);
-        assert_eq!(judged(&must, None, Some("ours")).0, Verdict::UnexpectedPass);
+        assert_eq!(verdict_of(&must, wrong(), None).0, Verdict::Fail);
+        assert_eq!(verdict_of(&must, wrong(), Some("ours")).0, Verdict::Known);
+        assert_eq!(verdict_of(&may, wrong(), None).0, Verdict::Inconclusive);
+        assert_eq!(verdict_of(&must, None, None).0, Verdict::Pass);
+        assert_eq!(
+            verdict_of(&must, None, Some("ours")).0,
+            Verdict::UnexpectedPass
+        );
     }
 
     #[test]
     fn a_skipped_or_inconclusive_case_is_not_a_failure() {
         let must = first(Level::Core);
         let skip = Some(Stop::Skip("no EndTxn v5".to_owned()));
-        assert_eq!(judged(&must, skip, Some("ours")).0, Verdict::Skip);
+        assert_eq!(verdict_of(&must, skip, Some("ours")).0, Verdict::Skip);
         let unclear = Some(Stop::Unclear("no response".to_owned()));
-        assert_eq!(judged(&must, unclear, None).0, Verdict::Inconclusive);
+        assert_eq!(verdict_of(&must, unclear, None).0, Verdict::Inconclusive);
     }
 
     #[test]

@@ -33,24 +33,24 @@ pub struct NotDrivable {
 /// # Errors
 /// [`NotDrivable`] for the first step that no client can cause.
 pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
-    let refuse = |step, why: &str| NotDrivable {
+    let reject = |step, why: &str| NotDrivable {
         step,
         why: why.to_owned(),
     };
     let world = file.world();
     if world.scenario.seed != Seed::Fresh {
-        return Err(refuse(0, "it starts from a seeded state"));
+        return Err(reject(0, "it starts from a seeded state"));
     }
     if world.scenario.partitions > 2 {
-        return Err(refuse(0, "it has more than two partitions"));
+        return Err(reject(0, "it has more than two partitions"));
     }
     let run = file
         .replay()
-        .map_err(|it| refuse(it.step, "the model does not enable it"))?;
+        .map_err(|it| reject(it.step, "the model does not enable it"))?;
     let mut commands = Vec::new();
     let mut id = TransactionalId(0);
     for (step, action) in (1..).zip(&run.actions) {
-        let Some((on, command)) = command(action).map_err(|why| refuse(step, why))? else {
+        let Some((on, command)) = command(action).map_err(|why| reject(step, why))? else {
             continue;
         };
         if let Some(on) = on.filter(|on| *on != id) {
@@ -60,7 +60,7 @@ pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
         commands.push(command);
     }
     if commands.is_empty() {
-        return Err(refuse(0, "it has no client request"));
+        return Err(reject(0, "it has no client request"));
     }
     Ok(commands)
 }
@@ -231,7 +231,7 @@ pub fn replay_on(
 
 impl Script for Vec<Command> {
     /// Runs the requests, then compares everything that can be read.
-    fn play(&self, s: &mut TestContext) -> Outcome {
+    fn execute(&self, s: &mut TestContext) -> Outcome {
         s.set_mode(SendMode::Once);
         for command in self {
             drive(s, *command)?;

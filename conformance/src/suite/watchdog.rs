@@ -53,17 +53,17 @@ mod tests {
 
     #[test]
     fn only_consecutive_timeouts_abandon_a_run() {
-        let no_answer: Stop = WireError::Io(Error::from(ErrorKind::WouldBlock)).into();
+        let no_response: Stop = WireError::Io(Error::from(ErrorKind::WouldBlock)).into();
         let garbage: Stop = WireError::Malformed("ends too early".to_owned()).into();
         let skipped = Stop::Skip("the broker lacks EndTxn v5".to_owned());
         let watchdog = Watchdog::new(1);
         for other in [Some(&garbage), None] {
-            for stop in [Some(&no_answer), Some(&no_answer), other] {
+            for stop in [Some(&no_response), Some(&no_response), other] {
                 watchdog.record(stop);
                 assert!(!watchdog.is_over());
             }
         }
-        for stop in [&no_answer, &no_answer, &skipped, &no_answer] {
+        for stop in [&no_response, &no_response, &skipped, &no_response] {
             assert!(!watchdog.is_over());
             watchdog.record(Some(stop));
         }

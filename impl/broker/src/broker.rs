@@ -223,11 +223,11 @@ fn as_found(settings: &Settings, found: &MetadataImage, is_member: bool) -> Sett
         }
     }
     for key in KEYS {
-        let (asked, is) = ((key.get)(settings), (key.get)(&now));
-        if asked != is && settings.explicit().contains(key.name) {
+        let (requested, is) = ((key.get)(settings), (key.get)(&now));
+        if requested != is && settings.explicit().contains(key.name) {
             let name = key.name;
             warn!(
-                "ignoring {name}={asked}, which applies only to a new data directory; this one has {is}"
+                "ignoring {name}={requested}, which applies only to a new data directory; this one has {is}"
             );
         }
     }

@@ -66,7 +66,7 @@ impl Discarder {
     }
 
     /// Deletes the data, unless the log already reaches the snapshot's base.
-    pub(crate) async fn make_room_for(&self, snapshot: &Base) -> io::Result<()> {
+    pub(crate) async fn free_space_for(&self, snapshot: &Base) -> io::Result<()> {
         let deciding = self.appends.write().await;
         if self.has_discarded() || snapshot.last.is_none_or(|it| self.store.log().holds(it)) {
             return Ok(());

@@ -113,7 +113,7 @@ impl Receiver {
         // A full disk would also fail the journal, so room is made before that.
         let is_low_on_space = host.with_store(|store| store.background().is_low_on_space());
         if is_low_on_space.await.unwrap_or(false) {
-            make_room(host, discarder, &base).await;
+            free_space(host, discarder, &base).await;
         }
         let response = match import(host, raft, chunk).await {
             Ok(response) => response,
@@ -134,8 +134,8 @@ impl Receiver {
     }
 }
 
-async fn make_room(host: &Host, discarder: &Discarder, snapshot: &Base) {
-    if let Err(error) = discarder.make_room_for(snapshot).await {
+async fn free_space(host: &Host, discarder: &Discarder, snapshot: &Base) {
+    if let Err(error) = discarder.free_space_for(snapshot).await {
         host.fail(error);
     }
 }
@@ -147,7 +147,7 @@ async fn reject(host: &Host, discarder: &Discarder, snapshot: &Base, error: &io:
             error.kind(),
             "the disk is too small for the leader's data. Free space or enlarge the disk, then start this node again",
         )),
-        io::ErrorKind::StorageFull => make_room(host, discarder, snapshot).await,
+        io::ErrorKind::StorageFull => free_space(host, discarder, snapshot).await,
         _ => host.warn(format!("cannot receive a snapshot: {error}")),
     }
 }

@@ -91,7 +91,7 @@ mod tests {
     #[test]
     fn setting_the_delete_horizon_rejects_a_compressed_batch() {
         let batch = compressed(&batch(&[1, 2]));
-        let refused = batch.with_delete_horizon(Timestamp::from_millis(5));
-        assert_eq!(refused, Err(BatchError::Compressed));
+        let rejected = batch.with_delete_horizon(Timestamp::from_millis(5));
+        assert_eq!(rejected, Err(BatchError::Compressed));
     }
 }

@@ -30,7 +30,7 @@ impl TransactionManager {
     }
 
     /// Repeating a pending call waits for the same result (KAFKA-13412).
-    fn is_under_way(&self, operation: Operation) -> Result<bool, CallError> {
+    fn is_in_progress(&self, operation: Operation) -> Result<bool, CallError> {
         match self.operation {
             Some(pending) if pending == operation => Ok(true),
             Some(pending) => Err(CallError::Pending(pending)),
@@ -61,7 +61,7 @@ impl TransactionManager {
     }
 
     fn init_transactions(&mut self) -> Result<(), CallError> {
-        if self.is_under_way(Operation::Init)? {
+        if self.is_in_progress(Operation::Init)? {
             return Ok(());
         }
         self.no_error()?;
@@ -142,7 +142,7 @@ impl TransactionManager {
     }
 
     fn end(&mut self, operation: Operation, result: TransactionResult) -> Result<(), CallError> {
-        if self.is_under_way(operation)? {
+        if self.is_in_progress(operation)? {
             return Ok(());
         }
         let (next, may_follow_error) = match result {

@@ -58,7 +58,7 @@ impl IdempotentProducer {
         match input {
             Input::Call(call) => self.call(call, &mut effects),
             Input::Answered(response) if self.state == State::Initializing => {
-                self.init_answered(&response, &mut effects);
+                self.on_init_response(&response, &mut effects);
             }
             Input::Disconnected if self.state == State::Initializing => {
                 self.request_producer_id(Backoff::Retry, &mut effects);
@@ -68,7 +68,7 @@ impl IdempotentProducer {
                 partition,
                 batch,
                 code,
-            } => self.batch_answered(partition, batch, code, &mut effects),
+            } => self.on_batch_response(partition, batch, code, &mut effects),
             Input::BatchExpired { partition, batch } => {
                 self.fail_batch(partition, batch, Cause::BatchExpired, &mut effects);
             }
@@ -156,7 +156,7 @@ impl IdempotentProducer {
         });
     }
 
-    fn init_answered(&mut self, response: &Response, effects: &mut Vec<Effect>) {
+    fn on_init_response(&mut self, response: &Response, effects: &mut Vec<Effect>) {
         let api = Api::InitProducerId;
         let is_first = self.producer.is_none();
         let outcome = match *response {
@@ -187,7 +187,7 @@ impl IdempotentProducer {
         }
     }
 
-    fn batch_answered(
+    fn on_batch_response(
         &mut self,
         partition: TopicPartition,
         batch: BatchId,

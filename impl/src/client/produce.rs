@@ -67,7 +67,7 @@ impl TransactionManager {
         }
     }
 
-    pub(super) fn batch_answered(
+    pub(super) fn on_batch_response(
         &mut self,
         partition: &TopicPartition,
         batch: BatchId,

@@ -10,7 +10,7 @@ use crate::types::{ProducerIdAndEpoch, TopicPartition, TransactionResult};
 
 impl TransactionManager {
     /// Handles the in-flight request's response. Without such a request, the response is stale and ignored.
-    pub(super) fn answered(&mut self, response: Response) -> Vec<Effect> {
+    pub(super) fn on_response(&mut self, response: Response) -> Vec<Effect> {
         let mut effects = Vec::new();
         let Some(request) = self.in_flight.take() else {
             return effects;
@@ -29,7 +29,7 @@ impl TransactionManager {
                 self.succeeded(request, Some(identity), &mut effects);
             }
             (request, Response::Partitions(lines)) => {
-                self.partitions_answered(request, &lines, &mut effects);
+                self.on_partitions_response(request, &lines, &mut effects);
             }
         }
         effects
@@ -183,7 +183,7 @@ impl TransactionManager {
     }
 
     /// The first partition error that stops the request determines the result. Otherwise the request fails if any partition did.
-    fn partitions_answered(
+    fn on_partitions_response(
         &mut self,
         request: Request,
         lines: &[(TopicPartition, ErrorCode)],

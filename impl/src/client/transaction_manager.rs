@@ -85,7 +85,7 @@ impl TransactionManager {
     pub fn step(&mut self, input: Input) -> Vec<Effect> {
         let effects = match input {
             Input::Call(call) => self.call(call),
-            Input::Answered(response) => self.answered(response),
+            Input::Answered(response) => self.on_response(response),
             Input::Disconnected => {
                 self.disconnected();
                 Vec::new()
@@ -94,7 +94,7 @@ impl TransactionManager {
                 partition,
                 batch,
                 code,
-            } => self.batch_answered(&partition, batch, code),
+            } => self.on_batch_response(&partition, batch, code),
             Input::BatchExpired { partition, batch } => self.batch_expired(&partition, batch),
             Input::Features(features) => {
                 self.features = features;

@@ -24,12 +24,12 @@ impl Coordinator {
         effects: &mut Effects,
     ) {
         let form = ErrorForm::since(2, request.version);
-        let answer = match self.add_offsets(to, request, form, now, effects) {
+        let response = match self.add_offsets(to, request, form, now, effects) {
             Ok(None) => return,
             Ok(Some(())) => Ok(()),
             Err(error) => Err(form.for_client(error)),
         };
-        effects.push(Effect::Reply(to, Response::AddOffsetsToTxn(answer)));
+        effects.push(Effect::Reply(to, Response::AddOffsetsToTxn(response)));
     }
 
     fn add_offsets(

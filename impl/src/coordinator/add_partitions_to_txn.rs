@@ -32,11 +32,11 @@ pub(super) const ADD_GUARDS: [Guard; 4] = [
 pub(super) const VERIFY_GUARDS: [Guard; 2] = [same_producer_id, current_epoch];
 
 /// KIP-939: the epoch issued to end a prepared transaction cannot write to it.
-fn not_taken_over(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    let stored = asked.slot.current();
+fn not_taken_over(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let stored = input.slot.current();
     let promised = stored.is_kept()
-        && asked.claim.producer_id == Some(stored.client_producer_id())
-        && asked.claim.producer_epoch == stored.client_producer_epoch();
+        && input.claim.producer_id == Some(stored.client_producer_id())
+        && input.claim.producer_epoch == stored.client_producer_epoch();
     require(!promised, ErrorCode::InvalidTxnState)
 }
 
@@ -48,7 +48,7 @@ pub(super) enum AddRow {
     /// Every partition is in the open transaction: nothing to write.
     AlreadyDone,
     /// Reject the request.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 /// The table. KAFKA-5268: only an open transaction can hold a partition already.
@@ -58,16 +58,16 @@ pub(super) fn add_row(state: TransactionState, all_in: bool) -> AddRow {
         (TransactionState::Ongoing, true) => AddRow::AlreadyDone,
         (TransactionState::Ongoing, false) => AddRow::Begin,
         (TransactionState::PrepareCommit, true | false) => {
-            AddRow::Refuse(ErrorCode::ConcurrentTransactions)
+            AddRow::Reject(ErrorCode::ConcurrentTransactions)
         }
         (TransactionState::PrepareAbort, true | false) => {
-            AddRow::Refuse(ErrorCode::ConcurrentTransactions)
+            AddRow::Reject(ErrorCode::ConcurrentTransactions)
         }
         (TransactionState::CompleteCommit, true | false) => AddRow::Begin,
         (TransactionState::CompleteAbort, true | false) => AddRow::Begin,
-        (TransactionState::Dead, true | false) => AddRow::Refuse(ErrorCode::UnknownServerError),
+        (TransactionState::Dead, true | false) => AddRow::Reject(ErrorCode::UnknownServerError),
         (TransactionState::PrepareEpochFence, true | false) => {
-            AddRow::Refuse(ErrorCode::UnknownServerError)
+            AddRow::Reject(ErrorCode::UnknownServerError)
         }
     }
 }
@@ -139,11 +139,11 @@ impl AddPartitionsToTxnForm {
 
     /// Whether the error is top-level rather than per partition.
     fn is_top_level(self, error: ErrorCode) -> bool {
-        let not_judged =
+        let not_attempted =
             error == ErrorCode::UnsupportedVersion || error == ErrorCode::UnknownServerError;
         match self {
             Self::Client { .. } => false,
-            Self::Broker | Self::VerifyOnly => not_judged,
+            Self::Broker | Self::VerifyOnly => not_attempted,
         }
     }
 
@@ -164,8 +164,8 @@ impl Coordinator {
         now: Timestamp,
         effects: &mut Effects,
     ) {
-        if let Some(answer) = refused_outside(&request) {
-            return effects.push(Effect::Reply(to, Response::AddPartitionsToTxn(answer)));
+        if let Some(response) = early_rejection(&request) {
+            return effects.push(Effect::Reply(to, Response::AddPartitionsToTxn(response)));
         }
         let form = request.form.error_form();
         let partitions: Vec<TopicPartition> = request
@@ -174,7 +174,7 @@ impl Coordinator {
             .map(|(partition, _)| partition)
             .collect();
         let (id, claim) = (&request.transactional_id, request.claim);
-        let answer = match request.form {
+        let response = match request.form {
             AddPartitionsToTxnForm::VerifyOnly => {
                 self.verify_partitions(id, claim, &partitions).map(Some)
             }
@@ -191,13 +191,13 @@ impl Coordinator {
                 added.map(|done| done.map(|()| all(&partitions, ErrorCode::None)))
             }
         };
-        let answer = match answer {
+        let response = match response {
             Ok(None) => return,
             Ok(Some(outcomes)) => Ok(outcomes),
             Err(error) if request.form.is_top_level(error) => Err(error),
             Err(error) => Ok(all(&partitions, form.for_client(error))),
         };
-        effects.push(Effect::Reply(to, Response::AddPartitionsToTxn(answer)));
+        effects.push(Effect::Reply(to, Response::AddPartitionsToTxn(response)));
     }
 
     /// Adds partitions. Returns `Some` if they are already in the transaction, or `None` if `then` follows an append.
@@ -218,15 +218,15 @@ impl Coordinator {
         let level = self.transaction_version;
         let led = self.owner_mut(id)?;
         let slot = known(led.get(id))?;
-        let asked = GuardInput { slot, claim };
-        ADD_GUARDS.iter().try_for_each(|guard| guard(&asked))?;
+        let input = GuardInput { slot, claim };
+        ADD_GUARDS.iter().try_for_each(|guard| guard(&input))?;
         let stored = slot.current().clone();
         let all_in = partitions
             .iter()
             .all(|partition| stored.partitions.contains(partition));
         match add_row(stored.state, all_in) {
             AddRow::AlreadyDone => Ok(Some(())),
-            AddRow::Refuse(error) => Err(error),
+            AddRow::Reject(error) => Err(error),
             AddRow::Begin => {
                 let next = with_partitions(&stored, partitions, client, now);
                 led.begin(id, stored, next, Write { now, level, then }, effects)?;
@@ -243,8 +243,8 @@ impl Coordinator {
     ) -> Result<Vec<(TopicPartition, ErrorCode)>, ErrorCode> {
         valid_transactional_id(id)?;
         let slot = known(self.owner(id)?.get(id))?;
-        let asked = GuardInput { slot, claim };
-        VERIFY_GUARDS.iter().try_for_each(|guard| guard(&asked))?;
+        let input = GuardInput { slot, claim };
+        VERIFY_GUARDS.iter().try_for_each(|guard| guard(&input))?;
         let stored = slot.current();
         let row = |partition: &TopicPartition| {
             let outcome = verify_row(stored.state, stored.partitions.contains(partition))?;
@@ -255,7 +255,7 @@ impl Coordinator {
 }
 
 /// Authorization and partition errors, which precede all state checks. If one partition fails, none is added.
-fn refused_outside(
+fn early_rejection(
     request: &AddPartitionsToTxn,
 ) -> Option<Result<Vec<(TopicPartition, ErrorCode)>, ErrorCode>> {
     let each = |error: &dyn Fn(&TopicPartition, PartitionAccess) -> ErrorCode| {
@@ -284,11 +284,11 @@ fn refused_outside(
         }
         PartitionAccess::Allowed => ErrorCode::OperationNotAttempted,
     };
-    let refused = request
+    let rejected = request
         .partitions
         .iter()
         .any(|(partition, access)| error(partition, *access) != ErrorCode::OperationNotAttempted);
-    refused.then(|| Ok(each(&error)))
+    rejected.then(|| Ok(each(&error)))
 }
 
 fn all(partitions: &[TopicPartition], error: ErrorCode) -> Vec<(TopicPartition, ErrorCode)> {

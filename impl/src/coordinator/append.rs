@@ -43,13 +43,13 @@ impl Coordinator {
         match (outcome, led) {
             (AppendOutcome::Written, Ok(led)) => led.written(&id, &then, level, now, effects),
             // Leadership has moved, and the new coordinator's load determines the outcome.
-            (AppendOutcome::Written, Err(error)) => answer(&then, Err(error), effects),
+            (AppendOutcome::Written, Err(error)) => respond(&then, Err(error), effects),
             (AppendOutcome::Failed(error), led) => {
                 let error = error.of_state_topic();
                 if let Ok(led) = led {
                     led.not_written(&id, &then, error, protocol_fixes);
                 }
-                answer(&then, Err(error), effects);
+                respond(&then, Err(error), effects);
             }
         }
     }
@@ -65,10 +65,10 @@ impl LedPartition {
         effects: &mut Effects,
     ) {
         let Some(to) = self.appending(id).map(|(_, to)| to) else {
-            return answer(then, Err(ErrorCode::NotCoordinator), effects);
+            return respond(then, Err(ErrorCode::NotCoordinator), effects);
         };
         // The response does not wait for the markers: the decision is durable.
-        answer(then, Ok(()), effects);
+        respond(then, Ok(()), effects);
         match to.state {
             TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
                 markers::begin_completion(self, id, to, level, now, effects);
@@ -139,8 +139,8 @@ impl LedPartition {
 type Metadata = std::sync::Arc<TransactionMetadata>;
 
 /// Responds to the request that awaits a completed or failed transition.
-fn answer(then: &Then, done: Result<(), ErrorCode>, effects: &mut Effects) {
-    let (to, answer) = match then {
+fn respond(then: &Then, done: Result<(), ErrorCode>, effects: &mut Effects) {
+    let (to, response) = match then {
         Then::AnswerInitProducerId(to, form, producer) => (
             to,
             Response::InitProducerId(
@@ -174,5 +174,5 @@ fn answer(then: &Then, done: Result<(), ErrorCode>, effects: &mut Effects) {
         ),
         Then::AbortTimedOut | Then::Complete => return,
     };
-    effects.push(Effect::Reply(*to, answer));
+    effects.push(Effect::Reply(*to, response));
 }

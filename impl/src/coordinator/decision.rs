@@ -35,27 +35,27 @@ pub(super) fn known(slot: Option<&Slot>) -> Result<&Slot, ErrorCode> {
 }
 
 /// No transition is pending.
-pub(super) fn no_pending_transition(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
+pub(super) fn no_pending_transition(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
     require(
-        asked.slot.pending().is_none(),
+        input.slot.pending().is_none(),
         ErrorCode::ConcurrentTransactions,
     )
 }
 
 /// The producer ID is the one in use.
-pub(super) fn same_producer_id(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    let stored = asked.slot.current().producer_id;
+pub(super) fn same_producer_id(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let stored = input.slot.current().producer_id;
     require(
-        asked.claim.producer_id == Some(stored),
+        input.claim.producer_id == Some(stored),
         ErrorCode::InvalidProducerIdMapping,
     )
 }
 
 /// The epoch is the one in use: neither older nor newer.
-pub(super) fn current_epoch(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    let stored = asked.slot.current().producer_epoch;
+pub(super) fn current_epoch(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let stored = input.slot.current().producer_epoch;
     require(
-        asked.claim.producer_epoch == stored,
+        input.claim.producer_epoch == stored,
         ErrorCode::ProducerFenced,
     )
 }

@@ -56,7 +56,7 @@ impl Coordinator {
         let next = match end_txn_tv1::decide(slot, request.claim, request.result)? {
             end_txn_tv1::Row::Begin(state) => end_txn_tv1::prepared(&stored, state, now),
             end_txn_tv1::Row::AlreadyDone => return Ok(Ended::Retry(None)),
-            end_txn_tv1::Row::Refuse(error) => return Err(error),
+            end_txn_tv1::Row::Reject(error) => return Err(error),
         };
         let then = Then::AnswerEndTxn(to, ErrorForm::since(2, request.version), None);
         led.begin(id, stored, next, Write { now, level, then }, effects)?;
@@ -78,7 +78,7 @@ impl Coordinator {
             end_txn_tv2::Row::Begin(state) => (state, stored.start_timestamp),
             end_txn_tv2::Row::EmptyAbort => (TransactionState::PrepareAbort, Some(now)),
             end_txn_tv2::Row::AlreadyDone => return Ok(Ended::Retry(stored.producer())),
-            end_txn_tv2::Row::Refuse(error) => return Err(error),
+            end_txn_tv2::Row::Reject(error) => return Err(error),
         };
         let next_identity = identity_after_clients(&stored, &mut self.producer_ids, now, effects)?;
         let next = end_txn_tv2::prepared(&stored, state, next_identity, start, now);

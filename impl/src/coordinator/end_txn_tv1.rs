@@ -20,8 +20,8 @@ pub(super) const GUARDS: [Guard; 4] = [
 ];
 
 /// KIP-939: a resumed prepared transaction ends with its newly issued epoch, which needs version 5.
-fn not_kept(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    require(!asked.slot.current().is_kept(), ErrorCode::InvalidTxnState)
+fn not_kept(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    require(!input.slot.current().is_kept(), ErrorCode::InvalidTxnState)
 }
 
 /// The decision for a transaction state.
@@ -32,7 +32,7 @@ pub(super) enum Row {
     /// A retry of an earlier commit or abort.
     AlreadyDone,
     /// Reject the request.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 /// The table.
@@ -42,17 +42,17 @@ pub(super) fn row(state: TransactionState, result: TransactionResult) -> Row {
         (TransactionState::Ongoing, Commit) => Row::Begin(TransactionState::PrepareCommit),
         (TransactionState::Ongoing, Abort) => Row::Begin(TransactionState::PrepareAbort),
         (TransactionState::CompleteCommit, Commit) => Row::AlreadyDone,
-        (TransactionState::CompleteCommit, Abort) => Row::Refuse(ErrorCode::InvalidTxnState),
+        (TransactionState::CompleteCommit, Abort) => Row::Reject(ErrorCode::InvalidTxnState),
         (TransactionState::CompleteAbort, Abort) => Row::AlreadyDone,
-        (TransactionState::CompleteAbort, Commit) => Row::Refuse(ErrorCode::InvalidTxnState),
-        (TransactionState::PrepareCommit, Commit) => Row::Refuse(ErrorCode::ConcurrentTransactions),
-        (TransactionState::PrepareCommit, Abort) => Row::Refuse(ErrorCode::InvalidTxnState),
-        (TransactionState::PrepareAbort, Abort) => Row::Refuse(ErrorCode::ConcurrentTransactions),
-        (TransactionState::PrepareAbort, Commit) => Row::Refuse(ErrorCode::InvalidTxnState),
-        (TransactionState::Empty, Commit | Abort) => Row::Refuse(ErrorCode::InvalidTxnState),
-        (TransactionState::Dead, Commit | Abort) => Row::Refuse(ErrorCode::UnknownServerError),
+        (TransactionState::CompleteAbort, Commit) => Row::Reject(ErrorCode::InvalidTxnState),
+        (TransactionState::PrepareCommit, Commit) => Row::Reject(ErrorCode::ConcurrentTransactions),
+        (TransactionState::PrepareCommit, Abort) => Row::Reject(ErrorCode::InvalidTxnState),
+        (TransactionState::PrepareAbort, Abort) => Row::Reject(ErrorCode::ConcurrentTransactions),
+        (TransactionState::PrepareAbort, Commit) => Row::Reject(ErrorCode::InvalidTxnState),
+        (TransactionState::Empty, Commit | Abort) => Row::Reject(ErrorCode::InvalidTxnState),
+        (TransactionState::Dead, Commit | Abort) => Row::Reject(ErrorCode::UnknownServerError),
         (TransactionState::PrepareEpochFence, Commit | Abort) => {
-            Row::Refuse(ErrorCode::UnknownServerError)
+            Row::Reject(ErrorCode::UnknownServerError)
         }
     }
 }
@@ -63,8 +63,8 @@ pub(super) fn decide(
     claim: Claim,
     result: TransactionResult,
 ) -> Result<Row, ErrorCode> {
-    let asked = GuardInput { slot, claim };
-    GUARDS.iter().try_for_each(|guard| guard(&asked))?;
+    let input = GuardInput { slot, claim };
+    GUARDS.iter().try_for_each(|guard| guard(&input))?;
     Ok(row(slot.current().state, result))
 }
 

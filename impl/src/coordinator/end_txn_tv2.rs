@@ -22,30 +22,30 @@ pub(super) enum Attempt {
 /// In order of precedence.
 pub(super) const GUARDS: [Guard; 3] = [no_pending_transition, same_producer_id, valid_epoch];
 
-fn same_producer_id(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    let same = asked.claim.producer_id == Some(asked.slot.current().client_producer_id());
+fn same_producer_id(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let same = input.claim.producer_id == Some(input.slot.current().client_producer_id());
     require(
-        same || asked.retry_after_overflow(),
+        same || input.retry_after_overflow(),
         ErrorCode::InvalidProducerIdMapping,
     )
 }
 
-fn valid_epoch(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    let (asked_for, stored) = (
-        asked.claim.producer_epoch,
-        asked.slot.current().client_producer_epoch(),
+fn valid_epoch(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let (requested, stored) = (
+        input.claim.producer_epoch,
+        input.slot.current().client_producer_epoch(),
     );
-    let current = asked_for == stored;
-    let valid = match asked.slot.current().state {
+    let current = requested == stored;
+    let valid = match input.slot.current().state {
         TransactionState::Empty
         | TransactionState::Ongoing
         | TransactionState::Dead
         | TransactionState::PrepareEpochFence => current,
         TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
-            asked.retry_after_rise()
+            input.retry_after_rise()
         }
         TransactionState::CompleteCommit | TransactionState::CompleteAbort => {
-            current || asked.attempt() == Attempt::Retry
+            current || input.attempt() == Attempt::Retry
         }
     };
     require(valid, ErrorCode::ProducerFenced)
@@ -88,7 +88,7 @@ pub(super) enum Row {
     /// A retry of an earlier commit or abort.
     AlreadyDone,
     /// Reject the request.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 /// The table.
@@ -97,44 +97,44 @@ pub(super) fn row(state: TransactionState, result: TransactionResult, attempt: A
     use TransactionResult::{Abort, Commit};
     match (state, result, attempt) {
         (TransactionState::Ongoing, Commit | Abort, Retry) => {
-            Row::Refuse(ErrorCode::ProducerFenced)
+            Row::Reject(ErrorCode::ProducerFenced)
         }
         (TransactionState::Ongoing, Abort, Current) => Row::Begin(TransactionState::PrepareAbort),
         (TransactionState::Ongoing, Commit, Current) => Row::Begin(TransactionState::PrepareCommit),
-        (TransactionState::Empty, Commit | Abort, Retry) => Row::Refuse(ErrorCode::ProducerFenced),
+        (TransactionState::Empty, Commit | Abort, Retry) => Row::Reject(ErrorCode::ProducerFenced),
         (TransactionState::Empty, Abort, Current) => Row::EmptyAbort,
-        (TransactionState::Empty, Commit, Current) => Row::Refuse(ErrorCode::InvalidTxnState),
+        (TransactionState::Empty, Commit, Current) => Row::Reject(ErrorCode::InvalidTxnState),
         (TransactionState::CompleteAbort, Abort, Retry) => Row::AlreadyDone,
         (TransactionState::CompleteAbort, Abort, Current) => Row::EmptyAbort,
-        (TransactionState::CompleteAbort, Commit, Retry) => Row::Refuse(ErrorCode::InvalidTxnState),
+        (TransactionState::CompleteAbort, Commit, Retry) => Row::Reject(ErrorCode::InvalidTxnState),
         (TransactionState::CompleteAbort, Commit, Current) => {
-            Row::Refuse(ErrorCode::InvalidTxnState)
+            Row::Reject(ErrorCode::InvalidTxnState)
         }
-        (TransactionState::CompleteCommit, Abort, Retry) => Row::Refuse(ErrorCode::InvalidTxnState),
+        (TransactionState::CompleteCommit, Abort, Retry) => Row::Reject(ErrorCode::InvalidTxnState),
         (TransactionState::CompleteCommit, Abort, Current) => Row::EmptyAbort,
         (TransactionState::CompleteCommit, Commit, Retry) => Row::AlreadyDone,
         (TransactionState::CompleteCommit, Commit, Current) => {
-            Row::Refuse(ErrorCode::InvalidTxnState)
+            Row::Reject(ErrorCode::InvalidTxnState)
         }
-        (TransactionState::PrepareCommit, Abort, Retry) => Row::Refuse(ErrorCode::InvalidTxnState),
+        (TransactionState::PrepareCommit, Abort, Retry) => Row::Reject(ErrorCode::InvalidTxnState),
         (TransactionState::PrepareCommit, Commit, Retry) => {
-            Row::Refuse(ErrorCode::ConcurrentTransactions)
+            Row::Reject(ErrorCode::ConcurrentTransactions)
         }
         (TransactionState::PrepareCommit, Commit | Abort, Current) => {
-            Row::Refuse(ErrorCode::ProducerFenced)
+            Row::Reject(ErrorCode::ProducerFenced)
         }
         (TransactionState::PrepareAbort, Abort, Retry) => {
-            Row::Refuse(ErrorCode::ConcurrentTransactions)
+            Row::Reject(ErrorCode::ConcurrentTransactions)
         }
-        (TransactionState::PrepareAbort, Commit, Retry) => Row::Refuse(ErrorCode::InvalidTxnState),
+        (TransactionState::PrepareAbort, Commit, Retry) => Row::Reject(ErrorCode::InvalidTxnState),
         (TransactionState::PrepareAbort, Commit | Abort, Current) => {
-            Row::Refuse(ErrorCode::ProducerFenced)
+            Row::Reject(ErrorCode::ProducerFenced)
         }
         (TransactionState::Dead, Commit | Abort, Retry | Current) => {
-            Row::Refuse(ErrorCode::UnknownServerError)
+            Row::Reject(ErrorCode::UnknownServerError)
         }
         (TransactionState::PrepareEpochFence, Commit | Abort, Retry | Current) => {
-            Row::Refuse(ErrorCode::UnknownServerError)
+            Row::Reject(ErrorCode::UnknownServerError)
         }
     }
 }
@@ -145,9 +145,9 @@ pub(super) fn decide(
     claim: Claim,
     result: TransactionResult,
 ) -> Result<Row, ErrorCode> {
-    let asked = GuardInput { slot, claim };
-    GUARDS.iter().try_for_each(|guard| guard(&asked))?;
-    Ok(row(slot.current().state, result, asked.attempt()))
+    let input = GuardInput { slot, claim };
+    GUARDS.iter().try_for_each(|guard| guard(&input))?;
+    Ok(row(slot.current().state, result, input.attempt()))
 }
 
 /// The Prepare* state, with the bumped epoch for the markers, and the client's next producer ID and epoch if they differ.

@@ -64,17 +64,17 @@ impl Coordinator {
 /// Splits IDs into batches of at most `limit` bytes, with at least one ID each.
 fn batches(ids: Vec<TransactionalId>, limit: usize) -> Vec<Vec<TransactionalId>> {
     let mut batches: Vec<Vec<TransactionalId>> = Vec::new();
-    let mut room = 0;
+    let mut remaining = 0;
     for id in ids {
         let bytes = id.as_str().len() + RECORD_OVERHEAD;
         match batches.last_mut() {
-            Some(batch) if bytes <= room => {
+            Some(batch) if bytes <= remaining => {
                 batch.push(id);
-                room -= bytes;
+                remaining -= bytes;
             }
             Some(_) | None => {
                 batches.push(vec![id]);
-                room = limit.saturating_sub(bytes);
+                remaining = limit.saturating_sub(bytes);
             }
         }
     }

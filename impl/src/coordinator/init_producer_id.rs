@@ -66,22 +66,22 @@ const TRANSACTIONAL_GUARDS: [ReceivedGuard; 5] = [
 ];
 
 fn authorized(received: &Received<'_>) -> Result<(), ErrorCode> {
-    let refusal = match received.request.transactional_id {
+    let rejection = match received.request.transactional_id {
         Some(_) => ErrorCode::TransactionalIdAuthorizationFailed,
         None => ErrorCode::ClusterAuthorizationFailed,
     };
     require(
         received.request.authorization == Authorization::Allowed,
-        refusal,
+        rejection,
     )
 }
 
 fn two_phase_commit_authorized(received: &Received<'_>) -> Result<(), ErrorCode> {
     let request = received.request;
-    let asked = request.transactional_id.is_some() && request.enable_2pc;
+    let requested = request.transactional_id.is_some() && request.enable_2pc;
     let allowed = request.two_phase_commit_authorization == Authorization::Allowed;
     require(
-        !asked || allowed,
+        !requested || allowed,
         ErrorCode::TransactionalIdAuthorizationFailed,
     )
 }
@@ -117,8 +117,8 @@ fn kept_from_version_2(received: &Received<'_>) -> Result<(), ErrorCode> {
 }
 
 fn valid_timeout(received: &Received<'_>) -> Result<(), ErrorCode> {
-    let asked = received.request.transaction_timeout_ms;
-    let valid = asked > 0 && asked <= received.config.transaction_max_timeout_ms;
+    let requested = received.request.transaction_timeout_ms;
+    let valid = requested > 0 && requested <= received.config.transaction_max_timeout_ms;
     require(
         received.request.enable_2pc || valid,
         ErrorCode::InvalidTransactionTimeout,
@@ -130,12 +130,12 @@ pub(super) const GUARDS: [Guard; 2] = [no_pending_transition, expected_producer_
 
 /// Unless the transactional ID is new, the expected producer ID must be the current one, or the previous one at its last
 /// epoch, because the producer may have missed the rotation.
-fn expected_producer_id(asked: &GuardInput<'_>) -> Result<(), ErrorCode> {
-    let stored = asked.slot.current();
-    let Some(expected) = asked.claim.producer_id else {
+fn expected_producer_id(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
+    let stored = input.slot.current();
+    let Some(expected) = input.claim.producer_id else {
         return Ok(());
     };
-    let last_epoch = asked.claim.producer_epoch;
+    let last_epoch = input.claim.producer_epoch;
     let valid = stored.producer_epoch.is_none()
         || expected == stored.producer_id
         || (Some(expected) == stored.previous_producer_id
@@ -153,7 +153,7 @@ pub(super) enum InitRow {
     /// Keep the open transaction and issue a new epoch to end it with (KIP-939).
     KeepOngoing,
     /// Reject the request.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 /// The decision table. `keep` is `keep_prepared_txn`, which matters only with an open transaction.
@@ -165,14 +165,14 @@ pub(super) fn init_row(state: TransactionState, keep: bool) -> InitRow {
         (TransactionState::Ongoing, false) => InitRow::AbortOngoing,
         (TransactionState::Ongoing, true) => InitRow::KeepOngoing,
         (TransactionState::PrepareCommit, true | false) => {
-            InitRow::Refuse(ErrorCode::ConcurrentTransactions)
+            InitRow::Reject(ErrorCode::ConcurrentTransactions)
         }
         (TransactionState::PrepareAbort, true | false) => {
-            InitRow::Refuse(ErrorCode::ConcurrentTransactions)
+            InitRow::Reject(ErrorCode::ConcurrentTransactions)
         }
-        (TransactionState::Dead, true | false) => InitRow::Refuse(ErrorCode::UnknownServerError),
+        (TransactionState::Dead, true | false) => InitRow::Reject(ErrorCode::UnknownServerError),
         (TransactionState::PrepareEpochFence, true | false) => {
-            InitRow::Refuse(ErrorCode::UnknownServerError)
+            InitRow::Reject(ErrorCode::UnknownServerError)
         }
     }
 }
@@ -187,7 +187,7 @@ pub(super) enum NextIdentity {
     /// Unchanged: the request is a retry.
     Repeated,
     /// Reject the request.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 /// Selects the next epoch from the current, previous and expected epochs.
@@ -203,11 +203,11 @@ pub(super) fn next_identity(
         (true, None) => NextIdentity::Rotated,
         (true, Some(_)) if current => NextIdentity::Rotated,
         // Kafka 4.4 fails here instead of comparing with the last epoch.
-        (true, Some(_)) => NextIdentity::Refuse(ErrorCode::UnknownServerError),
+        (true, Some(_)) => NextIdentity::Reject(ErrorCode::UnknownServerError),
         (false, None) => NextIdentity::Raised,
         (false, Some(_)) if current => NextIdentity::Raised,
         (false, Some(_)) if expected == stored.last_producer_epoch => NextIdentity::Repeated,
-        (false, Some(_)) => NextIdentity::Refuse(ErrorCode::ProducerFenced),
+        (false, Some(_)) => NextIdentity::Reject(ErrorCode::ProducerFenced),
     }
 }
 
@@ -240,11 +240,11 @@ impl Coordinator {
         effects: &mut Effects,
     ) {
         let form = ErrorForm::since(4, request.version);
-        let refused = match &request.transactional_id {
+        let rejected = match &request.transactional_id {
             None => self.init_idempotent(to, &request, now, effects),
             Some(id) => self.init_transactional(to, id, &request, now, effects),
         };
-        if let Err(error) = refused {
+        if let Err(error) = rejected {
             effects.push(Effect::Reply(
                 to,
                 Response::InitProducerId(Err(form.for_client(error))),
@@ -273,11 +273,11 @@ impl Coordinator {
             producer_id,
             producer_epoch: ProducerEpoch::ZERO,
         };
-        let answer = InitializedProducer {
+        let response = InitializedProducer {
             producer,
             ongoing: None,
         };
-        effects.push(Effect::Reply(to, Response::InitProducerId(Ok(answer))));
+        effects.push(Effect::Reply(to, Response::InitProducerId(Ok(response))));
         Ok(())
     }
 
@@ -309,8 +309,8 @@ impl Coordinator {
             producer_id: request.expected_producer_id,
             producer_epoch: request.expected_producer_epoch,
         };
-        let asked = GuardInput { slot, claim };
-        GUARDS.iter().try_for_each(|guard| guard(&asked))?;
+        let input = GuardInput { slot, claim };
+        GUARDS.iter().try_for_each(|guard| guard(&input))?;
         let stored = slot.current().clone();
         match init_row(stored.state, request.keep_prepared_txn) {
             InitRow::NextIdentity => self.give_next_identity(to, id, request, stored, now, effects),
@@ -319,7 +319,7 @@ impl Coordinator {
                 let form = ErrorForm::since(4, request.version);
                 self.fence_and_abort(id, Then::AnswerFencedInitProducerId(to, form), now, effects)
             }
-            InitRow::Refuse(error) => Err(error),
+            InitRow::Reject(error) => Err(error),
         }
     }
 
@@ -364,7 +364,7 @@ impl Coordinator {
                 (stored.producer_id, stored.producer_epoch),
                 stored.last_producer_epoch,
             ),
-            NextIdentity::Refuse(error) => return Err(error),
+            NextIdentity::Reject(error) => return Err(error),
         };
         let next = initialized(&stored, request.timeout(), identity, last, now);
         let producer = next.producer().ok_or(ErrorCode::UnknownServerError)?;

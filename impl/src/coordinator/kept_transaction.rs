@@ -59,12 +59,12 @@ impl Coordinator {
             producer_id,
             producer_epoch,
         };
-        let answer = InitializedProducer {
+        let response = InitializedProducer {
             producer,
             ongoing: stored.producer(),
         };
         let form = ErrorForm::since(4, request.version);
-        let then = Then::AnswerInitProducerId(to, form, answer);
+        let then = Then::AnswerInitProducerId(to, form, response);
         let write = Write {
             now,
             level: self.transaction_version,

@@ -188,8 +188,8 @@ impl LedPartition {
             from.state
         );
         require(to.producer_epoch.is_some(), ErrorCode::UnknownServerError)?;
-        let told = to.client_transaction_version != from.client_transaction_version;
-        let newer = told && to.client_transaction_version != TransactionVersion::V0;
+        let version_changed = to.client_transaction_version != from.client_transaction_version;
+        let newer = version_changed && to.client_transaction_version != TransactionVersion::V0;
         let holds = write.level != TransactionVersion::V0;
         require(holds || !newer, ErrorCode::UnsupportedVersion)?;
         self.append(id, &to, write, effects);

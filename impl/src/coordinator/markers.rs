@@ -37,7 +37,7 @@ pub(super) fn marker_row(outcome: MarkerOutcome) -> MarkerRow {
     match outcome {
         MarkerOutcome::Disconnected | MarkerOutcome::LeaderNotAvailable => MarkerRow::Resend,
         MarkerOutcome::NoSuchPartition => MarkerRow::Done,
-        MarkerOutcome::Answered(answer) => match answer {
+        MarkerOutcome::Answered(response) => match response {
             ErrorCode::None => MarkerRow::Done,
             // A log too old for markers has no transactions to end.
             ErrorCode::UnsupportedForMessageFormat | ErrorCode::UnsupportedVersion => {
@@ -149,7 +149,7 @@ pub(super) fn begin_completion(
 
 impl Coordinator {
     /// Applies marker outcomes, ignoring those of an earlier coordinator epoch or another transaction.
-    pub(super) fn markers_answered(
+    pub(super) fn on_markers_response(
         &mut self,
         ticket: &MarkerTicket,
         outcomes: Vec<(TopicPartition, MarkerOutcome)>,

@@ -137,7 +137,7 @@ impl Coordinator {
                 self.append_finished(ticket, outcome, now, &mut effects)
             }
             Input::MarkersAnswered(ticket, outcomes) => {
-                self.markers_answered(&ticket, outcomes, now, &mut effects)
+                self.on_markers_response(&ticket, outcomes, now, &mut effects)
             }
             Input::AbortTimedOutTransactions => {
                 self.abort_timed_out_transactions(now, &mut effects)

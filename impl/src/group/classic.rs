@@ -1,7 +1,7 @@
 //! Routes JoinGroup, SyncGroup, Heartbeat and LeaveGroup to their group, and persists a classic group's metadata.
 
 use super::membership;
-use super::turn::{Reply, Turn};
+use super::transition::{Reply, Transition};
 use super::{
     Answer, GROUP_VALUE_VERSION, Group, GroupConfig, GroupCoordinator, Heartbeat, JoinGroup,
     LeaveGroup, Output, SyncGroup, group_record, offset_commit, reply,
@@ -26,26 +26,26 @@ impl GroupCoordinator {
                 .map(|made| effects = made)
         };
         let is_new = !self.groups.contains_key(&join.group);
-        let refused = match admitted {
+        let rejected = match admitted {
             Err(code) => Some(code),
             Ok(()) if is_new && !join.member_id.as_str().is_empty() => {
                 Some(ErrorCode::UnknownMemberId)
             }
             Ok(()) => None,
         };
-        if let Some(code) = refused {
+        if let Some(code) = rejected {
             // An empty KIP-848 group may have been deleted already, and its tombstones must reach the log.
-            let answer = membership::not_joined(code, join.member_id.clone());
-            effects.push(Output::reply(join.request, answer));
+            let response = membership::not_joined(code, join.member_id.clone());
+            effects.push(Output::reply(join.request, response));
             return effects;
         }
         let config = self.config;
         let group = self.groups.entry(join.group.clone()).or_default();
-        let turn = group.join(join, &config, now);
+        let transition = group.join(join, &config, now);
         if is_new && group.members.is_empty() && group.pending.is_empty() {
             self.groups.remove(&join.group);
         }
-        effects.extend(self.take(&join.group, turn, now));
+        effects.extend(self.take(&join.group, transition, now));
         effects
     }
 
@@ -81,41 +81,47 @@ impl GroupCoordinator {
         id: &GroupId,
         request: RequestId,
         unknown: Answer,
-        decide: impl FnOnce(&mut Group, &GroupConfig) -> Turn,
+        decide: impl FnOnce(&mut Group, &GroupConfig) -> Transition,
         now: Timestamp,
     ) -> Vec<Output> {
         let config = self.config;
-        let answer = match self.serving() {
-            Err(code) => unknown.refused(code),
+        let response = match self.serving() {
+            Err(code) => unknown.rejected(code),
             Ok(()) => match self.groups.get_mut(id) {
                 Some(group) => {
-                    let turn = decide(group, &config);
-                    return self.take(id, turn, now);
+                    let transition = decide(group, &config);
+                    return self.take(id, transition, now);
                 }
                 None => unknown,
             },
         };
-        vec![Output::reply(request, answer)]
+        vec![Output::reply(request, response)]
     }
 
     /// Applies the results of a group transition.
-    pub(super) fn take(&mut self, id: &GroupId, turn: Turn, now: Timestamp) -> Vec<Output> {
-        let mut effects: Vec<Output> = turn.replies.into_iter().map(reply).collect();
-        let Some(after) = turn.record else {
+    pub(super) fn take(
+        &mut self,
+        id: &GroupId,
+        transition: Transition,
+        now: Timestamp,
+    ) -> Vec<Output> {
+        let mut effects: Vec<Output> = transition.replies.into_iter().map(reply).collect();
+        let Some(after) = transition.record else {
             return effects;
         };
         match self.append_group(id, now) {
             Ok(batch) => {
                 let reached = batch.next_offset();
                 effects.push(Output::Append(batch));
-                for (request, answer) in after {
-                    self.reply_at(reached, request, answer, &mut effects);
+                for (request, response) in after {
+                    self.reply_at(reached, request, response, &mut effects);
                 }
             }
             Err(code) => {
-                let refused =
-                    |(request, answer): Reply| (request, answer.refused(code.of_state_topic()));
-                effects.extend(after.into_iter().map(refused).map(reply));
+                let rejected = |(request, response): Reply| {
+                    (request, response.rejected(code.of_state_topic()))
+                };
+                effects.extend(after.into_iter().map(rejected).map(reply));
             }
         }
         effects

@@ -74,8 +74,8 @@ impl GroupCoordinator {
         let due: Vec<GroupId> = self.deadlines.due(now).into_iter().cloned().collect();
         for id in &due {
             if let Some(group) = self.groups.get_mut(id) {
-                let turn = group.tick(&config, now);
-                effects.extend(self.take(id, turn, now));
+                let transition = group.tick(&config, now);
+                effects.extend(self.take(id, transition, now));
             }
         }
         effects.extend(self.tick_consumers(now));

@@ -127,14 +127,14 @@ pub(super) fn replay(
     offsets: &mut Offsets,
     mut follow_group: impl FnMut(GroupRecord, Offset),
 ) -> Result<usize, LoadError> {
-    let damaged = |error| LoadError::Batch {
+    let corrupt = |error| LoadError::Batch {
         offset: batch.base_offset(),
         error,
     };
     let producer_id = batch.producer().map(|producer| producer.producer_id);
     if batch.header().is_control {
         if let (Some(id), Some(ControlRecord::EndTxn(marker))) =
-            (producer_id, batch.control_record().map_err(damaged)?)
+            (producer_id, batch.control_record().map_err(corrupt)?)
         {
             offsets.end_txn(id, marker.result);
         }
@@ -142,8 +142,8 @@ pub(super) fn replay(
     }
     let staged_by = producer_id.filter(|_| batch.header().is_transactional);
     let mut skipped = 0;
-    for record in batch.open(decompress).map_err(damaged)?.iter() {
-        let record = record.map_err(damaged)?;
+    for record in batch.open(decompress).map_err(corrupt)?.iter() {
+        let record = record.map_err(corrupt)?;
         let offset = record.offset;
         match read(&record).map_err(|error| LoadError::Record { offset, error })? {
             Entry::Offset(key, value) => follow_offset(key, value, offset, staged_by, offsets),

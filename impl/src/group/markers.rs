@@ -42,7 +42,7 @@ impl GroupCoordinator {
         match appended {
             Err(code) => effects.push(Output::reply(
                 marker.request,
-                Answer::WriteTxnMarker(Err(marker_answer(code))),
+                Answer::WriteTxnMarker(Err(marker_error(code))),
             )),
             Ok(batch) => {
                 let reached = batch.next_offset();
@@ -50,8 +50,8 @@ impl GroupCoordinator {
                 offsets.end_txn(marker.producer_id, marker.result);
                 self.offsets.push(reached, offsets);
                 effects.push(Output::Append(batch));
-                let answer = Answer::WriteTxnMarker(Ok(()));
-                self.reply_at(reached, marker.request, answer, &mut effects);
+                let response = Answer::WriteTxnMarker(Ok(()));
+                self.reply_at(reached, marker.request, response, &mut effects);
             }
         }
         effects
@@ -59,7 +59,7 @@ impl GroupCoordinator {
 }
 
 /// The transaction coordinator handles partition errors, not group coordinator errors.
-fn marker_answer(code: ErrorCode) -> ErrorCode {
+fn marker_error(code: ErrorCode) -> ErrorCode {
     match code {
         ErrorCode::CoordinatorNotAvailable
         | ErrorCode::CoordinatorLoadInProgress

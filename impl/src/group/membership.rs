@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::generation::{Group, GroupPhase, Member};
 use super::rebalance::Cause;
-use super::turn::{Reply, Turn};
+use super::transition::{Reply, Transition};
 use super::{
     Answer, GroupConfig, Heartbeat, JoinGroup, Joined, JoinedMember, LeaveGroup, NotJoined,
     SyncGroup,
@@ -15,15 +15,20 @@ use crate::error_code::ErrorCode;
 use crate::types::{MemberId, Timestamp};
 
 impl Group {
-    pub(super) fn join(&mut self, join: &JoinGroup, config: &GroupConfig, now: Timestamp) -> Turn {
+    pub(super) fn join(
+        &mut self,
+        join: &JoinGroup,
+        config: &GroupConfig,
+        now: Timestamp,
+    ) -> Transition {
         match self.admit(join, config) {
             Err(code) => {
-                Turn::default().reply(join.request, not_joined(code, join.member_id.clone()))
+                Transition::default().reply(join.request, not_joined(code, join.member_id.clone()))
             }
             Ok(Admitted::GiveId) => {
                 let deadline = now.plus_millis(i64::from(join.session_timeout_ms));
                 self.pending.insert(join.fresh_member_id.clone(), deadline);
-                Turn::default().reply(
+                Transition::default().reply(
                     join.request,
                     not_joined(ErrorCode::MemberIdRequired, join.fresh_member_id.clone()),
                 )
@@ -86,11 +91,11 @@ impl Group {
         join: &JoinGroup,
         config: &GroupConfig,
         now: Timestamp,
-    ) -> Turn {
+    ) -> Transition {
         let id = join.fresh_member_id.clone();
         let assignment = self.members.get(old).map(|it| it.assignment.clone());
         let leader = self.leader.clone();
-        let mut turn = self.dismiss(old, ErrorCode::FencedInstanceId);
+        let mut transition = self.dismiss(old, ErrorCode::FencedInstanceId);
         let mut replacement = member(join, now);
         replacement.assignment = assignment.unwrap_or_default();
         self.members.insert(id.clone(), replacement);
@@ -107,14 +112,14 @@ impl Group {
                 members: Vec::new(),
                 ..joined
             };
-            turn.record = Some(vec![(join.request, Answer::JoinGroup(Ok(joined)))]);
-            return turn;
+            transition.record = Some(vec![(join.request, Answer::JoinGroup(Ok(joined)))]);
+            return transition;
         }
         let rest = self.rebalance(Cause::Other, config, now);
-        turn.replies.extend(rest.replies);
-        Turn {
+        transition.replies.extend(rest.replies);
+        Transition {
             record: rest.record,
-            ..turn
+            ..transition
         }
     }
 
@@ -125,7 +130,7 @@ impl Group {
         join: &JoinGroup,
         config: &GroupConfig,
         now: Timestamp,
-    ) -> Turn {
+    ) -> Transition {
         let unchanged = self
             .members
             .get(id)
@@ -139,13 +144,13 @@ impl Group {
         };
         if again && let Some(joined) = self.joined(id) {
             self.heard_from(id, now);
-            return Turn::default().reply(join.request, Answer::JoinGroup(Ok(joined)));
+            return Transition::default().reply(join.request, Answer::JoinGroup(Ok(joined)));
         }
         let assignment = self.members.get(id).map(|it| it.assignment.clone());
         let earlier = self.members.get(id).and_then(|it| it.joining);
-        let mut turn = Turn::default();
+        let mut transition = Transition::default();
         if let Some(earlier) = earlier.filter(|earlier| *earlier != join.request) {
-            turn = turn.reply(
+            transition = transition.reply(
                 earlier,
                 not_joined(ErrorCode::RebalanceInProgress, id.clone()),
             );
@@ -157,14 +162,14 @@ impl Group {
         updated.syncing = self.members.get(id).and_then(|it| it.syncing);
         self.members.insert(id.clone(), updated);
         let rest = self.rebalance(Cause::Other, config, now);
-        turn.replies.extend(rest.replies);
-        Turn {
+        transition.replies.extend(rest.replies);
+        Transition {
             record: rest.record,
-            ..turn
+            ..transition
         }
     }
 
-    pub(super) fn sync(&mut self, sync: &SyncGroup, now: Timestamp) -> Turn {
+    pub(super) fn sync(&mut self, sync: &SyncGroup, now: Timestamp) -> Transition {
         let checked = self
             .check_generation(
                 &sync.member_id,
@@ -177,29 +182,29 @@ impl Group {
                 GroupPhase::CompletingRebalance | GroupPhase::Stable => Ok(()),
             });
         if let Err(code) = checked {
-            return Turn::default().reply(sync.request, Answer::SyncGroup(Err(code)));
+            return Transition::default().reply(sync.request, Answer::SyncGroup(Err(code)));
         }
         self.heard_from(&sync.member_id, now);
         self.has_synced(&sync.member_id);
         let Some(member) = self.members.get_mut(&sync.member_id) else {
-            return Turn::default();
+            return Transition::default();
         };
         if self.phase == GroupPhase::Stable {
             let assignment = member.assignment.clone();
-            return Turn::default().reply(sync.request, Answer::SyncGroup(Ok(assignment)));
+            return Transition::default().reply(sync.request, Answer::SyncGroup(Ok(assignment)));
         }
         let earlier = member.syncing.replace(sync.request);
-        let mut turn = Turn::default();
+        let mut transition = Transition::default();
         if let Some(earlier) = earlier.filter(|earlier| *earlier != sync.request) {
-            turn = turn.reply(
+            transition = transition.reply(
                 earlier,
                 Answer::SyncGroup(Err(ErrorCode::RebalanceInProgress)),
             );
         }
         if self.leader.as_ref() == Some(&sync.member_id) {
-            turn.record = Some(self.assign(&sync.assignments, now));
+            transition.record = Some(self.assign(&sync.assignments, now));
         }
-        turn
+        transition
     }
 
     /// The deadline ends once every member has sent SyncGroup.
@@ -226,7 +231,7 @@ impl Group {
         replies
     }
 
-    pub(super) fn heartbeat(&mut self, beat: &Heartbeat, now: Timestamp) -> Turn {
+    pub(super) fn heartbeat(&mut self, beat: &Heartbeat, now: Timestamp) -> Transition {
         let checked = self
             .check_generation(
                 &beat.member_id,
@@ -241,7 +246,7 @@ impl Group {
                     GroupPhase::CompletingRebalance | GroupPhase::Stable => Ok(()),
                 }
             });
-        Turn::default().reply(beat.request, Answer::Heartbeat(checked))
+        Transition::default().reply(beat.request, Answer::Heartbeat(checked))
     }
 
     pub(super) fn leave(
@@ -249,28 +254,28 @@ impl Group {
         leave: &LeaveGroup,
         config: &GroupConfig,
         now: Timestamp,
-    ) -> Turn {
-        let answer = |result| (leave.request, Answer::LeaveGroup(result));
-        let mut turn = Turn::default();
+    ) -> Transition {
+        let response = |result| (leave.request, Answer::LeaveGroup(result));
+        let mut transition = Transition::default();
         if self.pending.remove(&leave.member_id).is_none() {
             match self.who_leaves(leave) {
-                Ok(id) => turn = self.dismiss(&id, ErrorCode::UnknownMemberId),
+                Ok(id) => transition = self.dismiss(&id, ErrorCode::UnknownMemberId),
                 Err(code) => {
-                    turn.replies.push(answer(Err(code)));
-                    return turn;
+                    transition.replies.push(response(Err(code)));
+                    return transition;
                 }
             }
         }
-        turn.replies.push(answer(Ok(())));
+        transition.replies.push(response(Ok(())));
         let rest = if self.phase == GroupPhase::Empty {
-            Turn::default()
+            Transition::default()
         } else {
             self.rebalance(Cause::MemberLeft, config, now)
         };
-        turn.replies.extend(rest.replies);
-        Turn {
+        transition.replies.extend(rest.replies);
+        Transition {
             record: rest.record,
-            ..turn
+            ..transition
         }
     }
 
@@ -286,7 +291,7 @@ impl Group {
     }
 
     /// Removes expired members and completes an overdue rebalance.
-    pub(super) fn tick(&mut self, config: &GroupConfig, now: Timestamp) -> Turn {
+    pub(super) fn tick(&mut self, config: &GroupConfig, now: Timestamp) -> Transition {
         let awaited = self.pending.len();
         self.pending.retain(|_, deadline| *deadline > now);
         let fewer_awaited = self.pending.len() < awaited;
@@ -294,9 +299,10 @@ impl Group {
             .rebalance_deadline
             .is_some_and(|deadline| now >= deadline);
         let gone: Vec<MemberId> = self.silent(now).cloned().collect();
-        let mut turn = Turn::default();
+        let mut transition = Transition::default();
         for id in &gone {
-            turn.replies
+            transition
+                .replies
                 .extend(self.dismiss(id, ErrorCode::UnknownMemberId).replies);
         }
         let unsettled = match self.phase {
@@ -312,10 +318,10 @@ impl Group {
                 Cause::Other
             };
             let rest = self.rebalance(cause, config, now);
-            turn.replies.extend(rest.replies);
-            turn.record = rest.record;
+            transition.replies.extend(rest.replies);
+            transition.record = rest.record;
         }
-        turn
+        transition
     }
 
     /// Members, including static ones, that missed their session or SyncGroup deadline, even after the leader's assignment.
@@ -335,12 +341,12 @@ impl Group {
         let leader = self.leader.clone()?;
         let protocol = self.protocol.clone()?;
         let everybody = || {
-            let told = |(id, member): (&MemberId, &Member)| JoinedMember {
+            let to_joined = |(id, member): (&MemberId, &Member)| JoinedMember {
                 member_id: id.clone(),
                 instance_id: member.instance_id.clone(),
                 subscription: member.subscription(&protocol),
             };
-            self.members.iter().map(told).collect()
+            self.members.iter().map(to_joined).collect()
         };
         Some(Joined {
             generation: self.generation?,
@@ -356,21 +362,21 @@ impl Group {
     }
 
     /// Removes a member, fails its pending requests, and replaces it as leader if necessary.
-    fn dismiss(&mut self, id: &MemberId, code: ErrorCode) -> Turn {
-        let mut turn = Turn::default();
+    fn dismiss(&mut self, id: &MemberId, code: ErrorCode) -> Transition {
+        let mut transition = Transition::default();
         self.unsynced.remove(id);
         if let Some(member) = self.members.remove(id) {
             if let Some(request) = member.joining {
-                turn = turn.reply(request, not_joined(code, id.clone()));
+                transition = transition.reply(request, not_joined(code, id.clone()));
             }
             if let Some(request) = member.syncing {
-                turn = turn.reply(request, Answer::SyncGroup(Err(code)));
+                transition = transition.reply(request, Answer::SyncGroup(Err(code)));
             }
             if self.leader.as_ref() == Some(id) {
                 self.leader = self.members.keys().next().cloned();
             }
         }
-        turn
+        transition
     }
 
     /// Responds to all pending requests without removing members.

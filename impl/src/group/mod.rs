@@ -28,11 +28,11 @@ mod output;
 mod rebalance;
 mod requests;
 mod responses;
-mod returning;
 mod roles;
+mod static_leader;
 mod timeline;
 mod topics;
-mod turn;
+mod transition;
 mod txn_offset_commit;
 
 #[cfg(test)]
@@ -191,7 +191,7 @@ impl GroupCoordinator {
                 self.txn_offset_commit(commit, Some(topic_ids), now)
             }
             Event::CoordinatorAnswered { request, answer } => {
-                self.coordinator_answered(request, answer, now)
+                self.on_coordinator_response(request, answer, now)
             }
             Event::OffsetCommit {
                 commit,
@@ -357,12 +357,12 @@ impl GroupCoordinator {
         &mut self,
         batch: RecordBatch,
         request: RequestId,
-        answer: impl Into<Response>,
+        response: impl Into<Response>,
     ) -> Vec<Output> {
         self.follow(&batch);
         let reached = batch.next_offset();
         let mut effects = vec![Output::Append(batch)];
-        self.reply_at(reached, request, answer, &mut effects);
+        self.reply_at(reached, request, response, &mut effects);
         effects
     }
 
@@ -388,19 +388,19 @@ impl GroupCoordinator {
         &mut self,
         reached: Offset,
         request: RequestId,
-        answer: impl Into<Response>,
+        response: impl Into<Response>,
         effects: &mut Vec<Output>,
     ) {
         if self.partition.high_watermark() >= reached {
-            effects.push(Output::reply(request, answer));
+            effects.push(Output::reply(request, response));
         } else {
-            self.waiting.insert(reached, request, answer.into());
+            self.waiting.insert(reached, request, response.into());
         }
     }
 }
 
-fn reply((request, answer): (RequestId, impl Into<Response>)) -> Output {
-    Output::reply(request, answer)
+fn reply((request, response): (RequestId, impl Into<Response>)) -> Output {
+    Output::reply(request, response)
 }
 
 /// Converts the partition's storage effects. It has no others, because the coordinator handles the requests.

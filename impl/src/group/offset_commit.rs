@@ -34,7 +34,7 @@ impl GroupCoordinator {
             Ok(effects) => effects,
             Err(code) => vec![Output::reply(
                 commit.request,
-                Answer::OffsetCommit(self.refused(&commit.offsets, code.of_state_topic())),
+                Answer::OffsetCommit(self.rejected(&commit.offsets, code.of_state_topic())),
             )],
         }
     }
@@ -52,9 +52,9 @@ impl GroupCoordinator {
         if let Some(group) = self.groups.get_mut(&commit.group) {
             group.heard_from(&commit.member.member_id, now);
         }
-        let answer = Answer::OffsetCommit(results);
+        let response = Answer::OffsetCommit(results);
         if kept.is_empty() {
-            return Ok(vec![Output::reply(commit.request, answer)]);
+            return Ok(vec![Output::reply(commit.request, response)]);
         }
         let about = Commit {
             group: &commit.group,
@@ -65,7 +65,7 @@ impl GroupCoordinator {
         let batch = self
             .partition
             .append_records(CoordinatorAppend { batch, guard: None })?;
-        Ok(self.follow_and_reply(batch, commit.request, answer))
+        Ok(self.follow_and_reply(batch, commit.request, response))
     }
 
     /// Validates an offset, independently of the committer.
@@ -92,7 +92,7 @@ impl GroupCoordinator {
     }
 
     /// The response to a rejected request. Unknown partitions keep their own error.
-    fn refused(&self, offsets: &[OffsetToCommit], code: ErrorCode) -> Vec<PartitionResult<()>> {
+    fn rejected(&self, offsets: &[OffsetToCommit], code: ErrorCode) -> Vec<PartitionResult<()>> {
         let each = |offset: &OffsetToCommit| {
             let code = if self.exists(&offset.partition) {
                 code

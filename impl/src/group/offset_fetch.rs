@@ -43,13 +43,13 @@ impl GroupCoordinator {
             };
             (key.partition, result)
         };
-        let answer = Answer::OffsetFetch(Ok(partitions.into_iter().map(line).collect()));
+        let response = Answer::OffsetFetch(Ok(partitions.into_iter().map(line).collect()));
         let reached = if fetch.require_stable {
             self.partition.log().end_offset()
         } else {
             self.partition.high_watermark()
         };
-        self.reply_at(reached, request, answer, &mut effects);
+        self.reply_at(reached, request, response, &mut effects);
         effects
     }
 }

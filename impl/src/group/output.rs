@@ -68,7 +68,7 @@ impl Response {
     /// The error response to send instead when the append fails or leadership is lost.
     pub(super) fn rejected(self, code: ErrorCode) -> Self {
         match self {
-            Self::Classic(answer) => Self::Classic(answer.refused(code)),
+            Self::Classic(response) => Self::Classic(response.rejected(code)),
             Self::ConsumerHeartbeat(_) => Self::ConsumerHeartbeat(Err(code.into())),
             Self::DeleteGroup(_) => Self::DeleteGroup(Err(code.into())),
             Self::DeleteOffsets(_) => Self::DeleteOffsets(Err(code.into())),
@@ -83,7 +83,7 @@ impl Response {
 }
 
 impl From<Answer> for Response {
-    fn from(answer: Answer) -> Self {
-        Self::Classic(answer)
+    fn from(response: Answer) -> Self {
+        Self::Classic(response)
     }
 }

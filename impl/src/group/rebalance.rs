@@ -2,7 +2,7 @@
 
 use super::generation::{Group, GroupPhase, Member};
 use super::initial_delay::InitialDelay;
-use super::turn::Turn;
+use super::transition::Transition;
 use super::{Answer, GroupConfig};
 use crate::error_code::ErrorCode;
 use crate::types::{GenerationId, MemberId, Timestamp};
@@ -20,8 +20,13 @@ pub(super) enum Cause {
 
 impl Group {
     /// Starts or continues a rebalance, and completes it when all members have joined or it times out.
-    pub(super) fn rebalance(&mut self, cause: Cause, config: &GroupConfig, now: Timestamp) -> Turn {
-        let mut turn = Turn::default();
+    pub(super) fn rebalance(
+        &mut self,
+        cause: Cause,
+        config: &GroupConfig,
+        now: Timestamp,
+    ) -> Transition {
+        let mut transition = Transition::default();
         let delay_ms = config.initial_rebalance_delay_ms;
         let begins = match self.phase {
             GroupPhase::PreparingRebalance => false,
@@ -38,7 +43,7 @@ impl Group {
         if begins {
             for member in self.members.values_mut() {
                 if let Some(request) = member.syncing.take() {
-                    turn = turn.reply(
+                    transition = transition.reply(
                         request,
                         Answer::SyncGroup(Err(ErrorCode::RebalanceInProgress)),
                     );
@@ -64,14 +69,14 @@ impl Group {
         };
         if ends {
             let rest = self.next_generation(now);
-            turn.replies.extend(rest.replies);
-            turn.record = rest.record;
+            transition.replies.extend(rest.replies);
+            transition.record = rest.record;
         }
-        turn
+        transition
     }
 
     /// Forms the next generation from the members that joined, and static members whose sessions have not expired.
-    fn next_generation(&mut self, now: Timestamp) -> Turn {
+    fn next_generation(&mut self, now: Timestamp) -> Transition {
         self.members
             .retain(|_, member| member.joining.is_some() || member.instance_id.is_some());
         let has_joined = |id: &MemberId| {
@@ -84,7 +89,7 @@ impl Group {
             // Only static members remain and none has rejoined, so the deadline is extended.
             self.leader = self.members.keys().next().cloned();
             self.rebalance_deadline = Some(now.plus_millis(self.longest_rebalance_ms()));
-            return Turn::default();
+            return Transition::default();
         }
         self.initial_delay = None;
         let next = self
@@ -96,7 +101,7 @@ impl Group {
             self.protocol = None;
             self.rebalance_deadline = None;
             self.state_timestamp = Some(now);
-            return Turn {
+            return Transition {
                 replies: Vec::new(),
                 record: Some(Vec::new()),
             };
@@ -104,7 +109,7 @@ impl Group {
         self.phase = GroupPhase::CompletingRebalance;
         self.rebalance_deadline = Some(now.plus_millis(self.longest_rebalance_ms()));
         self.protocol = self.best_protocol();
-        let mut turn = Turn::default();
+        let mut transition = Transition::default();
         let ids: Vec<MemberId> = self.members.keys().cloned().collect();
         self.unsynced = ids.iter().cloned().collect();
         for id in ids {
@@ -113,11 +118,11 @@ impl Group {
                 member.heard_from(now);
                 // An absent static member has no pending JoinGroup.
                 if let Some(request) = member.joining.take() {
-                    turn = turn.reply(request, Answer::JoinGroup(Ok(joined)));
+                    transition = transition.reply(request, Answer::JoinGroup(Ok(joined)));
                 }
             }
         }
-        turn
+        transition
     }
 
     /// The protocol with the most votes among those that all members support. Ties are broken by name.

@@ -67,7 +67,7 @@ pub enum Answer {
 
 impl Answer {
     /// The error response to send instead if the append is rolled back or leadership is lost.
-    pub(super) fn refused(self, code: ErrorCode) -> Self {
+    pub(super) fn rejected(self, code: ErrorCode) -> Self {
         let each = |results: Vec<PartitionResult<()>>| {
             results
                 .into_iter()
@@ -82,11 +82,11 @@ impl Answer {
                 ErrorCode::NotCoordinator => ErrorCode::NotLeaderOrFollower,
                 other => other,
             })),
-            Self::JoinGroup(answer) => Self::JoinGroup(Err(NotJoined {
+            Self::JoinGroup(response) => Self::JoinGroup(Err(NotJoined {
                 code,
-                member_id: match answer {
+                member_id: match response {
                     Ok(joined) => joined.member_id,
-                    Err(refusal) => refusal.member_id,
+                    Err(rejection) => rejection.member_id,
                 },
             })),
             Self::SyncGroup(_) => Self::SyncGroup(Err(code)),

@@ -6,7 +6,7 @@ use super::load::LoadError;
 use super::offsets::Offsets;
 use super::rebalance::Cause;
 use super::timeline::Timeline;
-use super::turn::Turn;
+use super::transition::Transition;
 use super::txn_offset_commit::Request;
 use super::{GroupCoordinator, Output, Status, reply, storage};
 use crate::batch::{Decompress, RecordBatch, no_codecs};
@@ -38,8 +38,11 @@ impl GroupCoordinator {
         let mut effects = storage(failed);
         let log_end = self.partition.log().end_offset();
         self.offsets.truncate(log_end);
-        for (request, answer) in self.waiting.take_beyond(log_end) {
-            effects.push(reply((request, answer.rejected(ErrorCode::NotCoordinator))));
+        for (request, response) in self.waiting.take_beyond(log_end) {
+            effects.push(reply((
+                request,
+                response.rejected(ErrorCode::NotCoordinator),
+            )));
         }
         // Members that joined after a rolled-back migration must rejoin.
         for id in self.consumers.truncate(log_end) {
@@ -60,13 +63,13 @@ impl GroupCoordinator {
         for id in unrecorded {
             if let Some(group) = self.groups.get_mut(&id) {
                 group.record_offset = earlier;
-                let turn = match group.phase {
-                    GroupPhase::Empty => Turn::default(),
+                let transition = match group.phase {
+                    GroupPhase::Empty => Transition::default(),
                     GroupPhase::PreparingRebalance
                     | GroupPhase::CompletingRebalance
                     | GroupPhase::Stable => group.rebalance(Cause::Other, &config, now),
                 };
-                effects.extend(self.take(&id, turn, now));
+                effects.extend(self.take(&id, transition, now));
             }
         }
         self.restore_removed(log_end);
@@ -188,10 +191,10 @@ impl GroupCoordinator {
                 commit: &parked.commit,
                 topic_ids: topic_ids.as_ref(),
             };
-            effects.push(self.refusal(request, code));
+            effects.push(self.rejection(request, code));
         }
-        for (request, answer) in self.waiting.take_all() {
-            effects.push(reply((request, answer.rejected(code))));
+        for (request, response) in self.waiting.take_all() {
+            effects.push(reply((request, response.rejected(code))));
         }
         for (_, mut group) in std::mem::take(&mut self.groups) {
             effects.extend(group.dismiss_all(code).into_iter().map(reply));

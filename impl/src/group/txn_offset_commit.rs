@@ -12,7 +12,7 @@ use super::{
 use crate::batch::BatchProducer;
 use crate::error_code::ErrorCode;
 use crate::partition::{
-    CoordinatorAppend, TransactionSupport, VerificationGuard, Verified, verification_answer,
+    CoordinatorAppend, TransactionSupport, VerificationGuard, Verified, verification_error,
 };
 use crate::types::{RequestId, Timestamp};
 
@@ -44,7 +44,7 @@ impl GroupCoordinator {
             topic_ids: topic_ids.as_ref(),
         };
         if let Err(code) = self.admit(&commit) {
-            return vec![self.refusal(request, code)];
+            return vec![self.rejection(request, code)];
         }
         // An empty commit is not verified, because that would begin a transaction.
         let exists = |it| self.check_topic(request, it).is_ok();
@@ -60,7 +60,7 @@ impl GroupCoordinator {
             now,
         );
         let guard = match guard {
-            Err(code) => return vec![self.refusal(request, code)],
+            Err(code) => return vec![self.rejection(request, code)],
             Ok(None) => return self.stage(request, None, now),
             Ok(Some(guard)) => guard,
         };
@@ -86,10 +86,10 @@ impl GroupCoordinator {
     }
 
     /// Applies a verification result. It is ignored if the request no longer awaits one.
-    pub(super) fn coordinator_answered(
+    pub(super) fn on_coordinator_response(
         &mut self,
         request: RequestId,
-        answer: Result<(), ErrorCode>,
+        result: Result<(), ErrorCode>,
         now: Timestamp,
     ) -> Vec<Output> {
         let Some((ParkedCommit { commit, guard }, topic_ids)) = self.parked.remove(&request) else {
@@ -100,8 +100,8 @@ impl GroupCoordinator {
             topic_ids: topic_ids.as_ref(),
         };
         let support = TransactionSupport::of_txn_offset_commit(commit.version);
-        let effects = match answer {
-            Err(code) => vec![self.refusal(request, verification_answer(code, support))],
+        let effects = match result {
+            Err(code) => vec![self.rejection(request, verification_error(code, support))],
             Ok(()) => self.stage(request, Some(guard), now),
         };
         self.partition.release_verification(guard);
@@ -140,7 +140,7 @@ impl GroupCoordinator {
                 .append_records(CoordinatorAppend { batch, guard })
         });
         match appended {
-            Err(code) => vec![self.refusal(request, code)],
+            Err(code) => vec![self.rejection(request, code)],
             Ok(batch) => {
                 self.follow_and_reply(batch, commit.request, self.response(request, Ok(())))
             }
@@ -179,8 +179,8 @@ impl GroupCoordinator {
         Output::reply(request.commit.request, self.response(request, outcome))
     }
 
-    pub(super) fn refusal(&self, request: Request<'_>, code: ErrorCode) -> Output {
-        let code = txn_offset_commit_answer(code, request.commit.version);
+    pub(super) fn rejection(&self, request: Request<'_>, code: ErrorCode) -> Output {
+        let code = txn_offset_commit_error(code, request.commit.version);
         self.reply(request, Err(code.into()))
     }
 
@@ -224,7 +224,7 @@ fn may_stage_in(group: &Group, member: &MemberIdentity) -> Result<(), ErrorCode>
 
 /// Maps a verification error for this request version. A lost verification response does not mean that the group
 /// coordinator moved, so it maps to an error that is retried on the same broker.
-fn txn_offset_commit_answer(code: ErrorCode, version: i16) -> ErrorCode {
+fn txn_offset_commit_error(code: ErrorCode, version: i16) -> ErrorCode {
     match code.of_state_topic() {
         ErrorCode::NetworkException | ErrorCode::CoordinatorLoadInProgress => {
             if version < 2 {

@@ -1,6 +1,6 @@
 //! Validates a batch against its producer's state, and appends it.
 
-use super::verification::Question;
+use super::verification::VerificationRequest;
 use super::{
     Partition, Produced, ProducerState, TransactionSupport, VerificationEntry, VerificationGuard,
 };
@@ -127,7 +127,7 @@ impl Partition {
 
     /// Whether a write at this epoch needs a request to the coordinator. In TV2 that request adds the partition to the
     /// transaction, so it cannot be disabled.
-    pub(super) fn must_ask(
+    pub(super) fn must_verify(
         &self,
         id: ProducerId,
         epoch: ProducerEpoch,
@@ -140,8 +140,8 @@ impl Partition {
         if is_old {
             return Err(ErrorCode::InvalidProducerEpoch);
         }
-        let asks = self.config.verification || support.supports_epoch_bump();
-        Ok(asks && !self.producers().has_ongoing(id, epoch))
+        let verifies = self.config.verification || support.supports_epoch_bump();
+        Ok(verifies && !self.producers().has_ongoing(id, epoch))
     }
 
     /// Starts or joins the producer's verification, or returns `None` if none is needed. The guard must be returned through
@@ -156,14 +156,14 @@ impl Partition {
         support: TransactionSupport,
         now: Timestamp,
     ) -> Result<Option<VerificationGuard>, ErrorCode> {
-        let question = Question {
+        let verification = VerificationRequest {
             producer_id,
             epoch,
             sequence: None,
             supports_epoch_bump: support.supports_epoch_bump(),
         };
-        let must_ask = self.must_ask(producer_id, epoch, support)?;
-        Ok(must_ask.then(|| self.verifications.hold(question, now)))
+        let must_verify = self.must_verify(producer_id, epoch, support)?;
+        Ok(must_verify.then(|| self.verifications.hold(verification, now)))
     }
 
     pub(crate) fn release_verification(&mut self, guard: VerificationGuard) {
@@ -221,14 +221,14 @@ fn sequence_follows(check: &Check<'_>) -> Result<(), ErrorCode> {
     let Some(sequence) = check.producer.base_sequence else {
         return Err(ErrorCode::InvalidRecord);
     };
-    let refused = Err(ErrorCode::OutOfOrderSequenceNumber);
+    let rejected = Err(ErrorCode::OutOfOrderSequenceNumber);
     if let Some(entry) = check.entry {
         if Some(sequence) > entry.lowest_sequence {
-            return refused;
+            return rejected;
         }
         let remembers_nothing = check.state.is_none_or(|state| state.batches.is_empty());
         if entry.supports_epoch_bump && remembers_nothing && sequence != Sequence::ZERO {
-            return refused;
+            return rejected;
         }
     }
     let expected = match check.state {
@@ -241,7 +241,7 @@ fn sequence_follows(check: &Check<'_>) -> Result<(), ErrorCode> {
     if sequence == expected {
         Ok(())
     } else {
-        refused
+        rejected
     }
 }
 

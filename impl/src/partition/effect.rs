@@ -57,7 +57,7 @@ pub enum Answer {
 
 impl Answer {
     /// The error response to the same request.
-    pub(super) fn refused(self, code: ErrorCode) -> Self {
+    pub(super) fn rejected(self, code: ErrorCode) -> Self {
         match self {
             Self::Produce(_) => Self::Produce(Err(code)),
             Self::WriteTxnMarker(_) => Self::WriteTxnMarker(Err(code)),

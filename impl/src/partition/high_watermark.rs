@@ -37,9 +37,12 @@ impl Partition {
         self.high_watermark = reached;
         self.producers.replicate(reached);
         self.keep_unreplicated(|completed| completed.last_offset >= reached);
-        let answers = self.waiting.take_reached(reached).into_iter();
-        answers
-            .map(|(request, answer)| Effect::Reply { request, answer })
+        let responses = self.waiting.take_reached(reached).into_iter();
+        responses
+            .map(|(request, response)| Effect::Reply {
+                request,
+                answer: response,
+            })
             .collect()
     }
 

@@ -43,7 +43,7 @@ pub use fetch::{FetchData, Fetched};
 pub use input::{Acks, Event, ProduceBatch, TransactionSupport, WriteTxnMarker};
 pub use log::Log;
 pub use produce::Parked;
-pub(crate) use produce::verification_answer;
+pub(crate) use produce::verification_error;
 pub use producer_state::{BatchMetadata, CompletedTxn, ProducerState, ProducerStates, WINDOW};
 pub use read::{Read, StoredRange};
 pub use snapshot::{Snapshot, SnapshotError};
@@ -149,7 +149,7 @@ impl Partition {
         match event {
             Event::Produce(produce) => self.produce(produce, now),
             Event::CoordinatorAnswered { request, answer } => {
-                self.coordinator_answered(request, answer)
+                self.on_coordinator_response(request, answer)
             }
             Event::WriteTxnMarker(marker) => self.write_txn_marker(&marker, now),
             Event::Replicated { up_to } => self.replicated(up_to),
@@ -249,11 +249,14 @@ impl Partition {
         self.verifications.clear();
         let mut effects = Vec::new();
         for (request, parked) in std::mem::take(&mut self.parked) {
-            effects.extend(parked.refused(request, code));
+            effects.extend(parked.rejected(request, code));
         }
-        for (request, answer) in self.waiting.take_all() {
-            let answer = answer.refused(code);
-            effects.push(Effect::Reply { request, answer });
+        for (request, response) in self.waiting.take_all() {
+            let response = response.rejected(code);
+            effects.push(Effect::Reply {
+                request,
+                answer: response,
+            });
         }
         effects
     }
@@ -306,14 +309,17 @@ impl Partition {
         &mut self,
         reached: Offset,
         request: RequestId,
-        answer: Answer,
+        response: Answer,
         effects: &mut Vec<Effect>,
     ) {
         let is_replicated = self.high_watermark >= reached;
         if is_replicated {
-            effects.push(Effect::Reply { request, answer });
+            effects.push(Effect::Reply {
+                request,
+                answer: response,
+            });
         } else {
-            self.waiting.insert(reached, request, answer);
+            self.waiting.insert(reached, request, response);
         }
     }
 }

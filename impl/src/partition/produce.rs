@@ -1,7 +1,7 @@
 //! Produce: transaction verification, append and acknowledgement.
 
 use super::append::{Row, Verified};
-use super::verification::Question;
+use super::verification::VerificationRequest;
 use super::{
     Acks, Answer, Effect, Partition, ProduceBatch, Produced, TransactionSupport, VerificationGuard,
 };
@@ -24,8 +24,8 @@ pub struct Parked {
 
 impl Parked {
     /// The error response for this write; none with `acks=0`.
-    pub(super) fn refused(&self, request: RequestId, code: ErrorCode) -> Vec<Effect> {
-        refusal(request, self.acks, code)
+    pub(super) fn rejected(&self, request: RequestId, code: ErrorCode) -> Vec<Effect> {
+        rejection(request, self.acks, code)
     }
 }
 
@@ -40,16 +40,16 @@ impl Partition {
         } = produce;
         let admitted = self.leading().and(batch).and_then(|batch| {
             admit_batch(&batch, transactional_id.as_ref())?;
-            Ok((self.question(&batch, support)?, batch))
+            Ok((self.verification_request(&batch, support)?, batch))
         });
-        let (question, batch) = match admitted {
+        let (verification, batch) = match admitted {
             Ok(admitted) => admitted,
-            Err(code) => return refusal(request, acks, code),
+            Err(code) => return rejection(request, acks, code),
         };
-        let Some((question, transactional_id)) = question.zip(transactional_id) else {
-            return self.append_and_answer(request, acks, batch, None);
+        let Some((verification, transactional_id)) = verification.zip(transactional_id) else {
+            return self.append_and_respond(request, acks, batch, None);
         };
-        let guard = self.verifications.hold(question, now);
+        let guard = self.verifications.hold(verification, now);
         let parked = Parked {
             batch,
             acks,
@@ -60,58 +60,58 @@ impl Partition {
         vec![Effect::AskCoordinator {
             request,
             transactional_id,
-            producer_id: question.producer_id,
-            producer_epoch: question.epoch,
-            verify_only: !question.supports_epoch_bump,
+            producer_id: verification.producer_id,
+            producer_epoch: verification.epoch,
+            verify_only: !verification.supports_epoch_bump,
         }]
     }
 
     /// The verification that this batch needs. There is none for a non-transactional batch, even in a request with a
     /// transactional ID (KAFKA-14916), or once the transaction has data here at this epoch. A stale epoch is rejected
     /// before it creates verification state.
-    fn question(
+    fn verification_request(
         &self,
         batch: &RecordBatch,
         support: TransactionSupport,
-    ) -> Result<Option<Question>, ErrorCode> {
+    ) -> Result<Option<VerificationRequest>, ErrorCode> {
         let Some(producer) = batch.producer() else {
             return Ok(None);
         };
         let (id, epoch) = (producer.producer_id, producer.producer_epoch);
-        if !batch.header().is_transactional || !self.must_ask(id, epoch, support)? {
+        if !batch.header().is_transactional || !self.must_verify(id, epoch, support)? {
             return Ok(None);
         }
-        let question = Question {
+        let verification = VerificationRequest {
             producer_id: id,
             epoch,
             sequence: producer.base_sequence,
             supports_epoch_bump: support.supports_epoch_bump(),
         };
-        Ok(Some(question))
+        Ok(Some(verification))
     }
 
     /// Applies a verification result. It is ignored if the request no longer awaits one.
-    pub(super) fn coordinator_answered(
+    pub(super) fn on_coordinator_response(
         &mut self,
         request: RequestId,
-        answer: Result<(), ErrorCode>,
+        result: Result<(), ErrorCode>,
     ) -> Vec<Effect> {
         let Some(parked) = self.parked.remove(&request) else {
             return Vec::new();
         };
-        let effects = match answer {
-            Err(code) => refusal(request, parked.acks, produce_answer(code, parked.support)),
+        let effects = match result {
+            Err(code) => rejection(request, parked.acks, produce_error(code, parked.support)),
             Ok(()) => {
                 let (guard, support) = (parked.guard, parked.support);
                 let verified = Verified { guard, support };
-                self.append_and_answer(request, parked.acks, parked.batch, Some(verified))
+                self.append_and_respond(request, parked.acks, parked.batch, Some(verified))
             }
         };
         self.verifications.release(parked.guard);
         effects
     }
 
-    fn append_and_answer(
+    fn append_and_respond(
         &mut self,
         request: RequestId,
         acks: Acks,
@@ -121,16 +121,19 @@ impl Partition {
         let mut effects = Vec::new();
         let produced = match self.append_data(batch, guard, &mut effects) {
             Ok(produced) => produced,
-            Err(code) => return refusal(request, acks, code),
+            Err(code) => return rejection(request, acks, code),
         };
-        let answer = Answer::Produce(Ok(produced));
+        let result = Answer::Produce(Ok(produced));
         match acks {
             Acks::None => {}
-            Acks::Leader => effects.push(Effect::Reply { request, answer }),
+            Acks::Leader => effects.push(Effect::Reply {
+                request,
+                answer: result,
+            }),
             Acks::All => {
                 // A duplicate waits too, because the original may not be replicated yet.
                 let reached = Offset::new(produced.last_offset.get() + 1);
-                self.reply_at(reached, request, answer, &mut effects);
+                self.reply_at(reached, request, result, &mut effects);
             }
         }
         effects
@@ -183,7 +186,7 @@ fn admit_batch(
     Ok(())
 }
 
-fn refusal(request: RequestId, acks: Acks, code: ErrorCode) -> Vec<Effect> {
+fn rejection(request: RequestId, acks: Acks, code: ErrorCode) -> Vec<Effect> {
     match acks {
         Acks::None => Vec::new(),
         Acks::Leader | Acks::All => vec![Effect::Reply {
@@ -195,7 +198,7 @@ fn refusal(request: RequestId, acks: Acks, code: ErrorCode) -> Vec<Effect> {
 
 /// Maps a verification error to one that this request version supports.
 #[must_use]
-pub(crate) fn verification_answer(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
+pub(crate) fn verification_error(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
     match (code, support) {
         (ErrorCode::ProducerFenced, _) => ErrorCode::InvalidProducerEpoch,
         (ErrorCode::ClusterAuthorizationFailed, _)
@@ -208,8 +211,8 @@ pub(crate) fn verification_answer(code: ErrorCode, support: TransactionSupport) 
 
 /// The same for Produce. A transient error maps to one that producers retry without a metadata refresh, except that TV2
 /// producers handle CONCURRENT_TRANSACTIONS.
-fn produce_answer(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
-    match verification_answer(code, support) {
+fn produce_error(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
+    match verification_error(code, support) {
         ErrorCode::NetworkException
         | ErrorCode::CoordinatorLoadInProgress
         | ErrorCode::CoordinatorNotAvailable

@@ -99,9 +99,12 @@ impl Partition {
         self.truncate(to);
         let log_end = self.log.end_offset();
         let mut effects = vec![Effect::Truncate { to: log_end }];
-        for (request, answer) in self.waiting.take_beyond(log_end) {
-            let answer = answer.refused(ErrorCode::KafkaStorageError);
-            effects.push(Effect::Reply { request, answer });
+        for (request, response) in self.waiting.take_beyond(log_end) {
+            let response = response.rejected(ErrorCode::KafkaStorageError);
+            effects.push(Effect::Reply {
+                request,
+                answer: response,
+            });
         }
         effects
     }

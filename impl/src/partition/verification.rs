@@ -33,7 +33,7 @@ pub struct VerificationEntry {
 
 /// A verification request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Question {
+pub(crate) struct VerificationRequest {
     pub(crate) producer_id: ProducerId,
     pub(crate) epoch: ProducerEpoch,
     pub(crate) sequence: Option<Sequence>,
@@ -61,18 +61,22 @@ impl Verifications {
     }
 
     /// Starts or joins the producer's verification. The guard must be returned through [`Self::release`].
-    pub(crate) fn hold(&mut self, question: Question, now: Timestamp) -> VerificationGuard {
-        let entry = match self.entries.get(&question.producer_id) {
-            Some(entry) => joined(*entry, question),
+    pub(crate) fn hold(
+        &mut self,
+        verification: VerificationRequest,
+        now: Timestamp,
+    ) -> VerificationGuard {
+        let entry = match self.entries.get(&verification.producer_id) {
+            Some(entry) => joined(*entry, verification),
             None => VerificationEntry {
-                guard: self.unused_guard(question.producer_id),
-                lowest_sequence: question.sequence,
-                epoch: question.epoch,
-                supports_epoch_bump: question.supports_epoch_bump,
+                guard: self.unused_guard(verification.producer_id),
+                lowest_sequence: verification.sequence,
+                epoch: verification.epoch,
+                supports_epoch_bump: verification.supports_epoch_bump,
                 since: now,
             },
         };
-        self.entries.insert(question.producer_id, entry);
+        self.entries.insert(verification.producer_id, entry);
         let holders = self.held.get(&entry.guard).copied().unwrap_or(0) + 1;
         self.held.insert(entry.guard, holders);
         entry.guard
@@ -140,12 +144,12 @@ impl Verifications {
 
 /// Adds a request to an entry. A higher epoch resets the sequence, and the same epoch keeps the lowest. As in Kafka 4.4,
 /// the first request determines the version.
-fn joined(mut entry: VerificationEntry, question: Question) -> VerificationEntry {
-    if question.epoch > entry.epoch {
-        entry.epoch = question.epoch;
-        entry.lowest_sequence = question.sequence;
-    } else if question.epoch == entry.epoch && question.sequence < entry.lowest_sequence {
-        entry.lowest_sequence = question.sequence;
+fn joined(mut entry: VerificationEntry, verification: VerificationRequest) -> VerificationEntry {
+    if verification.epoch > entry.epoch {
+        entry.epoch = verification.epoch;
+        entry.lowest_sequence = verification.sequence;
+    } else if verification.epoch == entry.epoch && verification.sequence < entry.lowest_sequence {
+        entry.lowest_sequence = verification.sequence;
     }
     entry
 }
@@ -154,13 +158,13 @@ fn joined(mut entry: VerificationEntry, question: Question) -> VerificationEntry
 mod tests {
     use std::collections::BTreeMap;
 
-    use super::{Question, Verifications};
+    use super::{VerificationRequest, Verifications};
     use crate::types::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 
     const NOW: Timestamp = Timestamp::from_millis(0);
 
-    fn question(id: i64, epoch: i16, sequence: i32) -> Question {
-        Question {
+    fn verification_request(id: i64, epoch: i16, sequence: i32) -> VerificationRequest {
+        VerificationRequest {
             producer_id: ProducerId::new(id),
             epoch: ProducerEpoch::new(epoch),
             sequence: Some(Sequence::new(sequence)),
@@ -172,35 +176,35 @@ mod tests {
     fn a_cleared_guard_is_not_reused_while_it_is_held() {
         let id = ProducerId::new(1);
         let mut all = Verifications::default();
-        let first = all.hold(question(1, 0, 0), NOW);
+        let first = all.hold(verification_request(1, 0, 0), NOW);
         assert!(all.holds(id, Some(first)));
         all.wipe(id);
         assert!(!all.holds(id, Some(first)));
-        let second = all.hold(question(1, 0, 0), NOW);
+        let second = all.hold(verification_request(1, 0, 0), NOW);
         assert_ne!(first, second);
         assert!(!all.holds(id, Some(first)));
         all.release(first);
         all.release(second);
         all.wipe(id);
         assert_eq!(all, Verifications::default());
-        assert_eq!(all.hold(question(1, 0, 0), NOW), first);
+        assert_eq!(all.hold(verification_request(1, 0, 0), NOW), first);
     }
 
     #[test]
     fn guards_are_numbered_per_producer() {
-        let ask = |ids: [i64; 2]| {
+        let hold_all = |ids: [i64; 2]| {
             let mut all = Verifications::default();
-            let guards = ids.map(|id| (id, all.hold(question(id, 0, 0), NOW)));
+            let guards = ids.map(|id| (id, all.hold(verification_request(id, 0, 0), NOW)));
             (all, guards.into_iter().collect::<BTreeMap<_, _>>())
         };
-        assert_eq!(ask([1, 2]), ask([2, 1]));
+        assert_eq!(hold_all([1, 2]), hold_all([2, 1]));
     }
 
     #[test]
     fn a_missing_guard_never_matches() {
         let mut all = Verifications::default();
         assert!(!all.holds(ProducerId::new(1), None));
-        all.hold(question(1, 0, 0), NOW);
+        all.hold(verification_request(1, 0, 0), NOW);
         assert!(!all.holds(ProducerId::new(1), None));
     }
 
@@ -209,23 +213,23 @@ mod tests {
         let id = ProducerId::new(1);
         let mut all = Verifications::default();
         let lowest = |all: &Verifications| all.get(id).and_then(|it| it.lowest_sequence);
-        let guard = all.hold(question(1, 3, 5), NOW);
-        assert_eq!(all.hold(question(1, 3, 2), NOW), guard);
+        let guard = all.hold(verification_request(1, 3, 5), NOW);
+        assert_eq!(all.hold(verification_request(1, 3, 2), NOW), guard);
         assert_eq!(lowest(&all), Some(Sequence::new(2)));
-        all.hold(question(1, 2, 0), NOW);
-        all.hold(question(1, 3, 9), NOW);
+        all.hold(verification_request(1, 2, 0), NOW);
+        all.hold(verification_request(1, 3, 9), NOW);
         assert_eq!(lowest(&all), Some(Sequence::new(2)));
-        all.hold(question(1, 4, 7), NOW);
+        all.hold(verification_request(1, 4, 7), NOW);
         assert_eq!(lowest(&all), Some(Sequence::new(7)));
     }
 
     #[test]
     fn supports_epoch_bump_comes_from_the_first_verification() {
         let mut all = Verifications::default();
-        all.hold(question(1, 0, 0), NOW);
-        let newer = Question {
+        all.hold(verification_request(1, 0, 0), NOW);
+        let newer = VerificationRequest {
             supports_epoch_bump: true,
-            ..question(1, 1, 0)
+            ..verification_request(1, 1, 0)
         };
         all.hold(newer, NOW);
         let entry = all.get(ProducerId::new(1));

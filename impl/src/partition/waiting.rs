@@ -20,8 +20,8 @@ impl<A> Default for Waiting<A> {
 
 impl<A: Clone> Waiting<A> {
     /// Keeps a response until then.
-    pub(crate) fn insert(&mut self, reached: Offset, request: RequestId, answer: A) {
-        self.answers.insert((reached, request), answer);
+    pub(crate) fn insert(&mut self, reached: Offset, request: RequestId, response: A) {
+        self.answers.insert((reached, request), response);
     }
 
     /// Withdraws one response.
@@ -33,18 +33,18 @@ impl<A: Clone> Waiting<A> {
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Offset, RequestId, &A)> {
         self.answers
             .iter()
-            .map(|((reached, request), answer)| (*reached, *request, answer))
+            .map(|((reached, request), response)| (*reached, *request, response))
     }
 
     /// Takes the responses that need wait no longer, in order.
     pub(crate) fn take_reached(&mut self, high_watermark: Offset) -> Vec<(RequestId, A)> {
         let mut taken = Vec::new();
-        while let Some((key, answer)) = self.answers.get_min()
+        while let Some((key, response)) = self.answers.get_min()
             && key.0 <= high_watermark
         {
-            let (key, answer) = (*key, answer.clone());
+            let (key, response) = (*key, response.clone());
             self.answers.remove(&key);
-            taken.push((key.1, answer));
+            taken.push((key.1, response));
         }
         taken
     }
@@ -52,12 +52,12 @@ impl<A: Clone> Waiting<A> {
     /// Takes the responses that wait for truncated records, in order.
     pub(crate) fn take_beyond(&mut self, log_end: Offset) -> Vec<(RequestId, A)> {
         let mut taken = Vec::new();
-        while let Some((key, answer)) = self.answers.get_max()
+        while let Some((key, response)) = self.answers.get_max()
             && key.0 > log_end
         {
-            let (key, answer) = (*key, answer.clone());
+            let (key, response) = (*key, response.clone());
             self.answers.remove(&key);
-            taken.push((key.1, answer));
+            taken.push((key.1, response));
         }
         taken.reverse();
         taken

@@ -27,8 +27,8 @@ impl Partition {
             Ok(batch) => {
                 let reached = batch.next_offset();
                 effects.push(Effect::Append(batch));
-                let answer = Answer::WriteTxnMarker(Ok(()));
-                self.reply_at(reached, marker.request, answer, &mut effects);
+                let response = Answer::WriteTxnMarker(Ok(()));
+                self.reply_at(reached, marker.request, response, &mut effects);
             }
             Err(code) => effects.push(Effect::Reply {
                 request: marker.request,

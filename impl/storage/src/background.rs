@@ -159,7 +159,7 @@ impl Background {
     /// # Errors
     /// An I/O error. The journal still has everything, so the call can be retried unless [`Self::is_in_doubt`].
     pub fn checkpoint(&mut self, now: Timestamp) -> io::Result<Stored> {
-        self.store_or_make_room(now, Scope::All)?;
+        self.store_or_free_space(now, Scope::All)?;
         Ok(std::mem::take(&mut self.stored))
     }
 
@@ -170,7 +170,7 @@ impl Background {
     /// As [`Self::checkpoint`].
     pub fn checkpoint_step(&mut self, now: Timestamp) -> io::Result<Stored> {
         let is_first = !self.has_more_steps();
-        self.store_or_make_room(now, Scope::Step)?;
+        self.store_or_free_space(now, Scope::Step)?;
         if is_first {
             self.step_target = self.journal.applied;
         }
@@ -198,7 +198,7 @@ impl Background {
         self.logs.sync_failure.has_occurred()
     }
 
-    pub(crate) fn store_or_make_room(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
+    pub(crate) fn store_or_free_space(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
         if self.is_in_doubt() {
             return Err(io::Error::other(
                 "the state of the disk is unknown after a failed rename or sync",
@@ -209,16 +209,16 @@ impl Background {
             // Its recovery would miss files that were removed ahead of a checkpoint.
             return done;
         }
-        for make_room in [Self::make_room, Self::make_room_of_reserve] {
-            if !self.lacks_room(&done) {
+        for free_space in [Self::free_space, Self::free_reserve] {
+            if !self.lacks_space(&done) {
                 return done;
             }
-            make_room(self)?;
+            free_space(self)?;
             done = self.catch_up(now, scope);
         }
-        if self.lacks_room(&done) {
+        if self.lacks_space(&done) {
             // Keeps space for restarts, and for a checkpoint after data is deleted.
-            self.make_room()?;
+            self.free_space()?;
             reserve::keep(
                 self.logs.disk.as_ref(),
                 self.defaults.options.journal_file_bytes,
@@ -228,14 +228,14 @@ impl Background {
     }
 
     /// Whether freeing disk space would let a retry succeed.
-    fn lacks_room(&self, done: &io::Result<()>) -> bool {
+    fn lacks_space(&self, done: &io::Result<()>) -> bool {
         let is_full = |error: &io::Error| error.kind() == io::ErrorKind::StorageFull;
         done.as_ref().is_err_and(is_full) && !self.is_in_doubt()
     }
 
     /// Removes deleted data before a checkpoint records the deletion, which replay applies before it opens those files.
     /// Also truncates what the failed attempt appended.
-    fn make_room(&mut self) -> io::Result<()> {
+    fn free_space(&mut self) -> io::Result<()> {
         if self.must_store {
             // After a truncation, recovery writes to all logs before it reaches their deletion.
             return Ok(());
@@ -251,8 +251,8 @@ impl Background {
         Ok(())
     }
 
-    fn make_room_of_reserve(&mut self) -> io::Result<()> {
-        self.make_room()?;
+    fn free_reserve(&mut self) -> io::Result<()> {
+        self.free_space()?;
         reserve::give(self.logs.disk.as_ref())
     }
 

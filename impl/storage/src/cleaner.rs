@@ -45,11 +45,11 @@ impl Background {
     /// As [`Self::checkpoint`]. Failures of individual logs are returned once, after all other logs are compacted. An
     /// unreadable log is skipped until restart; one that lacked a resource is retried by the next call.
     pub fn compact(&mut self, now: Timestamp) -> io::Result<()> {
-        self.store_or_make_room(now, Scope::All)?;
+        self.store_or_free_space(now, Scope::All)?;
         let mut failed = Ok(());
         let compacted = self.compact_while(now, |disk| {
             if disk.new_bytes() as u64 >= disk.defaults.options.journal_file_bytes {
-                failed = disk.store_or_make_room(now, Scope::Step);
+                failed = disk.store_or_free_space(now, Scope::Step);
             }
             failed.is_ok()
         });
@@ -80,9 +80,9 @@ impl Background {
             return Ok(());
         }
         // Records that the swaps of an earlier pass are complete.
-        self.store_or_make_room(now, Scope::Step)?;
+        self.store_or_free_space(now, Scope::Step)?;
         if self.request_rolls(now) {
-            self.store_or_make_room(now, Scope::Step)?;
+            self.store_or_free_space(now, Scope::Step)?;
         }
         self.cleaner.throttle.refill(now);
         let mut round = self.cleaner.paused.take().unwrap_or_else(|| Round {
@@ -145,7 +145,7 @@ impl Background {
     }
 
     /// Compaction may use space that is denied to clients, because it frees more. The journal keeps space for one file.
-    fn has_room_for(&self, bytes: u64) -> io::Result<bool> {
+    fn has_space_for(&self, bytes: u64) -> io::Result<bool> {
         let needed = self.waiting_bytes() as u64 + self.defaults.options.journal_file_bytes + bytes;
         Ok(self.logs.disk.available()? >= needed)
     }
@@ -263,7 +263,7 @@ impl Background {
     fn step(&mut self, pass: &mut Pass, log: &SharedLog) -> io::Result<Step> {
         let stored = read(log).stored().clone();
         let (reads, writes) = pass.compaction.next_io(&stored, self.cleaner.step_bytes);
-        if writes > 0 && !self.has_room_for(writes)? {
+        if writes > 0 && !self.has_space_for(writes)? {
             let why = format!("not enough free disk space to rewrite {writes} bytes");
             return Err(io::Error::new(ErrorKind::StorageFull, why));
         }

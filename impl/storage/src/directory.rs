@@ -34,7 +34,7 @@ pub(crate) fn reject_replica(disk: &dyn Disk) -> Result<(), OpenError> {
 /// Locks the directory and checks that this release can read it. Initialises an empty directory.
 pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
     // Check first, so that not even a lock file is created in an unrelated directory.
-    is_ours(disk)?;
+    is_broker_owned(disk)?;
     let lock = disk.lock(LOCK).map_err(|source| {
         let path = disk.display(LOCK);
         match source.kind() {
@@ -42,7 +42,7 @@ pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
             _ => OpenError::Io { path, source },
         }
     })?;
-    let is_new = !is_ours(disk)?;
+    let is_new = !is_broker_owned(disk)?;
     let format = if is_new {
         let new = Format::new(disk, version_after(STEPS));
         let written = new.write(disk);
@@ -65,7 +65,7 @@ pub(crate) fn claim(disk: &dyn Disk) -> Result<(Lock, Format), OpenError> {
 }
 
 /// Whether a broker has used the directory; `false` if it is effectively empty.
-pub(crate) fn is_ours(disk: &dyn Disk) -> Result<bool, OpenError> {
+pub(crate) fn is_broker_owned(disk: &dyn Disk) -> Result<bool, OpenError> {
     let names = disk.list("").map_err(|it| OpenError::io(disk, "", it))?;
     if names.iter().any(|name| name == format::NAME) {
         return Ok(true);

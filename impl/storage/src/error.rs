@@ -109,7 +109,7 @@ impl OpenError {
         Self::Io { path, source }
     }
 
-    pub(crate) fn damaged(disk: &dyn Disk, path: &str, offset: u64) -> Self {
+    pub(crate) fn corrupt(disk: &dyn Disk, path: &str, offset: u64) -> Self {
         let path = disk.display(path);
         Self::Damaged { path, offset }
     }

@@ -18,17 +18,17 @@ pub(crate) const STEPS: &[Step] = &[to_version_2, to_version_3];
 /// Version 2 adds replica directories and the log of ACLs and credentials, which a version 1 release would expose as a topic.
 /// Existing files do not change.
 fn to_version_2(disk: &dyn Disk) -> io::Result<()> {
-    make_room_for_version(disk)
+    free_space_for_version(disk)
 }
 
 /// Version 3 appends the checksums of the transaction indexes to the checkpoint. Recovery computes the missing ones, because it
 /// must first verify each index against its segment.
 fn to_version_3(disk: &dyn Disk) -> io::Result<()> {
-    make_room_for_version(disk)
+    free_space_for_version(disk)
 }
 
 /// A full disk must not prevent writing the new version number.
-fn make_room_for_version(disk: &dyn Disk) -> io::Result<()> {
+fn free_space_for_version(disk: &dyn Disk) -> io::Result<()> {
     match disk.available()? < 64 << 10 {
         true => crate::reserve::give(disk),
         false => Ok(()),

@@ -15,7 +15,7 @@ use crate::metadata::{Metadata, PartitionId};
 use crate::partition_log::{PartitionLog, RecoveredPartition};
 use crate::segments::{self, LogFiles};
 
-/// Data that the journal deletes. It may or may not still be in segments, because [`Background::make_room`] does not wait for a
+/// Data that the journal deletes. It may or may not still be in segments, because [`Background::free_space`] does not wait for a
 /// checkpoint.
 #[derive(Debug, Default)]
 struct Deleted {
@@ -33,7 +33,7 @@ impl Background {
             if !deleted.topics.contains(&at.topic) {
                 let below = deleted.below.get(&at).copied().unwrap_or(Offset::ZERO);
                 let found = self.look_at_files(at, &log, below);
-                found.map_err(|it| self.refuse(at, &it))?;
+                found.map_err(|it| self.open_error(at, &it))?;
             }
         }
         let followed = self.follow_journal();
@@ -49,7 +49,7 @@ impl Background {
         let mut recovered = BTreeMap::new();
         for (at, log) in self.logs.all() {
             let found = read(&log).recovered(&self.logs.files(at));
-            recovered.insert(at, found.map_err(|it| self.refuse(at, &it))?);
+            recovered.insert(at, found.map_err(|it| self.open_error(at, &it))?);
         }
         Ok(recovered)
     }
@@ -128,7 +128,7 @@ impl Background {
                 // Removes the files of an interrupted compaction.
                 self.logs.files(at).tidy(read(&log).stored(), &[])?;
             }
-            // Their files may be gone: see `make_room`.
+            // Their files may be gone: see `free_space`.
             write(&log).forget_deleted();
         }
         let known: Vec<PartitionId> = self.logs.all().into_iter().map(|(at, _)| at).collect();
@@ -143,7 +143,7 @@ impl Background {
     }
 
     /// Names the partition and, if only its files are corrupt, explains how to start without it.
-    fn refuse(&self, at: PartitionId, error: &io::Error) -> OpenError {
+    fn open_error(&self, at: PartitionId, error: &io::Error) -> OpenError {
         let dir = self.logs.disk.display(&segments::dir(at));
         let topic = self.metadata.topics.get(&at.topic);
         let name = topic.map_or_else(|| at.topic.to_string(), |it| it.name.clone());

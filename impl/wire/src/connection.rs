@@ -123,7 +123,7 @@ impl Connection {
         version: i16,
         request: &R,
     ) -> Result<R::Response, WireError> {
-        R::Response::decode(&mut self.ask(version, request)?, version)
+        R::Response::decode(&mut self.round_trip(version, request)?, version)
             .map_err(|error| WireError::Malformed(error.to_string()))
     }
 
@@ -153,7 +153,7 @@ impl Connection {
     }
 
     /// Sends one of the protocol crate's requests and waits for the body of its response.
-    pub(super) fn ask<R: Request>(
+    pub(super) fn round_trip<R: Request>(
         &mut self,
         version: i16,
         request: &R,

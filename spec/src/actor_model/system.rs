@@ -291,7 +291,7 @@ impl Model for ActorSystem {
         let now = snapshot(self.world(), state);
         if now.budgets.left(Fault::Stranger) > 0 {
             let (client, mut requests) = (self.topology.id(Address::ArbitraryClient), Vec::new());
-            self.world().stranger_requests(&now, &mut requests);
+            self.world().arbitrary_requests(&now, &mut requests);
             actions.extend(
                 requests
                     .into_iter()

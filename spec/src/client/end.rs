@@ -71,7 +71,7 @@ impl Producer {
 
     /// An EndTxn that overtook its batches got a retriable error. The sender has seen them by now, so the race cannot recur.
     pub(super) fn write_first(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
-        self.told(Outcome::Open);
+        self.set_outcome(Outcome::Open);
         self.phase = Phase::InTransaction;
         self.request = None;
         self.resent = true;
@@ -120,9 +120,9 @@ impl Producer {
             Some((prepared, Some(result))) if prepared == ongoing => result,
             Some(_) | None => TransactionResult::Abort,
         };
-        self.takeover = asked(result);
+        self.takeover = requested_outcome(result);
         self.phase = Phase::Ending(result);
-        self.ask(ctx, RequestKind::EndTxn);
+        self.start_request(ctx, RequestKind::EndTxn);
         self.emit_request(ctx, out);
     }
 
@@ -157,7 +157,7 @@ impl Producer {
 
     /// Reports `result` to the application without the coordinator's confirmation.
     fn end_locally(&mut self, ctx: &ClientContext<'_>, result: TransactionResult, out: &mut Out) {
-        self.told(match result {
+        self.set_outcome(match result {
             TransactionResult::Commit => Outcome::CommitTold,
             TransactionResult::Abort => Outcome::AbortTold,
         });
@@ -170,10 +170,10 @@ impl Producer {
         if !ctx.workload.writes() {
             return self.end_locally(ctx, result, out);
         }
-        self.told(asked(result));
+        self.set_outcome(requested_outcome(result));
         self.phase = Phase::Ending(result);
         self.item = 0;
-        self.ask(ctx, RequestKind::EndTxn);
+        self.start_request(ctx, RequestKind::EndTxn);
         self.emit_request(ctx, out);
     }
 
@@ -194,41 +194,46 @@ impl Producer {
         if let Some(identity) = identity {
             self.adopt(identity);
         }
-        let told = match result {
+        let outcome = match result {
             TransactionResult::Commit => Outcome::CommitTold,
             TransactionResult::Abort => Outcome::AbortTold,
         };
         if matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked) {
-            self.takeover = told;
+            self.takeover = outcome;
             self.begin(ctx, out);
         } else {
-            self.told(told);
+            self.set_outcome(outcome);
             self.next_txn(ctx, out);
         }
     }
 
     /// Handles a non-retriable EndTxn error.
-    pub(super) fn end_refused(&mut self, ctx: &ClientContext<'_>, definite: bool, out: &mut Out) {
+    pub(super) fn on_end_rejected(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        definite: bool,
+        out: &mut Out,
+    ) {
         let Phase::Ending(result) = self.phase else {
             return;
         };
         if !ctx.rules.client.reports_end_error {
             return self.end_locally(ctx, result, out);
         }
-        let told = match (result, definite) {
+        let outcome = match (result, definite) {
             (TransactionResult::Abort, _) => Outcome::AbortAsked,
             (TransactionResult::Commit, true) => Outcome::ErrorTold,
             (TransactionResult::Commit, false) => Outcome::Unknown,
         };
         if matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked) {
-            self.takeover = told;
+            self.takeover = outcome;
         } else {
-            self.told(told);
+            self.set_outcome(outcome);
         }
         self.finish(Phase::Fatal);
     }
 
-    pub(super) fn told(&mut self, outcome: Outcome) {
+    pub(super) fn set_outcome(&mut self, outcome: Outcome) {
         if let Some(slot) = self.outcome.get_mut(usize::from(self.txn)) {
             *slot = outcome;
         }
@@ -243,7 +248,7 @@ impl Producer {
     }
 }
 
-fn asked(result: TransactionResult) -> Outcome {
+fn requested_outcome(result: TransactionResult) -> Outcome {
     match result {
         TransactionResult::Commit => Outcome::CommitAsked,
         TransactionResult::Abort => Outcome::AbortAsked,

@@ -56,9 +56,9 @@ impl Producer {
             return Step::Handled;
         }
         match message {
-            Message::CoordinatorAnswer(m) => self.coordinator_answered(ctx, m, out),
+            Message::CoordinatorAnswer(m) => self.on_coordinator_response(ctx, m, out),
             Message::TxnOffsetCommitAnswer { error, .. } => {
-                self.registration_answered(ctx, RequestKind::TxnOffsetCommit, *error, out);
+                self.on_registration_response(ctx, RequestKind::TxnOffsetCommit, *error, out);
             }
             Message::OffsetFetchAnswer {
                 error,
@@ -80,7 +80,7 @@ impl Producer {
                     .iter()
                     .position(|b| is_batch(b, *correlation, *identity, *partition, *sequence));
                 if let Some(at) = at {
-                    self.batch_answered(ctx, at, *error, out);
+                    self.on_batch_response(ctx, at, *error, out);
                 }
             }
             Message::InitProducerId(_)
@@ -100,38 +100,43 @@ impl Producer {
         Step::Handled
     }
 
-    fn coordinator_answered(
+    fn on_coordinator_response(
         &mut self,
         ctx: &ClientContext<'_>,
-        answer: &CoordinatorAnswer,
+        response: &CoordinatorAnswer,
         out: &mut Out,
     ) {
-        self.known_coordinator = self.known_coordinator.max(answer.coordinator_epoch);
-        match answer.request {
-            RequestKind::InitProducerId => self.initialized(ctx, answer, out),
-            RequestKind::EndTxn => self.end_answered(ctx, answer, out),
+        self.known_coordinator = self.known_coordinator.max(response.coordinator_epoch);
+        match response.request {
+            RequestKind::InitProducerId => self.initialized(ctx, response, out),
+            RequestKind::EndTxn => self.on_end_response(ctx, response, out),
             RequestKind::AddPartitionsToTxn
             | RequestKind::AddOffsetsToTxn
             | RequestKind::TxnOffsetCommit
             | RequestKind::OffsetFetch => {
-                self.registration_answered(ctx, answer.request, answer.error, out);
+                self.on_registration_response(ctx, response.request, response.error, out);
             }
         }
     }
 
-    fn initialized(&mut self, ctx: &ClientContext<'_>, answer: &CoordinatorAnswer, out: &mut Out) {
+    fn initialized(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        response: &CoordinatorAnswer,
+        out: &mut Out,
+    ) {
         match (
-            classify(Some(answer.request), answer.error),
-            answer.identity,
+            classify(Some(response.request), response.error),
+            response.identity,
         ) {
-            (ErrorClass::Retriable, _) => self.ask_again(ctx, out),
+            (ErrorClass::Retriable, _) => self.retry_request(ctx, out),
             (ErrorClass::Fine, Some(identity)) => {
                 let bumping = self.phase == Phase::Bumping;
                 self.request = None;
                 self.attempt = 0;
                 self.resent = false;
                 self.adopt(identity);
-                match answer.ongoing {
+                match response.ongoing {
                     Some(ongoing) if !bumping => self.take_over(ctx, ongoing, out),
                     Some(_) | None => self.begin(ctx, out),
                 }
@@ -142,27 +147,32 @@ impl Producer {
         }
     }
 
-    fn end_answered(&mut self, ctx: &ClientContext<'_>, answer: &CoordinatorAnswer, out: &mut Out) {
-        match classify(Some(answer.request), answer.error) {
-            ErrorClass::Fine => self.ended(ctx, answer.identity, out),
+    fn on_end_response(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        response: &CoordinatorAnswer,
+        out: &mut Out,
+    ) {
+        match classify(Some(response.request), response.error) {
+            ErrorClass::Fine => self.ended(ctx, response.identity, out),
             ErrorClass::Retriable if !self.in_flight.is_empty() => self.write_first(ctx, out),
-            ErrorClass::Retriable => self.ask_again(ctx, out),
+            ErrorClass::Retriable => self.retry_request(ctx, out),
             // KIP-890: the application aborts the transaction that it could not commit, and continues.
             ErrorClass::Abortable if self.commits_own_transaction() => {
                 self.request = None;
-                self.refused_now();
+                self.record_rejection();
                 self.fail_transaction(ctx, out);
             }
             ErrorClass::Abortable | ErrorClass::Fatal => {
                 // If the request was sent twice, the error may apply only to the second copy. INVALID_TXN_STATE is
                 // definite either way.
-                let definite = !self.resent || answer.error == ErrorCode::InvalidTxnState;
-                self.end_refused(ctx, definite, out);
+                let definite = !self.resent || response.error == ErrorCode::InvalidTxnState;
+                self.on_end_rejected(ctx, definite, out);
             }
         }
     }
 
-    fn registration_answered(
+    fn on_registration_response(
         &mut self,
         ctx: &ClientContext<'_>,
         kind: RequestKind,
@@ -170,14 +180,14 @@ impl Producer {
         out: &mut Out,
     ) {
         match classify(Some(kind), error) {
-            ErrorClass::Retriable => self.ask_again(ctx, out),
+            ErrorClass::Retriable => self.retry_request(ctx, out),
             ErrorClass::Fine => {
                 self.request = None;
                 self.attempt = 0;
                 self.resent = false;
                 self.registered_now(ctx, kind);
                 if kind == RequestKind::AddOffsetsToTxn && self.phase == Phase::InTransaction {
-                    self.ask(ctx, RequestKind::TxnOffsetCommit);
+                    self.start_request(ctx, RequestKind::TxnOffsetCommit);
                     self.emit_request(ctx, out);
                 }
                 self.proceed(ctx, out);
@@ -188,7 +198,7 @@ impl Producer {
                 // Losing the input to another member is no rejection of the producer.
                 if error == ErrorCode::TransactionAbortable || kind != RequestKind::TxnOffsetCommit
                 {
-                    self.refused_now();
+                    self.record_rejection();
                 }
                 self.enter_abortable_error(ctx, out);
             }
@@ -221,7 +231,7 @@ impl Producer {
     ) {
         match classify(Some(RequestKind::OffsetFetch), error) {
             ErrorClass::Fine => {}
-            ErrorClass::Retriable => return self.ask_again(ctx, out),
+            ErrorClass::Retriable => return self.retry_request(ctx, out),
             ErrorClass::Abortable | ErrorClass::Fatal => return self.finish(Phase::Fatal),
         }
         self.request = None;
@@ -238,7 +248,7 @@ impl Producer {
         }
     }
 
-    fn batch_answered(
+    fn on_batch_response(
         &mut self,
         ctx: &ClientContext<'_>,
         at: usize,
@@ -270,12 +280,12 @@ impl Producer {
             // KIP-360: an idempotent producer closes a gap by starting again under a new epoch. A batch that has been overtaken
             // is retried until it expires (KAFKA-14359).
             ErrorClass::Abortable if is_gap && is_idempotent && !self.is_overtaken(ctx, &batch) => {
-                self.refused_now();
+                self.record_rejection();
                 self.bump_locally(ctx, Some(batch.partition), out);
             }
             ErrorClass::Abortable if is_idempotent && !is_gap => {
                 self.in_flight.remove(at);
-                self.refused_now();
+                self.record_rejection();
                 self.idempotent_batch_rejected(ctx, batch.partition, out);
             }
             ErrorClass::Abortable => self.batch_failed(ctx, at, out),
@@ -295,7 +305,7 @@ impl Producer {
     /// Fails a send. A transaction must then abort, while an idempotent producer continues with its next record.
     fn batch_failed(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
         let batch = self.in_flight.remove(at);
-        self.refused_now();
+        self.record_rejection();
         if ctx.workload.transactional_id.is_none() {
             self.idempotent_batch_expired(ctx, batch.partition, out);
         } else {
@@ -305,7 +315,7 @@ impl Producer {
     }
 
     /// Records that a send in the current transaction was rejected.
-    fn refused_now(&mut self) {
+    fn record_rejection(&mut self) {
         self.ghost_refused |= 1 << self.txn;
     }
 
@@ -320,7 +330,7 @@ impl Producer {
         if mapping && !ctx.rules.client.mapping_error_is_fatal {
             // The bug of KAFKA-18019: a fenced instance obtains a new producer ID and epoch.
             self.in_flight.clear();
-            self.told(Outcome::AbortTold);
+            self.set_outcome(Outcome::AbortTold);
             self.txn += 1;
             self.needs_bump = true;
             self.request = None;
@@ -331,7 +341,7 @@ impl Producer {
     }
 
     /// Resends the request after a retriable error.
-    fn ask_again(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+    fn retry_request(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         self.resent = true;
         self.emit_request(ctx, out);
     }

@@ -26,12 +26,12 @@ impl Producer {
 
     /// Sends InitProducerId: the first one, or a bump that carries the current producer ID and epoch (KIP-360).
     pub(super) fn send_init(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
-        self.ask(ctx, RequestKind::InitProducerId);
+        self.start_request(ctx, RequestKind::InitProducerId);
         self.emit_request(ctx, out);
     }
 
     /// Notes a new request, to be sent by [`Self::emit_request`].
-    pub(super) fn ask(&mut self, ctx: &ClientContext<'_>, kind: RequestKind) {
+    pub(super) fn start_request(&mut self, ctx: &ClientContext<'_>, kind: RequestKind) {
         self.request = Some(kind);
         self.number = self
             .number
@@ -201,7 +201,7 @@ impl Producer {
                 Item::Send(partition) if self.is_unresolved(ctx, partition) => return,
                 Item::Send(partition) => {
                     if self.must_register(ctx, partition) {
-                        self.ask(ctx, RequestKind::AddPartitionsToTxn);
+                        self.start_request(ctx, RequestKind::AddPartitionsToTxn);
                         self.emit_request(ctx, out);
                         return;
                     }
@@ -209,7 +209,7 @@ impl Producer {
                     self.item += 1;
                 }
                 Item::FetchOffset => {
-                    self.ask(ctx, RequestKind::OffsetFetch);
+                    self.start_request(ctx, RequestKind::OffsetFetch);
                     self.emit_request(ctx, out);
                     return;
                 }
@@ -219,7 +219,7 @@ impl Producer {
                         TransactionVersion::Tv1 => RequestKind::AddOffsetsToTxn,
                         TransactionVersion::Tv2 => RequestKind::TxnOffsetCommit,
                     };
-                    self.ask(ctx, kind);
+                    self.start_request(ctx, kind);
                     self.emit_request(ctx, out);
                     return;
                 }

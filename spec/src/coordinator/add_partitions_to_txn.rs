@@ -20,7 +20,7 @@ enum Row {
     /// Append an Ongoing record that includes the partition.
     Add,
     /// Reject the request.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 impl Coordinator {
@@ -49,10 +49,10 @@ impl Coordinator {
         out.cell = Some(Cell {
             request: cell,
             state: self.cell_state(id),
-            answer: row_answer(&row),
+            answer: row_error(&row),
         });
         match row {
-            Row::Refuse(error) => self.conclude(ctx, kind, request.correlation, error, None, out),
+            Row::Reject(error) => self.conclude(ctx, kind, request.correlation, error, None, out),
             Row::AlreadyThere => {
                 self.conclude(ctx, kind, request.correlation, ErrorCode::None, None, out)
             }
@@ -96,7 +96,7 @@ impl Coordinator {
         out.cell = Some(Cell {
             request: cell,
             state: self.cell_state(id),
-            answer: row_answer(&row),
+            answer: row_error(&row),
         });
         let error = match row {
             Row::Add => {
@@ -116,7 +116,7 @@ impl Coordinator {
                 return Step::Handled;
             }
             Row::AlreadyThere => ErrorCode::None,
-            Row::Refuse(error) => error,
+            Row::Reject(error) => error,
         };
         if ctx.blocking && error.is_retriable() {
             return Step::NotEnabled;
@@ -142,14 +142,14 @@ impl Coordinator {
         use TransactionState::*;
         let slot = &self.slots[usize::from(id.0)];
         if let Some(error) = first_refusal(ctx.guards.add_partitions_to_txn, slot, identity) {
-            return Row::Refuse(error);
+            return Row::Reject(error);
         }
         let Some(metadata) = slot.metadata else {
-            return Row::Refuse(ErrorCode::InvalidProducerIdMapping);
+            return Row::Reject(ErrorCode::InvalidProducerIdMapping);
         };
         let there = metadata.partitions.contains(partition);
         match metadata.state {
-            PrepareCommit | PrepareAbort => Row::Refuse(ErrorCode::ConcurrentTransactions),
+            PrepareCommit | PrepareAbort => Row::Reject(ErrorCode::ConcurrentTransactions),
             Ongoing if there => Row::AlreadyThere,
             Ongoing => Row::Add,
             Empty | CompleteCommit | CompleteAbort => {
@@ -173,12 +173,12 @@ impl Coordinator {
         let slot = &self.slots[usize::from(id.0)];
         let guards = of_verification(ctx.guards.add_partitions_to_txn);
         if let Some(error) = first_refusal(guards, slot, identity) {
-            return Row::Refuse(error);
+            return Row::Reject(error);
         }
         match slot.metadata {
-            None => Row::Refuse(ErrorCode::InvalidProducerIdMapping),
+            None => Row::Reject(ErrorCode::InvalidProducerIdMapping),
             Some(metadata) if metadata.partitions.contains(partition) => Row::AlreadyThere,
-            Some(_) => Row::Refuse(ErrorCode::TransactionAbortable),
+            Some(_) => Row::Reject(ErrorCode::TransactionAbortable),
         }
     }
 
@@ -196,10 +196,10 @@ impl Coordinator {
         let to = metadata.with_partition(partition, version, ghost);
         if !ctx.rules.add.ongoing_is_logged {
             self.slot(id).metadata = Some(to);
-            self.answer_then(ctx, then, &to, out);
+            self.respond_then(ctx, then, &to, out);
         } else if !ctx.rules.add.answer_after_durable {
             self.slot(id).metadata = Some(to);
-            self.answer_then(ctx, then, &to, out);
+            self.respond_then(ctx, then, &to, out);
             self.begin_append(ctx, id, Some(to), Then::Nothing, out);
         } else {
             self.begin_append(ctx, id, Some(to), then, out);
@@ -214,54 +214,54 @@ pub(super) fn first_refusal(
     identity: Identity,
 ) -> Option<ErrorCode> {
     let mut guards = guards.into_iter();
-    guards.find_map(|guard| refusal(guard, slot, identity))
+    guards.find_map(|guard| rejection(guard, slot, identity))
 }
 
 /// The guards of a request that only verifies.
 pub(super) fn of_verification(guards: [AddGuard; 6]) -> impl Iterator<Item = AddGuard> {
-    let asked = |guard: &AddGuard| *guard != AddGuard::NoPendingTransition;
-    guards.into_iter().filter(asked)
+    let applies = |guard: &AddGuard| *guard != AddGuard::NoPendingTransition;
+    guards.into_iter().filter(applies)
 }
 
 /// The guard's error, if it rejects the request.
-fn refusal(guard: AddGuard, slot: &Slot, identity: Identity) -> Option<ErrorCode> {
+fn rejection(guard: AddGuard, slot: &Slot, identity: Identity) -> Option<ErrorCode> {
     use TransactionState::*;
     let metadata = slot.metadata.as_ref();
-    let refuses = |refuses: bool, error| refuses.then_some(error);
+    let rejects = |rejects: bool, error| rejects.then_some(error);
     match (guard, metadata) {
         (AddGuard::NoPendingTransition, _) => {
-            refuses(slot.pending.is_some(), ErrorCode::ConcurrentTransactions)
+            rejects(slot.pending.is_some(), ErrorCode::ConcurrentTransactions)
         }
         (AddGuard::MappingExists, None) => {
-            refuses(slot.created.is_none(), ErrorCode::InvalidProducerIdMapping)
+            rejects(slot.created.is_none(), ErrorCode::InvalidProducerIdMapping)
         }
         (AddGuard::MappingExists, Some(_)) => None,
         (AddGuard::SameProducerId | AddGuard::CurrentEpoch, None) => {
-            slot.unlogged_refusal(identity)
+            slot.unlogged_rejection(identity)
         }
         (AddGuard::NotTakenOver | AddGuard::NothingDecided, None) => None,
-        (AddGuard::NotTakenOver, Some(m)) => refuses(
+        (AddGuard::NotTakenOver, Some(m)) => rejects(
             m.state == Ongoing && m.next == Some(identity),
             ErrorCode::InvalidTxnState,
         ),
-        (AddGuard::SameProducerId, Some(m)) => refuses(
+        (AddGuard::SameProducerId, Some(m)) => rejects(
             m.producer_id != identity.producer_id,
             ErrorCode::InvalidProducerIdMapping,
         ),
-        (AddGuard::CurrentEpoch, Some(m)) => refuses(
+        (AddGuard::CurrentEpoch, Some(m)) => rejects(
             m.producer_epoch != identity.producer_epoch,
             ErrorCode::ProducerFenced,
         ),
-        (AddGuard::NothingDecided, Some(m)) => refuses(
+        (AddGuard::NothingDecided, Some(m)) => rejects(
             matches!(m.state, PrepareCommit | PrepareAbort),
             ErrorCode::ConcurrentTransactions,
         ),
     }
 }
 
-fn row_answer(row: &Row) -> ErrorCode {
+fn row_error(row: &Row) -> ErrorCode {
     match row {
         Row::AlreadyThere | Row::Add => ErrorCode::None,
-        Row::Refuse(error) => *error,
+        Row::Reject(error) => *error,
     }
 }

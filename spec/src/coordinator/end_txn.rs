@@ -136,7 +136,7 @@ fn end_txn_row(ctx: &RequestContext<'_>, request: &EndTxn, slot: &Slot) -> EndTx
         TransactionVersion::Tv2 => &ctx.guards.end_txn_tv2,
     };
     for guard in guards {
-        if let Some(error) = refusal(ctx, *guard, request, slot) {
+        if let Some(error) = rejection(ctx, *guard, request, slot) {
             return EndTxnRow::Refuse(error);
         }
     }
@@ -192,7 +192,7 @@ fn freshness(metadata: &TransactionMetadata, identity: Identity) -> Freshness {
 }
 
 /// The guard's error, if it rejects the request.
-fn refusal(
+fn rejection(
     ctx: &Context<'_>,
     guard: EndTxnGuard,
     request: &EndTxn,
@@ -208,7 +208,7 @@ fn refusal(
         }
         (EndTxnGuard::MappingExists, _) => None,
         (EndTxnGuard::SameProducerId | EndTxnGuard::CurrentEpoch, None) => {
-            slot.unlogged_refusal(request.identity)
+            slot.unlogged_rejection(request.identity)
         }
         (EndTxnGuard::SameProducerId, Some(m)) => wrong_producer_id(request, m),
         (EndTxnGuard::CurrentEpoch, Some(m)) => wrong_epoch(ctx, request, m),
@@ -229,11 +229,11 @@ fn wrong_epoch(
 ) -> Option<ErrorCode> {
     use TransactionState::*;
     let stored = metadata.client_identity().producer_epoch;
-    let asked = request.identity.producer_epoch;
+    let requested = request.identity.producer_epoch;
     let equal = match ctx.rules.end_txn.epoch_rule {
-        EpochRule::Equal => asked == stored,
-        EpochRule::AtMost => asked <= stored,
-        EpochRule::AtLeast => asked >= stored,
+        EpochRule::Equal => requested == stored,
+        EpochRule::AtMost => requested <= stored,
+        EpochRule::AtLeast => requested >= stored,
     };
     let valid = match request.version {
         TransactionVersion::Tv1 => equal,

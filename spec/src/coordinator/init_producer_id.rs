@@ -26,7 +26,7 @@ enum Row {
     /// Keep the transaction and return the client's next producer ID and epoch.
     Keep,
     /// Reject the request.
-    Refuse(ErrorCode),
+    Reject(ErrorCode),
 }
 
 impl Coordinator {
@@ -39,7 +39,7 @@ impl Coordinator {
     ) -> Step {
         let Some(id) = request.transactional_id else {
             let producer_id = self.allocate_producer_id();
-            return self.init_answer(
+            return self.init_response(
                 ctx,
                 request,
                 CellState::NoMapping,
@@ -51,13 +51,13 @@ impl Coordinator {
         let state = self.cell_state(id);
         let slot = *self.slot(id);
         if let Some(error) = first_refusal(&ctx.guards.init_producer_id, ctx, request, &slot) {
-            return self.init_answer(ctx, request, state, error, None, out);
+            return self.init_response(ctx, request, state, error, None, out);
         }
         let Some(metadata) = slot.metadata else {
             return self.create(ctx, request, id, state, out);
         };
         match epoch_row(ctx, request, &metadata) {
-            Row::Refuse(error) => self.init_answer(ctx, request, state, error, None, out),
+            Row::Reject(error) => self.init_response(ctx, request, state, error, None, out),
             Row::Retry => self.init_append(ctx, request, id, metadata.unincremented(), out),
             Row::Bump(last) => self.init_append(ctx, request, id, metadata.incremented(last), out),
             Row::Rotate(last) => {
@@ -142,7 +142,7 @@ impl Coordinator {
             self.begin_append(ctx, id, Some(to), then, out);
         } else {
             self.slot(id).metadata = Some(to);
-            self.answer_then(ctx, then, &to, out);
+            self.respond_then(ctx, then, &to, out);
             self.begin_append(ctx, id, Some(to), Then::Nothing, out);
         }
         Step::Handled
@@ -245,7 +245,7 @@ impl Coordinator {
         }
     }
 
-    fn init_answer(
+    fn init_response(
         &self,
         ctx: &Context<'_>,
         request: &InitProducerId,
@@ -285,7 +285,7 @@ fn fenced_tv1(metadata: &TransactionMetadata, bumps: bool, already: bool) -> Pre
 /// Whether the broker responds before it looks up the coordinator: the request has no transactional ID, or fails a
 /// guard that does not depend on the ID's state.
 pub(super) fn is_before_lookup(ctx: &Context<'_>, request: &InitProducerId) -> bool {
-    let wrong = |guard: &InitGuard| request_refusal(ctx, *guard, request).is_some();
+    let wrong = |guard: &InitGuard| request_rejection(ctx, *guard, request).is_some();
     request.transactional_id.is_none() || INIT_GUARDS.iter().any(wrong)
 }
 
@@ -298,18 +298,18 @@ pub(super) fn first_refusal(
 ) -> Option<ErrorCode> {
     let mut guards = guards.iter();
     guards.find_map(|guard| {
-        let of_request = request_refusal(ctx, *guard, request);
-        of_request.or_else(|| refusal(ctx, *guard, request, slot))
+        let of_request = request_rejection(ctx, *guard, request);
+        of_request.or_else(|| rejection(ctx, *guard, request, slot))
     })
 }
 
 /// The error of a guard that depends only on the request and the broker's configuration.
-fn request_refusal(
+fn request_rejection(
     ctx: &Context<'_>,
     guard: InitGuard,
     request: &InitProducerId,
 ) -> Option<ErrorCode> {
-    let (refuses, error) = match guard {
+    let (rejects, error) = match guard {
         InitGuard::Authorized => {
             let may_2pc = !request.enable_2pc || ctx.rules.two_phase;
             let error = ErrorCode::TransactionalIdAuthorizationFailed;
@@ -328,12 +328,12 @@ fn request_refusal(
         | InitGuard::NothingDecided
         | InitGuard::CurrentEpoch => return None,
     };
-    refuses.then_some(error)
+    rejects.then_some(error)
 }
 
 /// The error of a guard that depends on the transactional ID's state. An unmapped ID is created whatever the request
 /// expects.
-fn refusal(
+fn rejection(
     ctx: &Context<'_>,
     guard: InitGuard,
     request: &InitProducerId,
@@ -357,7 +357,7 @@ fn refusal(
             decided.map(|_| ErrorCode::ConcurrentTransactions)
         }
         (InitGuard::CurrentEpoch, Some(m)) => match epoch_row(ctx, request, m) {
-            Row::Refuse(error) => Some(error),
+            Row::Reject(error) => Some(error),
             Row::Retry | Row::Bump(_) | Row::Rotate(_) | Row::Fence | Row::Keep => None,
         },
         (InitGuard::Authorized | InitGuard::KeepsOrExpects | InitGuard::TimeoutInRange, _)
@@ -372,7 +372,7 @@ fn epoch_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transaction
     use TransactionState::*;
     match metadata.state {
         Ongoing if ctx.rules.init.ongoing_compares_epoch && !is_current(request, metadata) => {
-            Row::Refuse(ErrorCode::ProducerFenced)
+            Row::Reject(ErrorCode::ProducerFenced)
         }
         Ongoing if request.keep_prepared_txn => Row::Keep,
         Ongoing => Row::Fence,
@@ -397,10 +397,10 @@ fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transacti
         None => Row::Bump(None),
         Some(epoch) if epoch == stored && rotates => Row::Rotate(Some(stored)),
         // Observed on Kafka 4.4.0: incrementEpoch rejects an exhausted epoch as an illegal state.
-        Some(_) if rotates => Row::Refuse(ErrorCode::UnknownServerError),
+        Some(_) if rotates => Row::Reject(ErrorCode::UnknownServerError),
         Some(epoch) if epoch == stored => Row::Bump(Some(stored)),
         Some(epoch) if Some(epoch) == metadata.last_producer_epoch => Row::Retry,
-        Some(_) => Row::Refuse(ErrorCode::ProducerFenced),
+        Some(_) => Row::Reject(ErrorCode::ProducerFenced),
     }
 }
 

@@ -57,7 +57,7 @@ impl Coordinator {
         for i in 0..self.slots.len() {
             let pending = self.slots[i].pending;
             if let Some(Stage::Appending(then)) = pending.map(|p| p.stage) {
-                refuse_then(then, ErrorCode::NotCoordinator, out);
+                reject_then(then, ErrorCode::NotCoordinator, out);
             }
         }
         if ctx.rules.log.load_replaces_cache {
@@ -83,23 +83,23 @@ impl Coordinator {
 }
 
 /// Fails the request, if any, that is waiting for an append.
-pub(super) fn refuse_then(then: Then, error: ErrorCode, out: &mut Out) {
+pub(super) fn reject_then(then: Then, error: ErrorCode, out: &mut Out) {
     use crate::message::Message;
     match then {
         Then::AnswerInit { correlation, .. } => {
-            super::answer(out, correlation, RequestKind::InitProducerId, error);
+            super::respond(out, correlation, RequestKind::InitProducerId, error);
         }
         Then::AnswerAdd {
             correlation,
             request,
-        } => super::answer(out, correlation, request, error),
+        } => super::respond(out, correlation, request, error),
         Then::AnswerEnd { correlation, .. } => {
-            super::answer(out, correlation, RequestKind::EndTxn, error);
+            super::respond(out, correlation, RequestKind::EndTxn, error);
         }
         Then::Fence {
             correlation: Some(correlation),
         } => {
-            super::answer(out, correlation, RequestKind::InitProducerId, error);
+            super::respond(out, correlation, RequestKind::InitProducerId, error);
         }
         Then::AnswerVerify {
             partition,

@@ -100,7 +100,7 @@ impl Coordinator {
         } else {
             ErrorCode::NotLeaderOrFollower
         };
-        let answer = MarkerAnswer {
+        let response = MarkerAnswer {
             broker: marker.broker,
             coordinator_epoch: marker.coordinator_epoch,
             transactional_id: marker.transactional_id,
@@ -108,27 +108,27 @@ impl Coordinator {
             partition: marker.partition,
             error,
         };
-        self.marker_answered(ctx, &answer, true, out)
+        self.marker_answered(ctx, &response, true, out)
     }
 
     /// Handles a WriteTxnMarkers response. `test` is false only to inject the bug of KAFKA-9777.
     pub fn marker_answered(
         &mut self,
         ctx: &Context<'_>,
-        answer: &MarkerAnswer,
+        response: &MarkerAnswer,
         test: bool,
         out: &mut Out,
     ) -> Step {
-        let id = answer.transactional_id;
-        let stale = self.role != Role::Leader || answer.coordinator_epoch != self.epoch;
-        if stale || self.slot(id).round != answer.round {
+        let id = response.transactional_id;
+        let stale = self.role != Role::Leader || response.coordinator_epoch != self.epoch;
+        if stale || self.slot(id).round != response.round {
             return Step::Handled;
         }
         let Some((queued, awaiting)) = writing(self.slot(id)) else {
             return Step::Handled;
         };
-        let own = answer.partition;
-        match answer.error {
+        let own = response.partition;
+        match response.error {
             ErrorCode::None => {
                 let mut left = awaiting.without(own);
                 if !ctx.rules.markers.ack_ticks_own_partition {

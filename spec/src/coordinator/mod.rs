@@ -134,9 +134,9 @@ pub struct Slot {
 impl Slot {
     /// The error for a transactional ID whose first record is not in the log. It has a producer ID but no epoch yet, so
     /// no request matches it.
-    fn unlogged_refusal(&self, asked: Identity) -> Option<ErrorCode> {
+    fn unlogged_rejection(&self, requested: Identity) -> Option<ErrorCode> {
         let created = self.created.filter(|_| self.metadata.is_none())?;
-        Some(if created == asked.producer_id {
+        Some(if created == requested.producer_id {
             ErrorCode::ProducerFenced
         } else {
             ErrorCode::InvalidProducerIdMapping
@@ -235,13 +235,13 @@ impl Coordinator {
         match self.role {
             Role::Leader => request(self, out),
             Role::Loading if !ctx.rules.log.serve_only_after_load => request(self, out),
-            Role::Loading => self.refuse(ctx, message, ErrorCode::CoordinatorLoadInProgress, out),
-            Role::Follower => self.refuse(ctx, message, ErrorCode::NotCoordinator, out),
+            Role::Loading => self.reject(ctx, message, ErrorCode::CoordinatorLoadInProgress, out),
+            Role::Follower => self.reject(ctx, message, ErrorCode::NotCoordinator, out),
         }
     }
 
     /// Rejects a request before it reaches its decision table.
-    fn refuse(
+    fn reject(
         &mut self,
         ctx: &Context<'_>,
         message: &Message,
@@ -265,15 +265,15 @@ impl Coordinator {
         }
         match message {
             Message::InitProducerId(m) => {
-                answer(out, m.correlation, RequestKind::InitProducerId, error)
+                respond(out, m.correlation, RequestKind::InitProducerId, error)
             }
             Message::AddPartitionsToTxn(m) => {
-                answer(out, m.correlation, RequestKind::AddPartitionsToTxn, error)
+                respond(out, m.correlation, RequestKind::AddPartitionsToTxn, error)
             }
             Message::AddOffsetsToTxn(m) => {
-                answer(out, m.correlation, RequestKind::AddOffsetsToTxn, error)
+                respond(out, m.correlation, RequestKind::AddOffsetsToTxn, error)
             }
-            Message::EndTxn(m) => answer(out, m.correlation, RequestKind::EndTxn, error),
+            Message::EndTxn(m) => respond(out, m.correlation, RequestKind::EndTxn, error),
             Message::VerifyPartition(m) => out.send(Message::VerifyAnswer {
                 partition: m.partition,
                 identity: m.identity,
@@ -376,7 +376,7 @@ impl Coordinator {
     }
 }
 
-fn answer(out: &mut Out, correlation: Correlation, request: RequestKind, error: ErrorCode) {
+fn respond(out: &mut Out, correlation: Correlation, request: RequestKind, error: ErrorCode) {
     out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
         correlation,
         request,

@@ -43,9 +43,9 @@ impl TransactionLog {
     /// Appends a coordinator's record if it is from the current leader. `fails` injects NOT_ENOUGH_REPLICAS.
     pub fn append(&mut self, record: &AppendTxnRecord, fails: bool, out: &mut Out) {
         if record.coordinator_epoch != self.epoch {
-            self.answer(record, ErrorCode::NotLeaderOrFollower, out);
+            self.respond(record, ErrorCode::NotLeaderOrFollower, out);
         } else if fails {
-            self.answer(record, ErrorCode::NotEnoughReplicas, out);
+            self.respond(record, ErrorCode::NotEnoughReplicas, out);
         } else {
             self.appended.push(*record);
         }
@@ -58,7 +58,7 @@ impl TransactionLog {
         }
         let record = self.appended.remove(0);
         self.committed[usize::from(record.transactional_id.0)] = record.value;
-        self.answer(&record, ErrorCode::None, out);
+        self.respond(&record, ErrorCode::None, out);
         Step::Handled
     }
 
@@ -69,7 +69,7 @@ impl TransactionLog {
         self.appended.clear();
     }
 
-    fn answer(&self, record: &AppendTxnRecord, error: ErrorCode, out: &mut Out) {
+    fn respond(&self, record: &AppendTxnRecord, error: ErrorCode, out: &mut Out) {
         out.send(Message::AppendTxnRecordAnswer(AppendTxnRecordAnswer {
             broker: record.broker,
             coordinator_epoch: record.coordinator_epoch,

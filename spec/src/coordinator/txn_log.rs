@@ -4,7 +4,7 @@
 //! WHO: the log to the coordinator. SOURCE: KIP-98; KAFKA-5351 and KAFKA-5416 (the pending flag);
 //! KAFKA-9666 and KAFKA-19367 (a failed fence).
 
-use super::load::refuse_then;
+use super::load::reject_then;
 use super::{Coordinator, Pending, Role, Stage, Then, TransactionMetadata};
 use crate::error_code::ErrorCode;
 use crate::message::{AppendTxnRecordAnswer, CoordinatorAnswer, Message, RequestKind};
@@ -16,31 +16,33 @@ impl Coordinator {
     pub fn append_finished(
         &mut self,
         ctx: &Context<'_>,
-        answer: &AppendTxnRecordAnswer,
+        response: &AppendTxnRecordAnswer,
         out: &mut Out,
     ) -> Step {
-        if self.role != Role::Leader || answer.coordinator_epoch != self.epoch {
+        if self.role != Role::Leader || response.coordinator_epoch != self.epoch {
             return Step::Handled;
         }
-        let id = answer.transactional_id;
+        let id = response.transactional_id;
         let Some(pending) = self.slot(id).pending else {
-            return self.retried_completion_finished(ctx, id, answer.error, out);
+            return self.retried_completion_finished(ctx, id, response.error, out);
         };
         let Stage::Appending(then) = pending.stage else {
             return Step::Handled;
         };
-        if !is_append_of(ctx, &pending, answer) {
+        if !is_append_of(ctx, &pending, response) {
             return Step::Handled;
         }
-        if answer.error == ErrorCode::None && !ctx.rules.log.tolerate_clock_back && self.clock_back
+        if response.error == ErrorCode::None
+            && !ctx.rules.log.tolerate_clock_back
+            && self.clock_back
         {
             // The bug of KAFKA-5415: the assertion on timestamps fails and the callback is lost.
             return Step::Handled;
         }
-        if answer.error == ErrorCode::None {
+        if response.error == ErrorCode::None {
             self.apply(ctx, id, &pending, then, out);
         } else {
-            self.append_failed(ctx, id, &pending, then, append_error(answer.error), out);
+            self.append_failed(ctx, id, &pending, then, append_error(response.error), out);
         }
         Step::Handled
     }
@@ -60,7 +62,7 @@ impl Coordinator {
         let Some(to) = pending.to else {
             return;
         };
-        self.answer_then(ctx, then, &to, out);
+        self.respond_then(ctx, then, &to, out);
         match then {
             Then::AnswerEnd { .. } | Then::Fence { .. } | Then::Timeout => {
                 if let Some(result) = to.state.prepared() {
@@ -78,7 +80,7 @@ impl Coordinator {
     }
 
     /// Sends the response for a completed transition.
-    pub(super) fn answer_then(
+    pub(super) fn respond_then(
         &mut self,
         ctx: &Context<'_>,
         then: Then,
@@ -103,7 +105,7 @@ impl Coordinator {
                 correlation,
                 request,
             } => {
-                super::answer(out, correlation, request, ErrorCode::None);
+                super::respond(out, correlation, request, ErrorCode::None);
             }
             Then::AnswerVerify {
                 partition,
@@ -144,7 +146,7 @@ impl Coordinator {
                 correlation: Some(correlation),
             } => {
                 let error = ErrorCode::ConcurrentTransactions;
-                super::answer(out, correlation, RequestKind::InitProducerId, error);
+                super::respond(out, correlation, RequestKind::InitProducerId, error);
             }
             Then::Fence { correlation: None }
             | Then::Timeout
@@ -198,7 +200,7 @@ impl Coordinator {
         } else {
             self.abandon(id);
         }
-        refuse_then(then, error, out);
+        reject_then(then, error, out);
     }
 
     pub(super) fn abandon(&mut self, id: TransactionalId) {
@@ -231,7 +233,7 @@ impl Coordinator {
 /// Whether the result is for this transition's append rather than an earlier one. Kafka's callback completes only the
 /// pending transition.
 /// SOURCE: `TransactionMetadata.completeTransitionTo`.
-fn is_append_of(ctx: &Context<'_>, pending: &Pending, answer: &AppendTxnRecordAnswer) -> bool {
+fn is_append_of(ctx: &Context<'_>, pending: &Pending, response: &AppendTxnRecordAnswer) -> bool {
     // No actor knows which transaction a record truly belongs to.
     let seen = |value: Option<TransactionMetadata>| {
         value.map(|m| TransactionMetadata {
@@ -239,7 +241,7 @@ fn is_append_of(ctx: &Context<'_>, pending: &Pending, answer: &AppendTxnRecordAn
             ..m
         })
     };
-    seen(logged(ctx, pending.to)) == seen(answer.value)
+    seen(logged(ctx, pending.to)) == seen(response.value)
 }
 
 /// The metadata as stored in its log record.

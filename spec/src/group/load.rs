@@ -6,7 +6,7 @@
 use super::{Group, Staged};
 use crate::error_code::ErrorCode;
 use crate::message::{Message, WriteTxnMarkers};
-use crate::partition::{Partition, Record, RecordKind, marker_answer};
+use crate::partition::{Partition, Record, RecordKind, marker_response};
 use crate::rules::GroupRules;
 use crate::step::Out;
 use crate::types::*;
@@ -18,7 +18,7 @@ impl Group {
         self.committed = Payload(0);
         self.staged.retain(|it| it.is_tombstone());
         for marker in std::mem::take(&mut self.unapplied) {
-            out.send(refused(&marker));
+            out.send(not_leader_response(&marker));
         }
     }
 
@@ -76,6 +76,6 @@ impl Group {
     }
 }
 
-fn refused(marker: &WriteTxnMarkers) -> Message {
-    marker_answer(marker, ErrorCode::NotLeaderOrFollower)
+fn not_leader_response(marker: &WriteTxnMarkers) -> Message {
+    marker_response(marker, ErrorCode::NotLeaderOrFollower)
 }

@@ -6,7 +6,7 @@
 use super::{Group, GroupState, Staged};
 use crate::error_code::ErrorCode;
 use crate::message::WriteTxnMarkers;
-use crate::partition::{Partition, RecordKind, marker_answer};
+use crate::partition::{Partition, RecordKind, marker_response};
 use crate::rules::GroupRules;
 use crate::step::{Context, Out, Step};
 use crate::types::*;
@@ -24,12 +24,12 @@ impl Group {
             return Step::NotEnabled;
         }
         match partition.write_marker(ctx, request, out) {
-            Err(error) => out.send(marker_answer(request, error)),
+            Err(error) => out.send(marker_response(request, error)),
             Ok(_) => {
                 let ignored = self.state == GroupState::PreparingRebalance
                     && !ctx.rules.group.marker_in_any_state;
                 if ignored || !ctx.rules.group.ack_after_apply {
-                    out.send(marker_answer(request, ErrorCode::None));
+                    out.send(marker_response(request, ErrorCode::None));
                 }
                 if !ignored {
                     self.decide(ctx, request);
@@ -114,7 +114,7 @@ impl Group {
             }
         }
         if ctx.rules.group.ack_after_apply {
-            out.send(marker_answer(&marker, ErrorCode::None));
+            out.send(marker_response(&marker, ErrorCode::None));
         }
         Step::Handled
     }

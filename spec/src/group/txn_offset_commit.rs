@@ -28,13 +28,13 @@ impl Group {
         if !rules.staging_atomic
             && let Some(error) = self.staging_refusal(guards, partition, ctx, (request, true))
         {
-            return self.stage_answer(request, error, out);
+            return self.stage_response(request, error, out);
         }
-        let asks = partition.must_ask(ctx, request.identity, true, request.version);
-        if asks && rules.verify_staging {
+        let verifies = partition.must_ask(ctx, request.identity, true, request.version);
+        if verifies && rules.verify_staging {
             let old = partition.epoch_error(request.identity);
             if let Some(error) = old.filter(|_| rules.staging_checks_epoch) {
-                return self.stage_answer(request, error, out);
+                return self.stage_response(request, error, out);
             }
             let parked = ParkedRequest::TxnOffsetCommit(*request);
             let id = request.transactional_id;
@@ -56,7 +56,7 @@ impl Group {
     ) -> Step {
         match passed_error(error) {
             ErrorCode::None => self.stage(partition, ctx, request, guard_stands, out),
-            error => self.stage_answer(request, error, out),
+            error => self.stage_response(request, error, out),
         }
     }
 
@@ -74,7 +74,7 @@ impl Group {
             && let Some(error) =
                 self.staging_refusal(guards, partition, ctx, (request, guard_stands))
         {
-            return self.stage_answer(request, error, out);
+            return self.stage_response(request, error, out);
         }
         let record = Record {
             offset: partition.log_end,
@@ -98,8 +98,8 @@ impl Group {
         self.staged.push(staged);
         self.staged.sort();
         out.cell = Some(self.stage_cell(ErrorCode::None));
-        let answer = stage_answer(request, ErrorCode::None);
-        partition.answer_when_replicated(ctx.rules, at, answer, out);
+        let response = stage_response(request, ErrorCode::None);
+        partition.respond_when_replicated(ctx.rules, at, response, out);
         Step::Handled
     }
 
@@ -112,7 +112,7 @@ impl Group {
         (request, guard_stands): (&TxnOffsetCommit, bool),
     ) -> Option<ErrorCode> {
         let rules = &ctx.rules.group;
-        let refusal = |guard: &StagingGuard| match guard {
+        let rejection = |guard: &StagingGuard| match guard {
             StagingGuard::SameInstance => {
                 let member = request.member.filter(|it| self.replaced.contains(it.id));
                 member
@@ -138,20 +138,20 @@ impl Group {
                 .guard_error(ctx, request.identity, true, request.version, guard_stands)
                 .filter(|_| rules.verify_staging),
         };
-        guards.iter().find_map(refusal)
+        guards.iter().find_map(rejection)
     }
 
-    fn stage_answer(&self, request: &TxnOffsetCommit, error: ErrorCode, out: &mut Out) -> Step {
+    fn stage_response(&self, request: &TxnOffsetCommit, error: ErrorCode, out: &mut Out) -> Step {
         out.cell = Some(self.stage_cell(error));
-        out.send(stage_answer(request, error));
+        out.send(stage_response(request, error));
         Step::Handled
     }
 
-    fn stage_cell(&self, answer: ErrorCode) -> Cell {
+    fn stage_cell(&self, response: ErrorCode) -> Cell {
         Cell {
             request: CellRequest::TxnOffsetCommit,
             state: self.cell_state(),
-            answer,
+            answer: response,
         }
     }
 
@@ -163,7 +163,7 @@ impl Group {
     }
 }
 
-fn stage_answer(request: &TxnOffsetCommit, error: ErrorCode) -> Message {
+fn stage_response(request: &TxnOffsetCommit, error: ErrorCode) -> Message {
     Message::TxnOffsetCommitAnswer {
         correlation: request.correlation,
         error,

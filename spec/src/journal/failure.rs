@@ -59,8 +59,10 @@ impl Node {
         let coordinator = &mut world.coordinators[0];
         coordinator.crash();
         coordinator.next_producer_id = journal.reserved;
-        let undone = |ghost| lost.iter().any(|record| aborts(record, ghost));
-        coordinator.ghost_timed_out.retain(|ghost| !undone(*ghost));
+        let is_abort_lost = |ghost| lost.iter().any(|record| aborts(record, ghost));
+        coordinator
+            .ghost_timed_out
+            .retain(|ghost| !is_abort_lost(*ghost));
         world.network.clear();
     }
 
@@ -79,7 +81,7 @@ impl Node {
 
     /// Loads the logs and reserves a durable block of producer IDs.
     pub(crate) fn recover(&self, state: &mut State) {
-        self.judge_readers(state);
+        self.check_consumers(state);
         state.journal.reserved.0 += self.scenario.producer_ids;
         let from = state.journal.end();
         self.go_on(state, from);
@@ -101,7 +103,7 @@ impl Node {
     }
 
     /// S10: the records below a consumer's position still exist and are still stable.
-    fn judge_readers(&self, state: &mut State) {
+    fn check_consumers(&self, state: &mut State) {
         let rules = &self.rules.protocol;
         for reader in &state.world.readers {
             let mut recovered = state.world.partitions[usize::from(reader.partition.0)].clone();

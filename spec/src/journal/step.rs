@@ -107,7 +107,7 @@ impl Node {
     /// triggering step began.
     pub(super) fn go_on(&self, state: &mut State, from: u8) {
         let mut steps = Vec::new();
-        let mut room = None;
+        let mut scratch = None;
         loop {
             steps.clear();
             self.world.candidates(&state.world, &mut steps);
@@ -115,12 +115,12 @@ impl Node {
             if steps.is_empty() {
                 return;
             }
-            let room = room.get_or_insert_with(|| state.world.clone());
-            if !steps.iter().any(|step| self.may_take(state, step, room)) {
+            let scratch = scratch.get_or_insert_with(|| state.world.clone());
+            if !steps.iter().any(|step| self.may_take(state, step, scratch)) {
                 return;
             }
-            std::mem::swap(&mut state.world, room);
-            self.note(room, state, from);
+            std::mem::swap(&mut state.world, scratch);
+            self.note(scratch, state, from);
         }
     }
 
@@ -151,28 +151,28 @@ impl Node {
         journal.append_difference(before, world);
         let end = journal.end();
         let mut last = None;
-        for answer in world.network.iter().filter(|m| m.is_answer_to_producer()) {
-            if last == Some(answer) {
+        for response in world.network.iter().filter(|m| m.is_answer_to_producer()) {
+            if last == Some(response) {
                 continue;
             }
-            last = Some(answer);
-            let made = copies(world, answer).saturating_sub(copies(before, answer));
-            let after = match self.rule_of(answer) {
+            last = Some(response);
+            let made = copies(world, response).saturating_sub(copies(before, response));
+            let after = match self.rule_of(response) {
                 AnswerRule::LastRecord => end,
                 AnswerRule::OwnRecord if end > from => end,
                 AnswerRule::OwnRecord | AnswerRule::Nothing => 0,
             };
             let waiting = Waiting {
-                answer: *answer,
+                answer: *response,
                 after,
             };
             journal.waiting.extend((0..made).map(|_| waiting));
         }
     }
 
-    fn rule_of(&self, answer: &Message) -> AnswerRule {
-        match answer {
-            _ if error_of(answer) != ErrorCode::None => self.rules.refusals,
+    fn rule_of(&self, response: &Message) -> AnswerRule {
+        match response {
+            _ if error_of(response) != ErrorCode::None => self.rules.refusals,
             Message::ProduceAnswer { .. } => self.rules.produce,
             _ => self.rules.answers,
         }
@@ -213,9 +213,13 @@ impl Node {
 
 impl State {
     /// Whether a copy of this response is ready to be sent.
-    pub(crate) fn may_leave(&self, answer: &Message) -> bool {
-        let waiting = self.journal.waiting.iter().filter(|w| w.answer == *answer);
-        copies(&self.world, answer) > waiting.count()
+    pub(crate) fn may_leave(&self, response: &Message) -> bool {
+        let waiting = self
+            .journal
+            .waiting
+            .iter()
+            .filter(|w| w.answer == *response);
+        copies(&self.world, response) > waiting.count()
     }
 
     /// Releases the responses whose records are durable.

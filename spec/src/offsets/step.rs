@@ -92,22 +92,22 @@ impl Group {
             (number < self.scenario.inputs).then_some(Input { topic, id, number })
         });
         let inputs: List<Input, 2> = next.collect();
-        let mut refused: List<bool, 2> = List::new();
+        let mut rejected: List<bool, 2> = List::new();
         for input in &inputs {
             let topic = state.topics[usize::from(input.topic)];
             let is_another = self.rules.topics_have_ids && topic.id != input.id;
-            let is_refused = !topic.exists || is_another || without == Some(input.topic);
-            refused.push(is_refused);
-            if !is_refused {
+            let is_rejected = !topic.exists || is_another || without == Some(input.topic);
+            rejected.push(is_rejected);
+            if !is_rejected {
                 stage_offset(state, *input);
             }
         }
         state.member.processed = inputs;
         let counted = match self.rules.each_refusal_counts {
-            true => refused.len(),
-            false => refused.len().min(1),
+            true => rejected.len(),
+            false => rejected.len().min(1),
         };
-        let failed = refused[..counted].contains(&true);
+        let failed = rejected[..counted].contains(&true);
         state.member.phase = if failed { Phase::Failed } else { Phase::Sent };
     }
 
@@ -122,7 +122,7 @@ impl Group {
                 TransactionResult::Commit => TransactionState::CompleteCommit,
                 TransactionResult::Abort => TransactionState::CompleteAbort,
             };
-        } else if !self.rules.empty_ends_at_client && self.refuses_empty(state, result) {
+        } else if !self.rules.empty_ends_at_client && self.rejects_empty(state, result) {
             state.ghost_refused = true;
             state.member.phase = Phase::Done;
             return;
@@ -147,7 +147,7 @@ impl Group {
     }
 
     /// Whether the coordinator rejects an EndTxn for a transaction that it has no record of.
-    fn refuses_empty(&self, state: &State, result: TransactionResult) -> bool {
+    fn rejects_empty(&self, state: &State, result: TransactionResult) -> bool {
         let cell = EndTxnCell {
             version: self.version,
             state: state.member.coordinator,

@@ -27,17 +27,20 @@ impl Partition {
     }
 
     /// Sends a response once `offset` is replicated.
-    pub(crate) fn answer_when_replicated(
+    pub(crate) fn respond_when_replicated(
         &mut self,
         rules: &Rules,
         offset: Offset,
-        answer: Message,
+        response: Message,
         out: &mut Out,
     ) {
         if offset < self.high_watermark || !rules.produce.ack_after_replication {
-            out.send(answer);
+            out.send(response);
         } else {
-            self.waiting.push(Waiting { offset, answer });
+            self.waiting.push(Waiting {
+                offset,
+                answer: response,
+            });
         }
     }
 }

@@ -20,7 +20,7 @@ pub(crate) use produce::passed_error;
 pub use producer_state::{Batch, ProducerEntry};
 pub use recovery::Snapshot;
 pub use verification::{Parked, ParkedRequest, VerificationEntry};
-pub(crate) use write_txn_markers::marker_answer;
+pub(crate) use write_txn_markers::marker_response;
 
 use crate::clone_in_place::clone_in_place;
 use crate::message::Message;

@@ -24,18 +24,18 @@ impl Partition {
             return Step::NotEnabled;
         }
         if self.deleted {
-            return self.produce_answer(ctx, request, ErrorCode::UnknownTopicOrPartition, out);
+            return self.produce_response(ctx, request, ErrorCode::UnknownTopicOrPartition, out);
         }
-        let asks = self.must_ask(
+        let verifies = self.must_ask(
             ctx,
             request.identity,
             request.transactional,
             request.version,
         );
-        if asks && let Some(error) = self.epoch_error(request.identity) {
-            return self.produce_answer(ctx, request, error, out);
+        if verifies && let Some(error) = self.epoch_error(request.identity) {
+            return self.produce_response(ctx, request, error, out);
         }
-        match (asks, request.transactional_id) {
+        match (verifies, request.transactional_id) {
             (true, Some(id)) => {
                 let parked = ParkedRequest::Produce(*request);
                 let verify = self.park(parked, id, request.version, request.ghost);
@@ -76,7 +76,7 @@ impl Partition {
     ) -> Step {
         match verified_error(error, request.version) {
             ErrorCode::None => self.append_batch(ctx, request, parked.guard_stands, out),
-            error => self.produce_answer(ctx, request, error, out),
+            error => self.produce_response(ctx, request, error, out),
         }
     }
 
@@ -87,17 +87,17 @@ impl Partition {
         guard_stands: bool,
         out: &mut Out,
     ) -> Step {
-        let error = self.append_refusal(&ctx.guards.produce, ctx, (request, guard_stands));
+        let error = self.append_rejection(&ctx.guards.produce, ctx, (request, guard_stands));
         if error == Some(ErrorCode::None)
             && let Some(offset) = self.duplicate(request.identity, request.sequence)
         {
             out.cell = Some(self.produce_cell(request, ErrorCode::None));
-            let answer = answer_of(request, ErrorCode::None);
-            self.answer_when_replicated(ctx.rules, offset, answer, out);
+            let response = response_to(request, ErrorCode::None);
+            self.respond_when_replicated(ctx.rules, offset, response, out);
             return Step::Handled;
         }
         if let Some(error) = error {
-            return self.produce_answer(ctx, request, error, out);
+            return self.produce_response(ctx, request, error, out);
         }
         out.cell = Some(self.produce_cell(request, ErrorCode::None));
         let record = Record {
@@ -111,8 +111,8 @@ impl Partition {
             ghost: request.ghost,
         };
         let offset = self.append(ctx.rules, record);
-        let answer = answer_of(request, ErrorCode::None);
-        self.answer_when_replicated(ctx.rules, offset, answer, out);
+        let response = response_to(request, ErrorCode::None);
+        self.respond_when_replicated(ctx.rules, offset, response, out);
         Step::Handled
     }
 
@@ -127,14 +127,14 @@ impl Partition {
     }
 
     /// The error of the first of `guards` that fails.
-    pub(crate) fn append_refusal(
+    pub(crate) fn append_rejection(
         &self,
         guards: &[ProduceGuard],
         ctx: &Context<'_>,
         (request, guard_stands): (&Produce, bool),
     ) -> Option<ErrorCode> {
         let (identity, version) = (request.identity, request.version);
-        let refusal = |guard: &ProduceGuard| match guard {
+        let rejection = |guard: &ProduceGuard| match guard {
             ProduceGuard::NotWritten => {
                 let written = self.duplicate(identity, request.sequence);
                 written.map(|_| ErrorCode::None)
@@ -146,7 +146,7 @@ impl Partition {
             ProduceGuard::NextSequence => self.sequence_error(ctx, request),
             ProduceGuard::NotPlain => self.plain_error(ctx, request),
         };
-        guards.iter().find_map(refusal)
+        guards.iter().find_map(rejection)
     }
 
     /// Checks that the verification applies to the transaction now being written.
@@ -158,11 +158,11 @@ impl Partition {
         version: TransactionVersion,
         guard_stands: bool,
     ) -> Option<ErrorCode> {
-        let asked = self.must_ask(ctx, identity, transactional, version);
+        let verifying = self.must_ask(ctx, identity, transactional, version);
         // With verification off, a TV2 write still adds its partition, but Kafka does not compare the guard.
         // SOURCE: `UnifiedLog.batchMissingRequiredVerification`.
         let compares = ctx.rules.verification && ctx.rules.produce.compare_guard;
-        (asked && compares && !guard_stands).then_some(ErrorCode::InvalidTxnState)
+        (verifying && compares && !guard_stands).then_some(ErrorCode::InvalidTxnState)
     }
 
     /// Rejects an epoch older than the last one seen on this partition.
@@ -174,14 +174,15 @@ impl Partition {
     fn sequence_error(&self, ctx: &Context<'_>, request: &Produce) -> Option<ErrorCode> {
         let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
         let rules = &ctx.rules.produce;
-        let lower_asked = self.verification.iter().any(|v| {
+        let verifying_lower = self.verification.iter().any(|v| {
             v.producer_id == request.identity.producer_id && request.sequence > v.lowest_sequence
         });
         let known = self.producer(request.identity.producer_id);
         let remembers_nothing = known.is_none_or(|entry| entry.batches.is_empty());
-        let starts_at_0 = remembers_nothing && self.asked_under_tv2(request.identity.producer_id);
+        let starts_at_0 =
+            remembers_nothing && self.is_verifying_under_tv2(request.identity.producer_id);
         let wrong_start = starts_at_0 && request.sequence != Sequence::FIRST;
-        if (lower_asked || wrong_start) && rules.check_first_sequence {
+        if (verifying_lower || wrong_start) && rules.check_first_sequence {
             return gap;
         }
         let entry = known?;
@@ -203,9 +204,9 @@ impl Partition {
 
     /// Whether a TV2 request of this producer has started verification. Its epoch is then new, so its sequences start
     /// at 0.
-    fn asked_under_tv2(&self, id: ProducerId) -> bool {
-        let mut asked = self.verification.iter();
-        asked.any(|v| v.producer_id == id && v.version == TransactionVersion::Tv2)
+    fn is_verifying_under_tv2(&self, id: ProducerId) -> bool {
+        let mut verifying = self.verification.iter();
+        verifying.any(|v| v.producer_id == id && v.version == TransactionVersion::Tv2)
     }
 
     fn plain_error(&self, ctx: &Context<'_>, request: &Produce) -> Option<ErrorCode> {
@@ -216,7 +217,7 @@ impl Partition {
             .then_some(ErrorCode::InvalidTxnState)
     }
 
-    fn produce_answer(
+    fn produce_response(
         &self,
         ctx: &Context<'_>,
         request: &Produce,
@@ -227,15 +228,15 @@ impl Partition {
         if ctx.blocking && error == ErrorCode::ConcurrentTransactions {
             return Step::NotEnabled;
         }
-        out.send(answer_of(request, error));
+        out.send(response_to(request, error));
         Step::Handled
     }
 
-    fn produce_cell(&self, request: &Produce, answer: ErrorCode) -> Cell {
+    fn produce_cell(&self, request: &Produce, response: ErrorCode) -> Cell {
         Cell {
             request: CellRequest::Produce,
             state: self.producer_cell(request.identity.producer_id),
-            answer,
+            answer: response,
         }
     }
 
@@ -296,7 +297,7 @@ pub(crate) fn passed_error(error: ErrorCode) -> ErrorCode {
 }
 
 /// Builds the Produce response for a batch.
-pub(crate) fn answer_of(request: &Produce, error: ErrorCode) -> Message {
+pub(crate) fn response_to(request: &Produce, error: ErrorCode) -> Message {
     Message::ProduceAnswer {
         correlation: request.correlation,
         identity: request.identity,

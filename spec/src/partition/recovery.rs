@@ -167,7 +167,7 @@ impl Partition {
 fn unavailable(parked: &Parked) -> Message {
     let error = ErrorCode::NotLeaderOrFollower;
     match parked.request {
-        ParkedRequest::Produce(m) => produce::answer_of(&m, error),
+        ParkedRequest::Produce(m) => produce::response_to(&m, error),
         ParkedRequest::TxnOffsetCommit(m) => Message::TxnOffsetCommitAnswer {
             correlation: m.correlation,
             error: ErrorCode::NotCoordinator,
@@ -176,8 +176,8 @@ fn unavailable(parked: &Parked) -> Message {
 }
 
 /// Fails a response whose record was still awaiting replication.
-fn lost(answer: Message) -> Message {
-    match answer {
+fn lost(response: Message) -> Message {
+    match response {
         Message::ProduceAnswer {
             correlation,
             identity,

@@ -58,17 +58,17 @@ impl Partition {
         }
         match self.write_marker(ctx, request, out) {
             Ok(offset) => {
-                let answer = marker_answer(request, ErrorCode::None);
-                self.answer_when_replicated(ctx.rules, offset, answer, out);
+                let response = marker_response(request, ErrorCode::None);
+                self.respond_when_replicated(ctx.rules, offset, response, out);
             }
-            Err(error) => out.send(marker_answer(request, error)),
+            Err(error) => out.send(marker_response(request, error)),
         }
         Step::Handled
     }
 
     /// Loses the response to `marker`, whether it is in `out` or awaits replication. Other responses are still sent.
-    pub(crate) fn discard_marker_answer(&mut self, marker: &WriteTxnMarkers, out: &mut Out) {
-        let lost = |m: &Message| matches!(m, Message::WriteTxnMarkersAnswer(it) if *m == marker_answer(marker, it.error));
+    pub(crate) fn discard_marker_response(&mut self, marker: &WriteTxnMarkers, out: &mut Out) {
+        let lost = |m: &Message| matches!(m, Message::WriteTxnMarkersAnswer(it) if *m == marker_response(marker, it.error));
         out.messages.retain(|m| !lost(m));
         self.waiting.retain(|w| !lost(&w.answer));
     }
@@ -101,7 +101,7 @@ impl Partition {
 }
 
 /// Builds the WriteTxnMarkers response.
-pub(crate) fn marker_answer(request: &WriteTxnMarkers, error: ErrorCode) -> Message {
+pub(crate) fn marker_response(request: &WriteTxnMarkers, error: ErrorCode) -> Message {
     Message::WriteTxnMarkersAnswer(MarkerAnswer {
         broker: request.broker,
         coordinator_epoch: request.coordinator_epoch,

@@ -2,7 +2,7 @@
 //! [`violated`](super::violated). Properties that no single record demonstrates yield no records.
 
 use super::Id;
-use super::outcome::{commit_asked, outcome};
+use super::outcome::{commit_requested, outcome};
 use super::safety::deciding_marker;
 use crate::client::Outcome;
 use crate::partition::{Record, RecordKind};
@@ -26,11 +26,12 @@ pub fn blamed(world: &World, state: &State, id: Id) -> Vec<Place> {
     let commits = |marker: &Record| marker.kind == RecordKind::Marker(TransactionResult::Commit);
     let is_blamed = |record: &Record, marker: &Record| {
         let owner = record.ghost.ghost_reveal(world.scenario.ghost_key);
-        let told = |(producer, txn)| outcome(world, state, producer, txn);
+        let outcome_of = |(producer, txn)| outcome(world, state, producer, txn);
         match id {
-            Id::S1 => !commits(marker) && owner.map(told) == Some(Outcome::CommitTold),
+            Id::S1 => !commits(marker) && owner.map(outcome_of) == Some(Outcome::CommitTold),
             Id::S2 => {
-                commits(marker) && owner.is_some_and(|(p, txn)| !commit_asked(world, state, p, txn))
+                commits(marker)
+                    && owner.is_some_and(|(p, txn)| !commit_requested(world, state, p, txn))
             }
             Id::S3 => decided.iter().any(|(_, other, by)| {
                 other.ghost == record.ghost && commits(by) != commits(marker)

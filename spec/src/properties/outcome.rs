@@ -26,7 +26,12 @@ pub(crate) fn outcome(world: &World, state: &State, producer: ProducerIndex, txn
 }
 
 /// Whether an instance entitled to commit the transaction has requested it.
-pub(super) fn commit_asked(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
+pub(super) fn commit_requested(
+    world: &World,
+    state: &State,
+    producer: ProducerIndex,
+    txn: u8,
+) -> bool {
     is_of_commit(own_outcome(state, producer, txn))
         || is_of_commit(outcome(world, state, producer, txn))
 }

@@ -2,7 +2,7 @@
 
 use super::Id;
 use super::exactly_once::{input_is_lost, out_of_order};
-use super::outcome::{commit_asked, outcome};
+use super::outcome::{commit_requested, outcome};
 use crate::client::{Held, Item, Outcome, Producer};
 use crate::coordinator::Role;
 use crate::message::Message;
@@ -47,7 +47,7 @@ fn published_broken(world: &World, state: &State) -> u32 {
         .any(|ghost| {
             ghost
                 .ghost_reveal(world.scenario.ghost_key)
-                .is_some_and(|(producer, txn)| !commit_asked(world, state, producer, txn))
+                .is_some_and(|(producer, txn)| !commit_requested(world, state, producer, txn))
         });
     if unasked { Id::S2.bit() } else { 0 }
 }
@@ -115,7 +115,8 @@ fn log_broken(
             }
             None => {}
         }
-        if verdict == Some(TransactionResult::Commit) && !commit_asked(world, state, producer, txn)
+        if verdict == Some(TransactionResult::Commit)
+            && !commit_requested(world, state, producer, txn)
         {
             broken |= Id::S2.bit();
         }
@@ -282,7 +283,7 @@ fn identities_broken(state: &State) -> u32 {
         let shared = state.producers[..i]
             .iter()
             .any(|q| all_held(p).any(|mine| all_held(q).any(|theirs| mine.overlaps(&theirs))));
-        if p.ghost_went_back || overflow || shared || is_told_anothers(state, p) {
+        if p.ghost_went_back || overflow || shared || receives_foreign_producer_epoch(state, p) {
             broken |= Id::S8.bit();
         }
     }
@@ -299,7 +300,7 @@ fn all_held(producer: &Producer) -> impl Iterator<Item = Held> {
 }
 
 /// Whether a response that `producer` awaits carries a producer ID and epoch that another instance has held.
-fn is_told_anothers(state: &State, producer: &Producer) -> bool {
+fn receives_foreign_producer_epoch(state: &State, producer: &Producer) -> bool {
     let given = state.network.iter().filter_map(|message| match message {
         Message::CoordinatorAnswer(m) if m.correlation.producer == producer.index => {
             m.identity.filter(|_| producer.awaits(message))

@@ -25,7 +25,7 @@ pub(super) fn violated(world: &World, state: &State) -> u32 {
         if !may_rest(world, state, producer) {
             broken |= Id::L4.bit();
         }
-        if told_commit_is_invisible(world, state, producer) {
+        if acknowledged_commit_is_invisible(world, state, producer) {
             broken |= Id::S1.bit();
         }
     }
@@ -109,20 +109,21 @@ fn may_rest(world: &World, state: &State, producer: &Producer) -> bool {
 
 /// S1 in a terminal state: an acknowledged commit must be decided and below the last stable offset, unless an older
 /// transaction is still open before it.
-fn told_commit_is_invisible(world: &World, state: &State, producer: &Producer) -> bool {
+fn acknowledged_commit_is_invisible(world: &World, state: &State, producer: &Producer) -> bool {
     (0..world.workload(producer.index).transactions).any(|txn| {
-        let told = outcome(world, state, producer.index, txn) == Outcome::CommitTold;
+        let is_acknowledged = outcome(world, state, producer.index, txn) == Outcome::CommitTold;
         let ghost = Ghost::of(producer.index, txn, world.scenario.ghost_key);
-        told && world.workload(producer.index).items.iter().any(|item| {
-            let Item::Send(p) = item else {
-                return false;
-            };
-            let partition = &state.partitions[usize::from(p.0)];
-            partition.log.iter().any(|r| {
-                r.kind == RecordKind::Data
-                    && r.ghost == ghost
-                    && decided(&partition.log, r).is_none()
+        is_acknowledged
+            && world.workload(producer.index).items.iter().any(|item| {
+                let Item::Send(p) = item else {
+                    return false;
+                };
+                let partition = &state.partitions[usize::from(p.0)];
+                partition.log.iter().any(|r| {
+                    r.kind == RecordKind::Data
+                        && r.ghost == ghost
+                        && decided(&partition.log, r).is_none()
+                })
             })
-        })
     })
 }

@@ -39,7 +39,7 @@ macro_rules! witnesses {
 }
 
 witnesses! {
-    S1 "smoke" Tv2 commit_is_told_and_read
+    S1 "smoke" Tv2 commit_is_acknowledged_and_read
         "A commit was acknowledged, and its record is readable.",
     S2 "smoke" Tv2 aborted_record_is_passed
         "An aborted record lies below the last stable offset.",
@@ -100,7 +100,7 @@ fn verdicts(partition: &Partition) -> impl Iterator<Item = (&Record, Option<Tran
         .map(|r| (r, decided(&partition.log, r)))
 }
 
-fn commit_is_told_and_read(world: &World, state: &State) -> bool {
+fn commit_is_acknowledged_and_read(world: &World, state: &State) -> bool {
     state.producers.iter().any(|p| {
         (0..).zip(p.outcome).any(|(txn, outcome)| {
             let ghost = Ghost::of(p.index, txn, world.scenario.ghost_key);

@@ -13,19 +13,19 @@ pub struct Example {
     pub found: bool,
 }
 
-const fn yes(asks: &'static str, says: &'static str, scenario: &'static str) -> Example {
+const fn yes(condition: &'static str, says: &'static str, scenario: &'static str) -> Example {
     Example {
-        asks,
+        asks: condition,
         says,
         scenario,
         found: true,
     }
 }
 
-const fn never(asks: &'static str, says: &'static str, scenario: &'static str) -> Example {
+const fn never(condition: &'static str, says: &'static str, scenario: &'static str) -> Example {
     Example {
         found: false,
-        ..yes(asks, says, scenario)
+        ..yes(condition, says, scenario)
     }
 }
 

@@ -88,18 +88,18 @@ fn along<M: Observable<Action: Copy>>(
     condition: &Condition<Atom>,
     actions: &[M::Action],
 ) -> Vec<bool> {
-    let Some(asked) = QueryModel::new(world.clone(), &Query(condition.clone())) else {
+    let Some(model) = QueryModel::new(world.clone(), &Query(condition.clone())) else {
         return Vec::new();
     };
-    let Some(mut moment) = asked.init_states().pop() else {
+    let Some(mut moment) = model.init_states().pop() else {
         return Vec::new();
     };
-    let mut along = vec![asked.holds_at_end(&moment)];
+    let mut along = vec![model.holds_at_end(&moment)];
     for action in actions {
-        let Some(next) = asked.next_state(&moment, *action) else {
+        let Some(next) = model.next_state(&moment, *action) else {
             break;
         };
-        along.push(asked.holds_at_end(&next));
+        along.push(model.holds_at_end(&next));
         moment = next;
     }
     along

@@ -286,10 +286,10 @@ fn fact(words: &[&str]) -> Option<Fact> {
             Some(request(what)?),
             error_code(error)?,
         ),
-        ["application", told] => Fact::Told(Txn::It, fate(told)?),
+        ["application", outcome] => Fact::Told(Txn::It, fate(outcome)?),
         // `P transaction P0: commit acknowledged`, as in printed traces.
-        [who, which, told] if producer(who).is_some() && which.starts_with(who) => {
-            Fact::Told(txn(which.trim_end_matches(':'))?, fate(told)?)
+        [who, which, outcome] if producer(who).is_some() && which.starts_with(who) => {
+            Fact::Told(txn(which.trim_end_matches(':'))?, fate(outcome)?)
         }
         [who, "open_transaction"] => Fact::Open(partition(who)?),
         [who, "passed", which] => Fact::PassedBy(reader(who)?, txn(which)?),

@@ -37,7 +37,7 @@ fn facts() -> impl Strategy<Value = Fact> {
     let state = || select(TransactionState::ALL.to_vec());
     let reader = || proptest::option::of(0..3u8);
     let kind = select(vec![Kind::Data, Kind::CommitMarker, Kind::AbortMarker]);
-    let asked = (
+    let requested = (
         proptest::option::of(who()),
         proptest::option::of(select(parse::REQUESTS.to_vec())),
     );
@@ -55,7 +55,7 @@ fn facts() -> impl Strategy<Value = Fact> {
         (reader(), txn()).prop_map(|(reader, txn)| Fact::PassedBy(reader, txn)),
         (reader(), txn()).prop_map(|(reader, txn)| Fact::Returned(reader, txn)),
         select(PROPERTIES.to_vec()).prop_map(|row| Fact::Broken(row.id)),
-        (asked, select(ErrorCode::ALL.to_vec()))
+        (requested, select(ErrorCode::ALL.to_vec()))
             .prop_map(|((who, what), error)| Fact::Answered(who, what, error)),
         select(VERBS.to_vec()).prop_map(|verb| Fact::Happened(verb.word)),
     ]

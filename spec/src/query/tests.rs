@@ -13,40 +13,40 @@ fn read(text: &str) -> Result<Condition, String> {
 
 /// The length of the shortest trace that satisfies a condition.
 fn shortest(text: &str, scenario: &str) -> Option<usize> {
-    way(text, scenario).map(|(_, actions)| actions.len())
+    shortest_trace(text, scenario).map(|(_, actions)| actions.len())
 }
 
 /// The world and the shortest trace that satisfies a condition.
-fn way(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
+fn shortest_trace(text: &str, scenario: &str) -> Option<(World, Vec<Action>)> {
     let query: Query = text
         .parse()
         .unwrap_or_else(|error| panic!("{text}: {error}"));
     let entry = named(scenario).unwrap_or_else(|error| panic!("{scenario}: {error}"));
     let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
-    let asked =
+    let model =
         QueryModel::new(world, &query).unwrap_or_else(|| panic!("{text}: not in {scenario}"));
     let checks = Checks::new(
         ["condition"],
-        |asked: &QueryModel, moment| u64::from(asked.holds(moment)),
-        |asked: &QueryModel, moment| u64::from(asked.holds_at_end(moment)),
+        |model: &QueryModel, moment| u64::from(model.holds(moment)),
+        |model: &QueryModel, moment| u64::from(model.holds_at_end(moment)),
     );
     let checks = checks
         .expect("one condition")
-        .stepping(|asked, from, action, to| asked.step(from, &action, to));
+        .stepping(|model, from, action, to| model.step(from, &action, to));
     let options = Options {
         stop_at_first: true,
         ..Options::default()
     };
-    let found = run_bfs(&asked, &checks, &options);
+    let found = run_bfs(&model, &checks, &options);
     let hit = found.violations.first();
     assert!(hit.is_some() || found.incomplete.is_none());
-    hit.map(|hit| (asked.world().clone(), hit.trace.actions.clone()))
+    hit.map(|hit| (model.world().clone(), hit.trace.actions.clone()))
 }
 
 #[test]
 fn the_steps_that_satisfy_a_condition_are_identified() {
     let turned = |text: &str| {
-        let (world, actions) = way(text, "smoke").expect(text);
+        let (world, actions) = shortest_trace(text, "smoke").expect(text);
         let condition = read(text).expect(text);
         let turns = turns(&world, &condition, &actions);
         let last = turns.last().map(|turn| turn.step + 1);
@@ -89,8 +89,8 @@ fn every_example_query_has_its_expected_result() {
 
 #[test]
 fn temporal_operators_distinguish_past_from_current_states() {
-    let told = shortest("P0 told committed", "smoke");
-    assert!(told > shortest("P0 asked to commit", "smoke"));
+    let acknowledged = shortest("P0 told committed", "smoke");
+    assert!(acknowledged > shortest("P0 asked to commit", "smoke"));
     // `ever` stays true after the transaction has ended; the plain fact does not.
     let open = "p0 has an open transaction and p1 has an open transaction";
     assert!(
@@ -129,10 +129,12 @@ fn parse_errors_suggest_corrections() {
         ("", "a condition is missing"),
         (&"not ".repeat(100), "nested too deeply"),
     ] {
-        let said = read(text);
+        let message = read(text);
         assert!(
-            said.as_ref().is_err_and(|said| said.contains(expected)),
-            "{text}: {said:?}"
+            message
+                .as_ref()
+                .is_err_and(|message| message.contains(expected)),
+            "{text}: {message:?}"
         );
     }
 }
@@ -140,14 +142,14 @@ fn parse_errors_suggest_corrections() {
 #[test]
 fn conditions_accept_the_fault_names_of_scenarios() {
     for fault in Fault::ALL {
-        let question = format!("{} happened", fault.name());
-        assert_eq!(read(&question).map(|it| it.to_string()), Ok(question));
+        let condition = format!("{} happened", fault.name());
+        assert_eq!(read(&condition).map(|it| it.to_string()), Ok(condition));
     }
-    let steps = |question: &str| shortest(question, "timer");
+    let steps = |condition: &str| shortest(condition, "timer");
     assert!(steps("timer happened").is_some());
     assert_eq!(steps("timer happened"), steps("timeout happened"));
     // Producer and coordinator crashes are different faults with the same verb.
-    let steps = |question: &str| shortest(question, "two-phase");
+    let steps = |condition: &str| shortest(condition, "two-phase");
     assert!(steps("crash happened").is_some());
     assert_eq!(steps("producer-crash happened"), steps("crash happened"));
     assert_eq!(steps("coordinator-crash happened"), None);

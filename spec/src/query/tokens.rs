@@ -143,7 +143,7 @@ const MEANT: &[(&[&str], &str)] = &[
 pub(super) fn meant(word: &str) -> Option<&'static str> {
     let is_it = |words: &[&str]| words.iter().any(|it| it.eq_ignore_ascii_case(word));
     let found = MEANT.iter().find(|(words, _)| is_it(words));
-    found.map(|(_, question)| *question)
+    found.map(|(_, condition)| *condition)
 }
 
 /// Every word that is valid in a query.

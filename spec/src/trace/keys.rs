@@ -45,19 +45,35 @@ pub(super) const ID: Key = must("id", Number);
 pub(super) const ROUND: Key = must("round", Number);
 
 /// The sender is an arbitrary client outside the scenario.
-pub(super) const STRANGER: Key = may("stranger", True);
+pub(super) const ARBITRARY_CLIENT: Key = may("stranger", True);
 /// The transactional ID in an arbitrary client's request, unless it is the first. A producer's ID is implied.
 pub(super) const NAMES: Key = may("id", Number);
 
 pub(super) const ADD: &[Key] = &[
-    FROM, NUMBER, ATTEMPT, IDENTITY, PARTITION, TXN, STRANGER, NAMES,
+    FROM,
+    NUMBER,
+    ATTEMPT,
+    IDENTITY,
+    PARTITION,
+    TXN,
+    ARBITRARY_CLIENT,
+    NAMES,
 ];
-pub(super) const VERIFY: &[Key] = &[PARTITION, IDENTITY, SEQUENCE, TXN, STRANGER, NAMES];
+pub(super) const VERIFY: &[Key] = &[PARTITION, IDENTITY, SEQUENCE, TXN, ARBITRARY_CLIENT, NAMES];
 pub(super) const VERDICT: &[Key] = &[IDENTITY, SEQUENCE, ERROR, EPOCH];
 pub(super) const MARKER: &[Key] = &[
-    BROKER, EPOCH, ID, ROUND, PARTITION, IDENTITY, RESULT, VERSION, TXN, STRANGER,
+    BROKER,
+    EPOCH,
+    ID,
+    ROUND,
+    PARTITION,
+    IDENTITY,
+    RESULT,
+    VERSION,
+    TXN,
+    ARBITRARY_CLIENT,
 ];
-pub(super) const MARKER_ANSWER: &[Key] = &[EPOCH, ID, ROUND, PARTITION, ERROR];
+pub(super) const MARKER_RESPONSE: &[Key] = &[EPOCH, ID, ROUND, PARTITION, ERROR];
 /// A record of the transaction-state log; a tombstone has only the first four.
 pub(super) const RECORD: &[Key] = &[
     BROKER,
@@ -83,7 +99,7 @@ pub(super) const PRODUCE: &[Key] = &[
     may("plain", True),
     VERSION,
     TXN,
-    STRANGER,
+    ARBITRARY_CLIENT,
     NAMES,
 ];
 pub(super) const INIT: &[Key] = &[
@@ -95,7 +111,7 @@ pub(super) const INIT: &[Key] = &[
     may("keep_prepared_txn", True),
     may("timeout_out_of_range", True),
     may("unauthorized", True),
-    STRANGER,
+    ARBITRARY_CLIENT,
     NAMES,
 ];
 pub(super) const STAGE: &[Key] = &[
@@ -108,10 +124,10 @@ pub(super) const STAGE: &[Key] = &[
     must("offset", Number),
     VERSION,
     TXN,
-    STRANGER,
+    ARBITRARY_CLIENT,
     NAMES,
 ];
-pub(super) const COORDINATOR_ANSWER: &[Key] = &[
+pub(super) const COORDINATOR_RESPONSE: &[Key] = &[
     NUMBER,
     ATTEMPT,
     must("request", RequestWord),

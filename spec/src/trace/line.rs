@@ -126,7 +126,7 @@ impl From<&Action> for Line {
             Action::LoseMarker(m) => marker_line(m, "network", "lose_marker"),
             Action::FindNoLeader(m) => marker_line(m, "network", "find_no_leader"),
             Action::LoseMarkerAnswer(m) => marker_line(m, "network", "lose_marker_answer"),
-            Action::SkipTest(m) => marker_answer_line(m, "skip_completion_test"),
+            Action::SkipTest(m) => marker_response_line(m, "skip_completion_test"),
             Action::CommitRecord => Self::new("log", "commit_record"),
             Action::Start(p) => Self::new(p, "start"),
             Action::End(p, result) => Self::new(p, "end").with("result", result),
@@ -273,7 +273,7 @@ fn deliver(message: &Message, broker: Option<BrokerId>) -> Line {
             .with("offset", offset.0)
             .with("generation", generation.0),
         Message::VerifyAnswer { .. } => verdict_line(message, "verify_answer"),
-        Message::WriteTxnMarkersAnswer(m) => marker_answer_line(m, "write_txn_markers_answer"),
+        Message::WriteTxnMarkersAnswer(m) => marker_response_line(m, "write_txn_markers_answer"),
         Message::AppendTxnRecordAnswer(m) => {
             Line::new(coordinator(m.broker), "append_txn_record_answer")
                 .with("epoch", m.coordinator_epoch.0)
@@ -327,7 +327,7 @@ fn marker_line(m: &WriteTxnMarkers, actor: &str, verb: &str) -> Line {
         .with_some("txn", ghost(m.ghost))
 }
 
-fn marker_answer_line(m: &MarkerAnswer, verb: &str) -> Line {
+fn marker_response_line(m: &MarkerAnswer, verb: &str) -> Line {
     Line::new(coordinator(m.broker), verb)
         .with("epoch", m.coordinator_epoch.0)
         .with("id", m.transactional_id.0)

@@ -62,22 +62,22 @@ impl Line {
 impl Line {
     /// What happens, as a sentence whose subject is the actor, with the values.
     pub fn sentence(&self) -> String {
-        self.told(|_| true)
+        self.describe_with(|_| true)
     }
 
     /// The same with only the values that identify the sender, the transaction and the outcome.
     pub fn summary(&self) -> String {
         const TELLING: [&str; 6] = ["from", "identity", "result", "error", "state", "txn"];
-        self.told(|key| TELLING.contains(&key))
+        self.describe_with(|key| TELLING.contains(&key))
     }
 
-    fn told(&self, tells: impl Fn(&str) -> bool) -> String {
+    fn describe_with(&self, includes: impl Fn(&str) -> bool) -> String {
         let verb = ActorKind::of(&self.actor).and_then(|kind| find_verb(kind, &self.verb));
         let says = verb.map_or(self.verb.as_str(), |verb| verb.says);
         let values: Vec<_> = self
             .fields
             .iter()
-            .filter(|(key, _)| tells(key))
+            .filter(|(key, _)| includes(key))
             .map(|(key, value)| match key.as_str() {
                 "identity" => format!("ID/epoch {value}"),
                 "stranger" => "external client".to_owned(),

@@ -98,7 +98,7 @@ pub const VERBS: &[Verb] = &[
         Producer,
         "coordinator_answer",
         "receives the coordinator's response",
-        COORDINATOR_ANSWER,
+        COORDINATOR_RESPONSE,
     ),
     verb(
         Producer,
@@ -147,7 +147,15 @@ pub const VERBS: &[Verb] = &[
         "end_txn",
         "handles EndTxn",
         &[
-            FROM, NUMBER, ATTEMPT, IDENTITY, RESULT, VERSION, TXN, STRANGER, NAMES,
+            FROM,
+            NUMBER,
+            ATTEMPT,
+            IDENTITY,
+            RESULT,
+            VERSION,
+            TXN,
+            ARBITRARY_CLIENT,
+            NAMES,
         ],
     ),
     verb(
@@ -166,13 +174,13 @@ pub const VERBS: &[Verb] = &[
         Coordinator,
         "write_txn_markers_answer",
         "receives the WriteTxnMarkers response",
-        MARKER_ANSWER,
+        MARKER_RESPONSE,
     ),
     verb(
         Coordinator,
         "skip_completion_test",
         "receives the WriteTxnMarkers response but misses the completion check",
-        MARKER_ANSWER,
+        MARKER_RESPONSE,
     ),
     verb(
         Coordinator,

@@ -6,17 +6,17 @@ use crate::message::*;
 use crate::types::*;
 
 /// Not a producer of any scenario.
-pub(super) const STRANGER: ProducerIndex = ProducerIndex(3);
+pub(super) const ARBITRARY_CLIENT: ProducerIndex = ProducerIndex(3);
 
 const CORRELATION: Correlation = Correlation {
-    producer: STRANGER,
+    producer: ARBITRARY_CLIENT,
     number: 0,
     attempt: 0,
 };
 
 impl World {
     /// Every candidate request of an arbitrary client.
-    pub(crate) fn stranger_requests(&self, state: &State, actions: &mut Vec<Action>) {
+    pub(crate) fn arbitrary_requests(&self, state: &State, actions: &mut Vec<Action>) {
         for coordinator in &state.coordinators {
             if coordinator.role == Role::Follower && self.scenario.blocking {
                 continue;

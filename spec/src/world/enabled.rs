@@ -33,7 +33,7 @@ impl World {
             actions.push(Action::Upgrade);
         }
         if state.budgets.left(Fault::Stranger) > 0 {
-            self.stranger_requests(state, actions);
+            self.arbitrary_requests(state, actions);
         }
         if state.manager.prepared.is_some() && state.manager.decision.is_none() {
             actions.push(Action::ManagerDecides(TransactionResult::Abort));

@@ -10,12 +10,12 @@ use crate::types::*;
 /// S7: whether the producer got a fatal or abortable error without a cause.
 pub(crate) fn is_rejected_without_cause(world: &World, state: &State, producer: &Producer) -> bool {
     // A partition that evicted the producer may reject its next batch, but not with a fatal error.
-    let may_refuse = producer.ghost_gave_up || spent(world, state, Fault::Eviction);
-    let refused = (0..8)
-        .filter(|txn| producer.ghost_refused & (1 << txn) != 0 && !may_refuse)
+    let may_reject = producer.ghost_gave_up || spent(world, state, Fault::Eviction);
+    let rejected = (0..8)
+        .filter(|txn| producer.ghost_refused & (1 << txn) != 0 && !may_reject)
         .any(|txn| !excused(world, state, producer, txn));
     let stopped = producer.phase == Phase::Fatal && !may_stop(world, state, producer);
-    refused || stopped
+    rejected || stopped
 }
 
 /// Whether this producer may get a fatal error. While it still owns its transactional ID, a cause for rejection allows
@@ -36,8 +36,9 @@ pub(crate) fn can_go_on(world: &World, state: &State, producer: &Producer) -> bo
 /// Whether the transaction timed out, unless its producer is aborting it under TV2. TV1 fences the epoch, and Kafka's
 /// clients treat TV2's errors as fatal too (docs/results/kafka-violations.md).
 fn is_late(world: &World, state: &State, producer: &Producer) -> bool {
-    let asked = producer.outcome.get(usize::from(producer.txn));
-    let aborts = producer.version == TransactionVersion::Tv2 && asked == Some(&Outcome::AbortAsked);
+    let outcome = producer.outcome.get(usize::from(producer.txn));
+    let aborts =
+        producer.version == TransactionVersion::Tv2 && outcome == Some(&Outcome::AbortAsked);
     !aborts && timed_out(world, state, producer.index, producer.txn)
 }
 

@@ -83,7 +83,7 @@ impl World {
         let (request, guard_stands) = at_append(&ctx, partition, message)?;
         match (request, &state.group) {
             (ParkedRequest::Produce(m), _) => {
-                partition.append_refusal(&order.produce, &ctx, (&m, guard_stands))
+                partition.append_rejection(&order.produce, &ctx, (&m, guard_stands))
             }
             (ParkedRequest::TxnOffsetCommit(m), Some(group)) => {
                 group.staging_refusal(&order.staging, partition, &ctx, (&m, guard_stands))

@@ -30,11 +30,11 @@ fn counts_agree(scenario: Scenario, version: TransactionVersion) -> u64 {
     let world = world(scenario, version);
     let actors = actor_model(&world).expect("the actor model supports the scenario");
     let none = Checks::new(["none"], |_: &World, _| 0, |_, _| 0).expect("one property");
-    let ours = run_bfs(&world, &none, &Options::default());
+    let native = run_bfs(&world, &none, &Options::default());
     let theirs = actors.checker().spawn_bfs().join();
-    assert_eq!(ours.distinct, theirs.unique_state_count() as u64);
-    assert_eq!(ours.generated, theirs.state_count() as u64);
-    ours.distinct
+    assert_eq!(native.distinct, theirs.unique_state_count() as u64);
+    assert_eq!(native.generated, theirs.state_count() as u64);
+    native.distinct
 }
 
 #[test]
@@ -97,9 +97,13 @@ fn stateright_bfs_gives_the_same_state_counts() {
             Tv2 => fencepost_spec::scenario::RuleSet::Tv2,
         };
         let world = World::new(entry.scenario(set), entry.rules(set));
-        let ours = super::search::search(&world);
+        let native = super::search::search(&world);
         let theirs = world.checker().spawn_bfs().join();
-        assert_eq!(ours.distinct, theirs.unique_state_count() as u64, "{name}");
-        assert_eq!(ours.generated, theirs.state_count() as u64, "{name}");
+        assert_eq!(
+            native.distinct,
+            theirs.unique_state_count() as u64,
+            "{name}"
+        );
+        assert_eq!(native.generated, theirs.state_count() as u64, "{name}");
     }
 }

@@ -75,7 +75,7 @@ fn news(cannot: &Cannot, kind: Kind) -> Vec<String> {
     let world = liveness::world(cannot.scenario, cannot.rules, Some(cannot.mutant));
     let broken: Vec<String> = match kind {
         Kind::Liveness => {
-            let found = liveness::judge(&world);
+            let found = liveness::check_world(&world);
             found
                 .violations
                 .into_iter()

@@ -254,12 +254,12 @@ fn a_counterexample_is_written_read_and_replayed() {
         ("mutant: J05", "mutant: J99", 4),
         ("expect: violates S10", "expect: violates S99", 5),
     ] {
-        let refused = TraceFile::read(&text.replace(right, wrong)).expect_err(wrong);
-        assert_eq!(refused.line, line, "{refused}");
+        let error = TraceFile::read(&text.replace(right, wrong)).expect_err(wrong);
+        assert_eq!(error.line, line, "{error}");
     }
-    let refused = TraceFile::read(&text.replace("node cut_power", "node cut_wire"))
+    let error = TraceFile::read(&text.replace("node cut_power", "node cut_wire"))
         .expect("the header is valid")
         .replay()
         .expect_err("no such action");
-    assert!(refused.enabled.contains(&"node cut_power".to_owned()));
+    assert!(error.enabled.contains(&"node cut_power".to_owned()));
 }

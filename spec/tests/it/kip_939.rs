@@ -67,7 +67,7 @@ impl Run {
         tuple(&self.state.log.committed[0].expect("the id has a record"))
     }
 
-    fn answered(&mut self) {
+    fn complete_append(&mut self) {
         self.take("coordinator/0 append_txn_record_answer");
     }
 }
@@ -91,11 +91,11 @@ fn a_prepared_transaction_is_taken_over_after_a_crash_at_the_last_epoch() {
     run.take("P start");
     let empty = run.decide("coordinator/0 init_producer_id from=P");
     assert_eq!(empty, (Empty, (42, MAX - 1), 42, None));
-    run.answered();
+    run.complete_append();
     run.take("p0 produce from=P");
     let ongoing = run.decide("coordinator/0 add_partition_by_broker");
     assert_eq!(ongoing, (Ongoing, (42, MAX - 1), 42, None));
-    run.answered();
+    run.complete_append();
     run.take("p0 verify_answer");
     run.take("P prepare");
     run.take("P crash");
@@ -103,7 +103,7 @@ fn a_prepared_transaction_is_taken_over_after_a_crash_at_the_last_epoch() {
     let taken_over = run.decide("coordinator/0 init_producer_id from=Q");
     assert_eq!(taken_over, (Ongoing, (42, MAX - 1), 42, Some((73, 0))));
     run.take("Q crash");
-    run.answered();
+    run.complete_append();
     run.take("R start");
     let again = run.decide("coordinator/0 init_producer_id from=R");
     assert_eq!(again, (Ongoing, (42, MAX - 1), 42, Some((73, 1))));
@@ -118,12 +118,15 @@ fn the_clients_epoch_overflows_too() {
     let last = run.decide("coordinator/0 init_producer_id from=Q");
     assert_eq!(last, (Ongoing, (42, MAX - 1), 42, Some((73, MAX - 1))));
     run.take("manager decide result=commit");
-    run.answered();
+    run.complete_append();
     let prepared = run.decide("coordinator/0 end_txn from=Q");
     assert_eq!(prepared, (PrepareCommit, (42, MAX), 73, Some((85, 0))));
-    run.answered();
-    let told = run.state.producers[1].identity;
-    assert_eq!(told, Some(Identity::new(ProducerId(85), ProducerEpoch(0))));
+    run.complete_append();
+    let received = run.state.producers[1].identity;
+    assert_eq!(
+        received,
+        Some(Identity::new(ProducerId(85), ProducerEpoch(0)))
+    );
     run.take("p0 write_txn_markers");
     let complete = run.append();
     assert_eq!(complete, (CompleteCommit, (85, 0), 73, None));

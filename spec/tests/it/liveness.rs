@@ -41,7 +41,7 @@ pub(crate) fn world(name: &str, set: RuleSet, mutant: Option<&str>) -> World {
     World::new(entry.scenario(set).answering(), rules)
 }
 
-pub(crate) fn judge(world: &World) -> LivenessOutcome<State, Action> {
+pub(crate) fn check_world(world: &World) -> LivenessOutcome<State, Action> {
     let outcome = run_liveness(world, &fair(), &Options::default());
     assert!(outcome.incomplete.is_none());
     for lasso in &outcome.violations {
@@ -54,7 +54,7 @@ pub(crate) fn judge(world: &World) -> LivenessOutcome<State, Action> {
 fn unmutated_rules_have_only_known_liveness_violations() {
     for name in FAIR_SCENARIOS {
         for (set, known) in find(name).expect("a scenario of the catalogue").runs {
-            let outcome = judge(&world(name, *set, None));
+            let outcome = check_world(&world(name, *set, None));
             let broken: Vec<_> = outcome.violations.iter().map(|l| &l.property).collect();
             let known = known.iter().filter(|id| ON_CYCLES.contains(id));
             let known: Vec<_> = known.map(|id| id.name()).collect();
@@ -72,7 +72,7 @@ fn each_liveness_mutant_has_a_lasso() {
         if LARGE.contains(&plan.scenario) {
             continue;
         }
-        let outcome = judge(&world(plan.scenario, plan.rules, Some(plan.mutant)));
+        let outcome = check_world(&world(plan.scenario, plan.rules, Some(plan.mutant)));
         let broken: Vec<_> = outcome.violations.iter().map(|l| &l.property).collect();
         assert!(
             outcome.violation(plan.breaks.name()).is_some(),

@@ -54,7 +54,7 @@ fn neighbours_round_trip_together_in_less_space() {
     for (name, rules) in WORLDS {
         let world = world(name, rules);
         let (mut level, mut slots) = (vec![world.initial()], Vec::new());
-        let (mut together, mut apart, mut all) = (0, Vec::new(), Vec::new());
+        let (mut packed, mut apart, mut all) = (0, Vec::new(), Vec::new());
         while !level.is_empty() {
             let mut bytes = Vec::new();
             State::encode_all(&level.iter().collect::<Vec<_>>(), &mut bytes);
@@ -62,7 +62,7 @@ fn neighbours_round_trip_together_in_less_space() {
             assert_eq!(slots[..count], level, "{name}");
             let truncated = &bytes[..bytes.len() - 1];
             assert_eq!(State::decode_all(truncated, &mut slots), None, "{name}");
-            together += bytes.len();
+            packed += bytes.len();
             level.iter().for_each(|it| it.encode(&mut apart));
             let next = level.iter().flat_map(|it| world.enabled(it));
             let next = next.map(|(_, state)| state).take(64).collect();
@@ -73,7 +73,7 @@ fn neighbours_round_trip_together_in_less_space() {
         State::encode_all(&all.iter().collect::<Vec<_>>(), &mut bytes);
         assert_eq!(State::decode_all(&bytes, &mut slots), Some(all.len()));
         assert!(slots == all, "{name}");
-        assert!(together < apart.len() / 2, "{name}: {together} bytes");
+        assert!(packed < apart.len() / 2, "{name}: {packed} bytes");
     }
 }
 

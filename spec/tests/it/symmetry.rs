@@ -104,10 +104,10 @@ fn with_symmetry(world: &World, wanted: u32) -> (u64, Vec<(String, usize)>) {
     if !symmetries.is_empty() {
         checks = checks.symmetry(move |_, state| canonical(&symmetries, state).0);
     }
-    judge(world, &checks, wanted)
+    check_world(world, &checks, wanted)
 }
 
-fn judge(
+fn check_world(
     world: &World,
     checks: &fencepost_search::Checks<World>,
     wanted: u32,
@@ -144,7 +144,7 @@ fn every_mutant_has_the_same_verdict_with_symmetry() {
                 Expect::Equivalent { .. } | Expect::Pending { .. } => 0,
             };
             let (states, hits) = with_symmetry(&world, wanted);
-            let whole = judge(&world, &checks(), wanted);
+            let whole = check_world(&world, &checks(), wanted);
             assert_eq!(hits, whole.1, "{} in {}", mutant.id, plan.scenario);
             assert!(states <= whole.0);
             reduced += u32::from(states < whole.0);

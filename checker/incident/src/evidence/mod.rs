@@ -174,9 +174,12 @@ fn parse(text: &str) -> Result<Parsed, String> {
                 unread: 1.., rows, ..
             } if rows.is_empty() => return Err(MISMATCH.to_owned()),
             Output::Table {
-                kind, rows, asked, ..
+                kind,
+                rows,
+                queried,
+                ..
             } => {
-                let partition = asked.unwrap_or_else(|| {
+                let partition = queried.unwrap_or_else(|| {
                     unnamed += usize::from(kind == rows::Kind::Producers);
                     match unnamed {
                         0 | 1 => "the described partition".to_owned(),

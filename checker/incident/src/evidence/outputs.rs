@@ -14,7 +14,7 @@ pub(super) enum Output {
         kind: Kind,
         rows: Vec<Row>,
         /// The partition that the command line above it names.
-        asked: Option<String>,
+        queried: Option<String>,
         /// Whether its lines are wrapped.
         is_wrapped: bool,
         /// The number of lines that contain numbers but do not match the header.
@@ -46,7 +46,7 @@ pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
             outputs.push(Output::Log(entries(&lines[at..end], at, prefix)));
             at = end;
         } else if let Some(head) = Head::at(&lines[at..]) {
-            let asked = partition_of(&lines[since..at]);
+            let queried = partition_of(&lines[since..at]);
             at += head.lines;
             since = at;
             let is_other = |at: &usize| {
@@ -64,7 +64,7 @@ pub(super) fn outputs(text: &str, skipped: &mut Vec<usize>) -> Vec<Output> {
             outputs.push(Output::Table {
                 kind: head.columns.kind(),
                 rows,
-                asked,
+                queried,
                 is_wrapped: head.lines > 1,
                 unread,
             });

@@ -21,7 +21,7 @@ const BEHIND: &str = "last stable offset < high watermark";
 #[derive(Default)]
 struct Run {
     /// Requests that have no response yet.
-    asked: BTreeMap<u64, RecordedRequest>,
+    in_flight: BTreeMap<u64, RecordedRequest>,
     /// Each partition's last stable offset at its latest fetch, if that was below the high watermark.
     behind: BTreeMap<PartitionId, Option<i64>>,
     /// The transactional IDs with an open transaction.
@@ -33,7 +33,7 @@ struct Run {
     /// IDs that were rejected but later succeeded with the same epoch, so no other instance had fenced them.
     kept: BTreeSet<String>,
     /// Faults that cannot be ruled out.
-    struck: BTreeSet<Fault>,
+    possible_faults: BTreeSet<Fault>,
     /// The batches and requests sent so far, to detect duplicates.
     sent: BTreeSet<String>,
     /// Whether some producer has no transactional ID.
@@ -73,10 +73,10 @@ pub(super) fn read(
                     query.seen.two_phase |= two_phase || keep_prepared;
                 }
                 run.on_request(&request);
-                run.asked.insert(exchange, request);
+                run.in_flight.insert(exchange, request);
             }
             Event::Answered { exchange, answer } => {
-                let request = run.asked.remove(&exchange);
+                let request = run.in_flight.remove(&exchange);
                 run.on_response(request.as_ref(), &answer);
                 let Some(word) = request.as_ref().and_then(word) else {
                     continue;
@@ -90,18 +90,20 @@ pub(super) fn read(
                 }
             }
             Event::Lost { exchange } => {
-                if run.asked.remove(&exchange).is_some() {
-                    run.struck.extend(SHOWN);
+                if run.in_flight.remove(&exchange).is_some() {
+                    run.possible_faults.extend(SHOWN);
                 }
             }
             Event::Shows { .. } | Event::Logged { .. } | Event::Appended { .. } => {}
         }
     }
     // A client that got no response may have given up, or retried on another broker.
-    if run.asked.values().any(|it| word(it).is_some()) {
-        run.struck.extend(SHOWN);
+    if run.in_flight.values().any(|it| word(it).is_some()) {
+        run.possible_faults.extend(SHOWN);
     }
-    let without = SHOWN.into_iter().filter(|it| !run.struck.contains(it));
+    let without = SHOWN
+        .into_iter()
+        .filter(|it| !run.possible_faults.contains(it));
     query.seen = Constraints {
         two_phase: query.seen.two_phase,
         with_ids: !run.without_id,
@@ -183,16 +185,17 @@ impl Run {
             for it in batches {
                 let batch = format!("{:?} {:?} {}", it.at, it.producer, it.sequence);
                 if !self.sent.insert(batch) {
-                    self.struck.extend([Fault::ResendBatch, Fault::GiveUp]);
+                    self.possible_faults
+                        .extend([Fault::ResendBatch, Fault::GiveUp]);
                 }
             }
         } else if word(request).is_some() && !self.sent.insert(format!("{request:?}")) {
-            self.struck.insert(Fault::ResendRequest);
+            self.possible_faults.insert(Fault::ResendRequest);
         }
     }
 
-    fn on_response(&mut self, request: Option<&RecordedRequest>, answer: &RecordedResponse) {
-        match (request, answer) {
+    fn on_response(&mut self, request: Option<&RecordedRequest>, response: &RecordedResponse) {
+        match (request, response) {
             (_, RecordedResponse::Fetch { partitions }) => {
                 for it in partitions.iter().filter(|it| it.last_stable_offset >= 0) {
                     let is_behind = it.last_stable_offset < it.high_watermark;
@@ -220,7 +223,7 @@ impl Run {
                 }
             }
             (Some(RecordedRequest::EndTxn { id, .. }), _)
-                if self.refused.contains(id) && errors(answer) == [0] =>
+                if self.refused.contains(id) && errors(response) == [0] =>
             {
                 self.kept.insert(id.clone());
             }
@@ -266,8 +269,8 @@ fn word(request: &RecordedRequest) -> Option<&'static str> {
     }
 }
 
-fn errors(answer: &RecordedResponse) -> Vec<i16> {
-    match answer {
+fn errors(response: &RecordedResponse) -> Vec<i16> {
+    match response {
         RecordedResponse::Identity { error, .. } | RecordedResponse::Plain { error } => {
             vec![*error]
         }
@@ -282,7 +285,7 @@ fn errors(answer: &RecordedResponse) -> Vec<i16> {
 fn rejections(
     request: &RecordedRequest,
     word: &str,
-    answer: &RecordedResponse,
+    response: &RecordedResponse,
     exchange: u64,
 ) -> Vec<Rejection> {
     let id = match request {
@@ -305,14 +308,14 @@ fn rejections(
             exchange,
         })
     };
-    match answer {
+    match response {
         RecordedResponse::Produce { written } => {
             let written = written.iter();
             written
                 .filter_map(|it| rejection(Some(&it.at), it.error))
                 .collect()
         }
-        _ => errors(answer)
+        _ => errors(response)
             .into_iter()
             .filter_map(|it| rejection(None, it))
             .collect(),

@@ -71,7 +71,7 @@ pub(super) fn open(incident: &Incident) -> Vec<Open> {
 }
 
 /// Formats the open transactions and the rejected requests as text.
-pub(super) fn format_evidence(open: &[Open], refused: &[Rejection]) -> String {
+pub(super) fn format_evidence(open: &[Open], rejections: &[Rejection]) -> String {
     let mut text = String::new();
     for it in open.iter().take(SHOWN) {
         // Writing to a string does not fail.
@@ -80,14 +80,14 @@ pub(super) fn format_evidence(open: &[Open], refused: &[Rejection]) -> String {
             let _ = writeln!(text, "    {command}");
         }
     }
-    if open.is_empty() && refused.is_empty() {
+    if open.is_empty() && rejections.is_empty() {
         text += "The file shows no open transaction.\n";
     }
     text += &more(open.len());
-    for it in refused.iter().take(SHOWN) {
+    for it in rejections.iter().take(SHOWN) {
         let _ = writeln!(text, "{}", it.text());
     }
-    text + &more(refused.len())
+    text + &more(rejections.len())
 }
 
 fn more(all: usize) -> String {

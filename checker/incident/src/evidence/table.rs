@@ -5,7 +5,7 @@ use super::rows::Row;
 
 /// Reads a table: list, describe, describe-producers or find-hanging. The partition of describe-producers is named by its
 /// command line alone.
-pub(super) fn read(rows: &[Row], asked: &str, incident: &mut Incident) {
+pub(super) fn read(rows: &[Row], queried: &str, incident: &mut Incident) {
     for row in rows {
         let number = |name| row.number(name);
         if let (Some(id), Some(state)) = (row.text("TransactionalId"), row.text("TransactionState"))
@@ -32,7 +32,7 @@ pub(super) fn read(rows: &[Row], asked: &str, incident: &mut Incident) {
             });
         }
         let mut held = OpenTransaction {
-            partition: asked.to_owned(),
+            partition: queried.to_owned(),
             producer: number("ProducerId"),
             epoch: number("ProducerEpoch"),
             from: number("CurrentTransactionStartOffset").or(number("StartOffset")),

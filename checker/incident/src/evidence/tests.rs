@@ -44,8 +44,8 @@ fn a_transaction_past_its_timeout_is_treated_as_stuck() {
     ] {
         let text = describe.replace("PrepareCommit", state);
         let query = self::query(&text.replace("5055486", open_for));
-        let said = (query.is_overdue() || query.lasts(), query.facts());
-        assert_eq!(said.0, overdue, "{said:?}");
+        let actual = (query.is_overdue() || query.lasts(), query.facts());
+        assert_eq!(actual.0, overdue, "{actual:?}");
     }
     let list = "TransactionalId\tCoordinator\tProducerId\tTransactionState\n\nshop\t1\t32\tCompleteCommit\ncart\t1\t33\tOngoing\n";
     assert_eq!(condition_of(list), "id 0 Ongoing");

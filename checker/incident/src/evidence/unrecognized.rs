@@ -31,13 +31,13 @@ pub(super) fn named(text: &str) -> String {
     };
     let whose = LOGS.iter().find(|(mark, _)| text.contains(mark));
     if let Some((_, whose)) = whose.filter(|_| text.lines().any(has_level)) {
-        let ask = match id(text) {
+        let command = match id(text) {
             Some(id) => format!("describe --transactional-id {id}"),
             None => "list".to_owned(),
         };
         return format!(
             "it is the application log of {whose}; expected the output of `kafka-transactions.sh --bootstrap-server HOST:PORT \
-             {ask}`, or a recording"
+             {command}`, or a recording"
         );
     }
     format!("no line with transaction state could be parsed; {EXPECTED}")

@@ -11,8 +11,8 @@ pub(super) fn run(args: &Export) -> Result<Exit, Failure> {
     let trace = Trace::read(&args.trace)?;
     let replay = match replay(&trace) {
         Ok(run) => run,
-        Err(refused) => {
-            Failure::print_message(&refused.to_string());
+        Err(error) => {
+            Failure::print_message(&error.to_string());
             return Ok(Exit::Finding);
         }
     };

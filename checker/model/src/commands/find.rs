@@ -299,22 +299,22 @@ struct Example {
 /// Lists the supported queries.
 fn list(json: bool) -> Result<Exit, Failure> {
     if json {
-        let ask = |it: &fencepost_spec::query::Example| Example {
+        let to_example = |it: &fencepost_spec::query::Example| Example {
             condition: it.asks,
             says: it.says,
             scenario: it.scenario,
             found: it.found,
         };
-        let examples = EXAMPLES.iter().map(ask).collect();
+        let examples = EXAMPLES.iter().map(to_example).collect();
         print_json(true, &Listed { examples })?;
         return Ok(Exit::AsExpected);
     }
     let mut text = format!("{}\n", bold("Example conditions, each with a scenario"));
     for it in EXAMPLES {
-        let answer = if it.found { "found in" } else { "never in" };
+        let verdict = if it.found { "found in" } else { "never in" };
         let _ = writeln!(
             text,
-            "  {}\n      {}: {answer} {}",
+            "  {}\n      {}: {verdict} {}",
             it.asks, it.says, it.scenario
         );
     }

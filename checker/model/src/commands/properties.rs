@@ -46,11 +46,11 @@ struct Reached {
 
 /// Runs the command.
 pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
-    let asked = args.ids.iter().map(|word| closest(word));
-    let asked = asked.collect::<Result<Vec<_>, _>>()?.concat();
+    let requested = args.ids.iter().map(|word| closest(word));
+    let requested = requested.collect::<Result<Vec<_>, _>>()?.concat();
     let properties = PROPERTIES
         .iter()
-        .filter(|row| asked.is_empty() || asked.contains(&row.id))
+        .filter(|row| requested.is_empty() || requested.contains(&row.id))
         .map(|row| property(row, args.traces.as_deref()))
         .collect::<Result<Vec<_>, _>>()?;
     let ok = properties

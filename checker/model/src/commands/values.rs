@@ -49,7 +49,7 @@ pub(super) fn run(args: &Mutants, json: bool) -> Result<Exit, Failure> {
 }
 
 fn line(tried: &Trial) -> String {
-    let said = match (&tried.killed, tried.why) {
+    let verdict = match (&tried.killed, tried.why) {
         (Some(it), None) => {
             let (scenario, rules, steps) = (it.scenario, it.rules, it.steps);
             format!(
@@ -76,7 +76,7 @@ fn line(tried: &Trial) -> String {
         several(tried.runs, "run"),
         tried.distinct
     );
-    format!("{:<44} {said} ({searched}{unfinished})\n", tried.rule)
+    format!("{:<44} {verdict} ({searched}{unfinished})\n", tried.rule)
 }
 
 fn summary(report: &Report) -> String {

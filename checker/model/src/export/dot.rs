@@ -4,9 +4,9 @@ use crate::traces::{Execution, readable};
 use std::fmt::Write;
 
 /// The path: a node for each state with what changed, an edge for each step.
-pub fn dot(run: &Execution, story: &str) -> String {
+pub fn dot(run: &Execution, description: &str) -> String {
     let mut text = String::from("digraph trace {\n  node [shape=box, fontname=\"sans-serif\"];\n");
-    let _ = writeln!(text, "  label=\"{}\";", quote(story));
+    let _ = writeln!(text, "  label=\"{}\";", quote(description));
     text.push_str("  s0 [label=\"start\"];\n");
     for (i, step) in run.steps.iter().enumerate() {
         let changes: Vec<_> = step

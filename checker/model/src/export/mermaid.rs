@@ -4,9 +4,9 @@ use super::Chart;
 use std::fmt::Write;
 
 /// The diagram.
-pub fn mermaid(chart: &Chart, story: &str) -> String {
+pub fn mermaid(chart: &Chart, description: &str) -> String {
     let mut text = String::from("sequenceDiagram\n");
-    let _ = writeln!(text, "    %% {}", clean(story));
+    let _ = writeln!(text, "    %% {}", clean(description));
     for (i, lane) in chart.lanes.iter().enumerate() {
         let _ = writeln!(text, "    participant L{i} as {lane}");
     }

@@ -13,7 +13,7 @@ const RED: &str = "#b3261e";
 const HALO: &str = "stroke=\"#fff\" stroke-width=\"3\" paint-order=\"stroke\"";
 
 /// The chart. `id` must be unique among the charts of a page.
-pub fn svg(chart: &Chart, story: &str, id: &str) -> String {
+pub fn svg(chart: &Chart, description: &str, id: &str) -> String {
     let Layout {
         width,
         height,
@@ -27,7 +27,7 @@ pub fn svg(chart: &Chart, story: &str, id: &str) -> String {
          markerHeight=\"8\" orient=\"auto\" fill=\"context-stroke\">\
          <path d=\"M0,0 L8,4 L0,8 z\"/></marker></defs>\n\
          <rect class=\"ground\" width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n",
-        escape(story)
+        escape(description)
     );
     for (step, row) in chart.steps.iter().zip(&rows) {
         if step.notes.iter().any(|(note, _)| *note == Note::Fault) {

@@ -63,7 +63,7 @@ pub(crate) fn search(
         checks = orbits.reduce(checks)?;
     }
     let watched = Instrumented::new(world);
-    let (mut resumed, mut met, mut together) = (false, None, None);
+    let (mut resumed, mut met, mut coverage) = (false, None, None);
     let codec = (State::encode as _, State::decode as _);
     let kept = Checkpoint::of(plan, name, label(plan, run, name), codec)?;
     let found = match (&plan.how, &kept) {
@@ -74,31 +74,32 @@ pub(crate) fn search(
         }
         (How::Bfs(_), None) => match run.0.strike().filter(|_| !plan.symmetry) {
             Some(pair) => {
-                let asked = (pair.faults, plan.shows_interaction);
-                let (found, together) = watched.search_meeting(&checks, options, asked)?;
-                met = Some(together);
+                let requested = (pair.faults, plan.shows_interaction);
+                let (found, coverage) = watched.search_meeting(&checks, options, requested)?;
+                met = Some(coverage);
                 found
             }
             None => watched.search(&checks, options),
         },
         (How::Dfs, _) => watched.search_depth_first(&checks, options),
         (How::Simulate(walks), _) => match run.0.strike() {
-            Some(strike) => {
-                let (found, together) = watched.walk_until_met(options, *walks, strike.faults)?;
-                met = Some(together);
+            Some(combination) => {
+                let (found, coverage) =
+                    watched.walk_until_met(options, *walks, combination.faults)?;
+                met = Some(coverage);
                 found
             }
             None if watched.has_many_faults() => {
                 let known = |faults| mask(&reasons::breaks(faults, run.1));
-                let (found, struck) = watched.walk_with_few_faults(options, *walks, known)?;
-                together = Some(struck);
+                let (found, injected) = watched.walk_with_few_faults(options, *walks, known)?;
+                coverage = Some(injected);
                 found
             }
             None => watched.simulate(&checks, options, *walks),
         },
     };
     let seen = (!resumed).then(|| watched.seen());
-    let sampled_hits = found.violations.iter().filter(|_| together.is_some());
+    let sampled_hits = found.violations.iter().filter(|_| coverage.is_some());
     let sampled = matches!(plan.how, How::Simulate(_));
     let observed = Observed {
         resumed,
@@ -111,7 +112,7 @@ pub(crate) fn search(
             .map(|hit| hit.trace.states[0].budgets)
             .collect(),
         met: met.filter(|_| sampled || found.incomplete.is_none()),
-        together,
+        together: coverage,
         symmetry: orbits.map(|orbits| orbits.report(found.distinct, !sampled && !resumed)),
     };
     Ok((found, observed))

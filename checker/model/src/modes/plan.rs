@@ -63,7 +63,7 @@ impl Plan {
     /// [`Failure::Usage`] for conflicting flags, or if the directory to resume from has no checkpoint of these runs.
     pub fn of(args: &Check, names: &[String]) -> Result<Self, Failure> {
         fit_engine(args)?;
-        fit_together(args)?;
+        check_compatible(args)?;
         let how = match args.mode() {
             Mode::Bfs => How::Bfs(store(args)),
             Mode::Dfs => How::Dfs,
@@ -104,7 +104,7 @@ impl Plan {
 }
 
 fn fit_engine(args: &Check) -> Result<(), Failure> {
-    let ours_only = [
+    let native_only = [
         ("--mode dfs", args.mode == Mode::Dfs),
         ("--mode simulate", args.mode == Mode::Simulate),
         ("--profile triples", args.mode() != args.mode),
@@ -116,7 +116,7 @@ fn fit_engine(args: &Check) -> Result<(), Failure> {
         ("--max-memory", args.limits.max_memory.is_some()),
         ("--time-limit", args.limits.time_limit.is_some()),
     ];
-    match ours_only.iter().find(|(_, is_given)| *is_given) {
+    match native_only.iter().find(|(_, is_given)| *is_given) {
         Some((flag, _)) if args.engine == Engine::Stateright => Err(Failure::Usage(format!(
             "{flag} cannot be used with --engine stateright; expected --engine fencepost"
         ))),
@@ -124,7 +124,7 @@ fn fit_engine(args: &Check) -> Result<(), Failure> {
     }
 }
 
-fn fit_together(args: &Check) -> Result<(), Failure> {
+fn check_compatible(args: &Check) -> Result<(), Failure> {
     let wrong = |flag: &str, needs: Mode| {
         Err(Failure::Usage(format!(
             "{flag} cannot be used with --mode {}; expected --mode {}",

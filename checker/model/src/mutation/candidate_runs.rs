@@ -99,8 +99,8 @@ impl CandidateRuns {
         match value {
             Value::Rule(setting) => self.of_rule(setting),
             Value::Order(swap) => {
-                let tells = |it: &&CandidateRun| it.contested.contains(&swap.precedence);
-                self.runs.iter().filter(tells).collect()
+                let distinguishes = |it: &&CandidateRun| it.contested.contains(&swap.precedence);
+                self.runs.iter().filter(distinguishes).collect()
             }
         }
     }
@@ -109,12 +109,12 @@ impl CandidateRuns {
     fn of_rule(&self, setting: &Setting) -> Vec<&CandidateRun> {
         let wanted = cell(setting);
         let decides = |seen: &BTreeSet<Cell>| {
-            let Some((request, state, answer)) = &wanted else {
+            let Some((request, state, response)) = &wanted else {
                 return true;
             };
             let is_it = |it: &Cell| {
                 let of_request = format!("{:?}", it.request).starts_with(request);
-                of_request && it.state == *state && it.answer == *answer
+                of_request && it.state == *state && it.answer == *response
             };
             seen.iter().any(is_it)
         };
@@ -163,10 +163,10 @@ fn cell(value: &Setting) -> Option<(String, CellState, ErrorCode)> {
     let mut rules = Rules::kafka(TransactionVersion::Tv2);
     value.apply(&mut rules);
     let (cell, _): (EndTxnCell, EndTxnRow) = rules.end_txn.cell?;
-    let answer = match cell.row() {
+    let response = match cell.row() {
         EndTxnRow::Begin | EndTxnRow::BeginEmpty | EndTxnRow::AlreadyDone => ErrorCode::None,
         EndTxnRow::Refuse(error) => error,
     };
     let request = format!("EndTxn{:?}{:?}", cell.version, cell.result);
-    Some((request, CellState::Settled(cell.state), answer))
+    Some((request, CellState::Settled(cell.state), response))
 }

@@ -117,13 +117,15 @@ pub(super) fn txn_offset_commit(rules: &Rules) -> Vec<Row> {
                 continue;
             };
             let verdict = next.network.iter().find_map(|message| match message {
-                Message::VerifyPartition(asked) if error == ErrorCode::None => {
-                    Some(verification_response(asked, coordinators(asked.identity)))
+                Message::VerifyPartition(verification) if error == ErrorCode::None => Some(
+                    verification_response(verification, coordinators(verification.identity)),
+                ),
+                Message::VerifyPartition(verification) => {
+                    Some(verification_response(verification, error))
                 }
-                Message::VerifyPartition(asked) => Some(verification_response(asked, error)),
                 _ => None,
             });
-            let last = verdict.and_then(|answer| deliver(&world, &next, answer, None));
+            let last = verdict.and_then(|response| deliver(&world, &next, response, None));
             let (cell, effect) = match (cell, last) {
                 (Some(cell), _) if error == ErrorCode::None => (cell, appended(&state, &next, AT)),
                 (None, Some((Some(cell), last))) => {

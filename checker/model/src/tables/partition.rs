@@ -126,14 +126,14 @@ fn produced(
     state: &State,
     name: String,
     request: Produce,
-    refusal: Option<ErrorCode>,
+    rejection: Option<ErrorCode>,
 ) -> Option<Row> {
     let (cell, next) = deliver(world, state, Message::Produce(request), None)?;
     match cell {
-        Some(cell) if refusal.is_none() => Some(row(cell, name, appended(state, &next, 0))),
+        Some(cell) if rejection.is_none() => Some(row(cell, name, appended(state, &next, 0))),
         Some(_) => None,
         None => {
-            let verdict = refusal.unwrap_or(coordinators(request.identity));
+            let verdict = rejection.unwrap_or(coordinators(request.identity));
             let (cell, last) = deliver(world, &next, verdict_on(&next, request, verdict)?, None)?;
             Some(row(
                 cell?,
@@ -155,8 +155,8 @@ pub(super) fn coordinators(identity: Identity) -> ErrorCode {
 /// The response to the pending batch's verification request.
 fn verdict_on(state: &State, request: Produce, error: ErrorCode) -> Option<Message> {
     state.network.iter().find_map(|message| match message {
-        Message::VerifyPartition(asked) if asked.identity == request.identity => {
-            Some(verification_response(asked, error))
+        Message::VerifyPartition(verification) if verification.identity == request.identity => {
+            Some(verification_response(verification, error))
         }
         _ => None,
     })
@@ -226,11 +226,11 @@ pub(super) fn write_txn_markers(rules: &Rules) -> Vec<Row> {
 }
 
 /// The response to a partition leader's verification request.
-pub(super) fn verification_response(asked: &VerifyPartition, error: ErrorCode) -> Message {
+pub(super) fn verification_response(verification: &VerifyPartition, error: ErrorCode) -> Message {
     Message::VerifyAnswer {
-        partition: asked.partition,
-        identity: asked.identity,
-        sequence: asked.sequence,
+        partition: verification.partition,
+        identity: verification.identity,
+        sequence: verification.sequence,
         error,
         coordinator_epoch: CoordinatorEpoch(0),
     }

@@ -17,7 +17,7 @@ pub(super) struct Batch<M: Model> {
     pub(super) links: Vec<Link>,
     /// One per link, or empty without an observer.
     pub(super) actions: Vec<M::Action>,
-    asked: Lookups,
+    lookups: Lookups,
 }
 
 /// The fingerprints to look up, with their indices in the batch.
@@ -33,7 +33,7 @@ impl<M: Model> Batch<M> {
             states: StateBuffer::default(),
             links: Vec::with_capacity(BATCH),
             actions: Vec::new(),
-            asked: Lookups {
+            lookups: Lookups {
                 fingerprints: [Fingerprint::of(&()); BATCH],
                 positions: [0; BATCH],
                 len: 0,
@@ -53,7 +53,7 @@ impl<M: Model> Batch<M> {
     /// Queues the next successor for lookup, before it is stored.
     #[inline]
     pub(super) fn enqueue(&mut self, fingerprint: Fingerprint) {
-        self.asked.put(fingerprint, self.links.len(), true);
+        self.lookups.put(fingerprint, self.links.len(), true);
     }
 
     /// Queues all successors that miss the recent-duplicate cache.
@@ -66,33 +66,33 @@ impl<M: Model> Batch<M> {
         expect: impl Fn(Fingerprint),
     ) {
         // Hash all first, so that hashing does not stall on cache lookups.
-        let mut prints = [self.asked.fingerprints[0]; BATCH];
+        let mut prints = [self.lookups.fingerprints[0]; BATCH];
         for (print, state) in prints.iter_mut().zip(self.states.slots_mut()) {
             *print = fingerprint(state);
         }
         for (position, fingerprint) in prints[..self.links.len()].iter().enumerate() {
             expect(*fingerprint);
             let known = recent.knows(*fingerprint);
-            self.asked.put(*fingerprint, position, all || !known);
+            self.lookups.put(*fingerprint, position, all || !known);
         }
     }
 
     /// The queued fingerprints.
-    pub(super) fn asked(&self) -> &[Fingerprint] {
-        &self.asked.fingerprints[..self.asked.len]
+    pub(super) fn queued(&self) -> &[Fingerprint] {
+        &self.lookups.fingerprints[..self.lookups.len]
     }
 
     /// Which successor the fingerprint with this number belongs to.
     #[inline]
-    pub(super) fn position(&self, asked: usize) -> usize {
-        usize::from(self.asked.positions[asked])
+    pub(super) fn position(&self, lookup: usize) -> usize {
+        usize::from(self.lookups.positions[lookup])
     }
 
     /// Clears everything but the actions.
     pub(super) fn clear(&mut self) {
         self.states.clear();
         self.links.clear();
-        self.asked.len = 0;
+        self.lookups.len = 0;
     }
 }
 

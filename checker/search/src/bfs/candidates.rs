@@ -28,7 +28,7 @@ pub(super) struct Violating {
     pub(super) position: usize,
     pub(super) violated: u64,
     /// The violated bits that the parent does not violate, and the kind of the action.
-    pub(super) way: Option<(u64, u16)>,
+    pub(super) last_action: Option<(u64, u16)>,
 }
 
 /// Candidates whose fingerprints belong to one shard of the visited set, in the order of the search. Aligned for the
@@ -98,7 +98,7 @@ impl<M: Model> Candidates<M> {
             self.violating.push(Violating {
                 position: self.links.len(),
                 violated,
-                way: None,
+                last_action: None,
             });
         }
     }

@@ -29,8 +29,8 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         let witnesses = self.replay(&reached, witnesses, |state, bit, _| {
             checks.reached(model, state) >> bit & 1 == 1
         });
-        let ways = self.ways();
-        let reproducible = violations.is_some() && witnesses.is_some() && ways.is_some();
+        let by_action = self.hits_by_action();
+        let reproducible = violations.is_some() && witnesses.is_some() && by_action.is_some();
         let distinct = self.links.len();
         let outside_boundary = self.sum(|worker| worker.outside_boundary);
         let outcome = Outcome {
@@ -58,7 +58,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             .flatten()
             .next(),
             violations: violations.unwrap_or_default(),
-            ways: ways.unwrap_or_default(),
+            ways: by_action.unwrap_or_default(),
             witnesses: witnesses.unwrap_or_default(),
             levels: self.levels,
         };
@@ -82,16 +82,16 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
     }
 
     /// Merges the workers' violations by kind of last action.
-    pub(super) fn seen_ways(&self) -> HitsByAction {
+    pub(super) fn merged_by_action(&self) -> HitsByAction {
         let mut seen = HitsByAction::default();
         for worker in &self.workers {
-            seen.merge(&worker.ways);
+            seen.merge(&worker.by_action);
         }
         seen
     }
 
     /// The first hit per property and kind of last action; `None` if a replay fails.
-    fn ways(&self) -> Option<Hits<M>> {
+    fn hits_by_action(&self) -> Option<Hits<M>> {
         let Task { model, checks } = self.task;
         let trace_to = |state| {
             let (initial, actions) = self.links.path(state);
@@ -99,12 +99,12 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             let trace = Trace::from_positions(model, initial as usize, positions).ok()?;
             Some((trace, actions.last().copied()))
         };
-        let way_of = |state| {
+        let action_kind_of = |state| {
             let (trace, last) = trace_to(state)?;
             let before = trace.states.len().checked_sub(2)?;
-            checks.way(model, &trace.states[before], last?)
+            checks.action_kind(model, &trace.states[before], last?)
         };
-        let hits = self.seen_ways().all(way_of);
+        let hits = self.merged_by_action().all(action_kind_of);
         hits.into_iter()
             .map(|((bit, _), (state, place))| {
                 let (trace, _) = trace_to(state)?;

@@ -24,7 +24,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
             digest: self.visited.digest().bits(),
             violated: violated.iter().collect(),
             reached: reached.iter().collect(),
-            ways: self.seen_ways(),
+            by_action: self.merged_by_action(),
             links: self.links.iter_from(first).collect(),
         }
     }
@@ -107,7 +107,7 @@ impl<M: SearchModel, O: Observer<M>> Search<'_, M, O> {
         worker.too_many_actions = record.too_many_actions;
         worker.violated = hits(&record.violated);
         worker.reached = hits(&record.reached);
-        worker.ways = record.ways.clone();
+        worker.by_action = record.by_action.clone();
         self.peak_frontier = record.peak_frontier;
     }
 }

@@ -49,7 +49,7 @@ pub(super) struct Worker<M: Model, O> {
     pub(super) too_many_actions: bool,
     pub(super) violated: FirstHits,
     pub(super) reached: FirstHits,
-    pub(super) ways: HitsByAction,
+    pub(super) by_action: HitsByAction,
     /// Buffers for new states.
     pub(super) spare: Vec<StateBuffer<M::State>>,
     /// A buffer for spilled parents.
@@ -103,7 +103,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             too_many_actions: false,
             violated: FirstHits::new(),
             reached: FirstHits::new(),
-            ways: HitsByAction::default(),
+            by_action: HitsByAction::default(),
             spare: Vec::new(),
             decoded: StateBuffer::default(),
             recent: Recent::new(),
@@ -160,7 +160,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
                 if bits != 0 {
                     self.deadlocks += 1;
                     if task.checks.groups_by_action() {
-                        self.ways.record_terminal(bits, number);
+                        self.by_action.record_terminal(bits, number);
                     }
                 }
                 if O::ACTIVE {
@@ -231,10 +231,10 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             self.batch
                 .look_up_all(&mut self.recent, O::ACTIVE, fingerprint, expect);
         }
-        let asked = self.batch.asked();
+        let queued = self.batch.queued();
         let new = match table {
-            Table::Own(shard) => shard.claim(asked),
-            Table::Shared(visited) => visited.absent(asked),
+            Table::Own(shard) => shard.claim(queued),
+            Table::Shared(visited) => visited.absent(queued),
         };
         let mut keep = if O::ACTIVE { self.batch.all() } else { new };
         while keep != 0 {
@@ -242,7 +242,7 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             keep &= keep - 1;
             match table {
                 Table::Own(_) => found.mark(new >> number & 1 == 1),
-                Table::Shared(_) => found.enqueue(self.batch.asked()[number]),
+                Table::Shared(_) => found.enqueue(self.batch.queued()[number]),
             }
             let bit = self.batch.position(number);
             let state = &mut self.batch.states.slots_mut()[bit];
@@ -281,8 +281,8 @@ impl<M: SearchModel, O: Observer<M>> Worker<M, O> {
             if let Some(it) = checked {
                 let number = first + links.len() as u64;
                 self.violated.record(it.violated, number, HitPlace::State);
-                if let Some((broken, way)) = it.way {
-                    self.ways.record(broken, way, number);
+                if let Some((broken, action_kind)) = it.last_action {
+                    self.by_action.record(broken, action_kind, number);
                 }
             }
             links.push(*link);
@@ -387,9 +387,9 @@ fn record_last_actions<M: SearchModel>(
             && let Some(from) = parent_of(&mut parents, link)
             && let broken @ 1.. = it.violated & !checks.violated(model, from)
         {
-            it.way = checks
-                .way(model, from, link.action())
-                .map(|way| (broken, way));
+            it.last_action = checks
+                .action_kind(model, from, link.action())
+                .map(|action_kind| (broken, action_kind));
         }
     }
 }

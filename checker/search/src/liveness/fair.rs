@@ -10,7 +10,7 @@ use crate::model::SearchModel;
 /// Where a violating run can go.
 pub(super) struct Found {
     /// The path to the component's first state.
-    pub(super) way: Path,
+    pub(super) path: Path,
     /// The component.
     pub(super) component: Vec<u32>,
     /// The obligations that the run must meet infinitely often.
@@ -72,9 +72,9 @@ pub(super) fn search<M: SearchModel>(
             let reach = Reach::from(graph, triggered, bad);
             let mut found =
                 Fair::on(liveness, graph, reach.visited.clone(), None).nearest(&reach)?;
-            let mut way = from_roots.way(found.way.first);
-            way.steps.append(&mut found.way.steps);
-            found.way = way;
+            let mut path = from_roots.path_to(found.path.first);
+            path.steps.append(&mut found.path.steps);
+            found.path = path;
             Some(found)
         }
     }
@@ -125,7 +125,7 @@ impl Reach {
         queue.push_back(state);
     }
 
-    fn way(&self, to: u32) -> Path {
+    fn path_to(&self, to: u32) -> Path {
         let mut steps = Vec::new();
         let mut at = to;
         while let Some((before, action)) = self.before[at as usize] {
@@ -242,16 +242,16 @@ impl<'a, M: SearchModel> Fair<'a, M> {
             })
             .filter(|((rank, _), _, _)| *rank != UNREACHED)
             .min_by_key(|(nearest, _, _)| *nearest)?;
-        let way = reach.way(entry);
+        let path = reach.path_to(entry);
         if rests(&entry) {
             return Some(Found {
-                way,
+                path,
                 component: vec![entry],
                 obligations: Vec::new(),
             });
         }
         Some(Found {
-            way,
+            path,
             component: component.clone(),
             obligations: self.obligations(component),
         })

@@ -34,14 +34,14 @@ pub(super) fn build<M: SearchModel>(
     found: Found,
 ) -> Option<Lasso<M::State, M::Action>> {
     let Found {
-        mut way,
+        mut path,
         component,
         obligations,
     } = found;
-    let loop_start = way.steps.len();
-    around(graph, &component, &obligations, &mut way);
-    let initial = graph.roots[way.first as usize] as usize;
-    let positions = way.steps.iter().map(|(action, _)| usize::from(*action));
+    let loop_start = path.steps.len();
+    around(graph, &component, &obligations, &mut path);
+    let initial = graph.roots[path.first as usize] as usize;
+    let positions = path.steps.iter().map(|(action, _)| usize::from(*action));
     let trace = Trace::from_positions(model, initial, positions).ok()?;
     Some(Lasso {
         property: property.to_owned(),
@@ -50,14 +50,14 @@ pub(super) fn build<M: SearchModel>(
     })
 }
 
-/// Extends `way` by a cycle through the component that meets every obligation.
-fn around<S>(graph: &Graph<S>, component: &[u32], obligations: &[Obligation], way: &mut Path) {
-    let entry = way.last();
+/// Extends `path` by a cycle through the component that meets every obligation.
+fn around<S>(graph: &Graph<S>, component: &[u32], obligations: &[Obligation], path: &mut Path) {
+    let entry = path.last();
     let inside: HashSet<u32> = component.iter().copied().collect();
-    let start = way.steps.len();
+    let start = path.steps.len();
     for obligation in obligations {
         let done = obligation.done_in(graph, entry)
-            || way.steps[start..]
+            || path.steps[start..]
                 .iter()
                 .scan(entry, |at, (action, to)| {
                     let from = std::mem::replace(at, *to);
@@ -69,13 +69,13 @@ fn around<S>(graph: &Graph<S>, component: &[u32], obligations: &[Obligation], wa
                 })
                 .any(|done| done);
         if !done {
-            walk(graph, &inside, way, |edge| {
+            walk(graph, &inside, path, |edge| {
                 obligation.done_by(edge) || obligation.done_in(graph, edge.to)
             });
         }
     }
-    if way.last() != entry {
-        walk(graph, &inside, way, |edge| edge.to == entry);
+    if path.last() != entry {
+        walk(graph, &inside, path, |edge| edge.to == entry);
     }
 }
 
@@ -101,10 +101,10 @@ impl Obligation {
 fn walk<S>(
     graph: &Graph<S>,
     inside: &HashSet<u32>,
-    way: &mut Path,
+    path: &mut Path,
     wanted: impl Fn(&Edge) -> bool,
 ) {
-    let start = way.last();
+    let start = path.last();
     let mut before: HashMap<u32, (u32, u16)> = HashMap::new();
     let mut queue = VecDeque::from([start]);
     while let Some(state) = queue.pop_front() {
@@ -120,7 +120,7 @@ fn walk<S>(
                     steps.push((action, at));
                     at = from;
                 }
-                way.steps.extend(steps.into_iter().rev());
+                path.steps.extend(steps.into_iter().rev());
                 return;
             }
             if edge.to != start && !before.contains_key(&edge.to) {

@@ -118,13 +118,13 @@ impl Hash for InitPidState {
         hasher.write_u64(u64::from_le_bytes(self.log_client));
         hasher.write_u64(halves(self.metadata, self.transition));
         hasher.write_u64(halves(self.tid, self.answers));
-        let [refused, also_refused] = self.last_refused;
+        let [rejected, also_rejected] = self.last_refused;
         let [committed, also_committed] = self.high_watermark;
         hasher.write_u64(u64::from_le_bytes([
             self.waiting,
             self.done,
-            refused,
-            also_refused,
+            rejected,
+            also_rejected,
             committed,
             also_committed,
             self.pid_source,
@@ -189,8 +189,8 @@ fn request_bit(client: u8, broker: u8, tid: u8) -> u16 {
     1 << ((client * BROKERS + broker) * MAX_TIDS as u8 + tid)
 }
 
-fn refusal_bit(client: u8, broker: u8, refusal: Refusal) -> u16 {
-    1 << ((client * BROKERS + broker) * 2 + refusal as u8)
+fn rejection_bit(client: u8, broker: u8, rejection: Refusal) -> u16 {
+    1 << ((client * BROKERS + broker) * 2 + rejection as u8)
 }
 
 impl Model for InitPid {
@@ -218,13 +218,13 @@ impl Model for InitPid {
                 tid,
             }
         }));
-        let refusals = state.refusals & of_clients(state.waiting);
-        actions.extend(bits(refusals).map(|(client, broker, refusal)| {
+        let rejections = state.refusals & of_clients(state.waiting);
+        actions.extend(bits(rejections).map(|(client, broker, rejection)| {
             InitPidAction::ReceiveRefusal {
                 client,
                 broker,
                 refusal: [Refusal::NotCoordinator, Refusal::ConcurrentTransactions]
-                    [usize::from(refusal)],
+                    [usize::from(rejection)],
             }
         }));
         for client in 0..self.clients {
@@ -317,7 +317,7 @@ impl InitPid {
                 broker,
                 refusal,
             } => {
-                let bit = refusal_bit(client, broker, refusal);
+                let bit = rejection_bit(client, broker, refusal);
                 next.refusals &= !bit;
                 next.refusals_received |= bit;
                 next.waiting &= !(1 << client);
@@ -377,14 +377,14 @@ impl InitPidState {
         };
         let known = Grant::unpack(self.metadata[view]);
         let Some(current) = known.or((leader(partition) == broker).then_some(fresh)) else {
-            self.refusals |= refusal_bit(client, broker, Refusal::NotCoordinator);
+            self.refusals |= rejection_bit(client, broker, Refusal::NotCoordinator);
             return;
         };
         let before = self.metadata;
         self.pid_source = current.pid;
         self.metadata[view] = current.pack();
         if self.transition[view] != 0 {
-            self.refusals |= refusal_bit(client, broker, Refusal::ConcurrentTransactions);
+            self.refusals |= rejection_bit(client, broker, Refusal::ConcurrentTransactions);
             return;
         }
         let grant = Grant {

@@ -11,14 +11,14 @@ pub(crate) enum Codec<S> {
     /// Each state on its own, after its length.
     Each(Spill<S>),
     /// The model encodes whole segments.
-    Together(Pack<S>, Unpack<S>),
+    Segmented(Pack<S>, Unpack<S>),
 }
 
 impl<S> Codec<S> {
     pub(crate) fn encode(&self, states: &[&S]) -> Vec<u8> {
         let mut bytes = Vec::new();
         match self {
-            Self::Together(pack, _) => pack(states, &mut bytes),
+            Self::Segmented(pack, _) => pack(states, &mut bytes),
             Self::Each(spill) => {
                 for state in states {
                     let start = bytes.len();
@@ -35,7 +35,7 @@ impl<S> Codec<S> {
     /// Writes a segment's states over the start of `slots`, and returns their number; `None` if the bytes are invalid.
     pub(crate) fn decode(&self, bytes: &[u8], slots: &mut Vec<S>) -> Option<usize> {
         match self {
-            Self::Together(_, unpack) => unpack(bytes, slots),
+            Self::Segmented(_, unpack) => unpack(bytes, slots),
             Self::Each(spill) => decode_each(spill, bytes, slots),
         }
     }

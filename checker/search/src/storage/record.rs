@@ -39,7 +39,7 @@ pub(crate) struct LevelRecord {
     pub(crate) violated: Vec<(u32, u64, HitPlace)>,
     pub(crate) reached: Vec<(u32, u64, HitPlace)>,
     /// The hits so far, by kind of last action.
-    pub(crate) ways: HitsByAction,
+    pub(crate) by_action: HitsByAction,
     /// How each state of the level was first reached, in order.
     pub(crate) links: PackedLinks,
 }
@@ -70,21 +70,21 @@ pub(super) fn encode(record: &LevelRecord) -> Vec<u8> {
             bytes.extend_from_slice(&place.to_le_bytes());
         }
     }
-    encode_ways(&record.ways, &mut bytes);
+    encode_by_action(&record.by_action, &mut bytes);
     bytes.extend_from_slice(&(record.links.0.len() as u64).to_le_bytes());
     bytes.extend_from_slice(&record.links.0);
     bytes
 }
 
-fn encode_ways(ways: &HitsByAction, bytes: &mut Vec<u8>) {
-    bytes.extend_from_slice(&(ways.first().count() as u64).to_le_bytes());
-    for (bit, way, state) in ways.first() {
+fn encode_by_action(by_action: &HitsByAction, bytes: &mut Vec<u8>) {
+    bytes.extend_from_slice(&(by_action.first().count() as u64).to_le_bytes());
+    for (bit, action_kind, state) in by_action.first() {
         bytes.extend_from_slice(&bit.to_le_bytes());
-        bytes.extend_from_slice(&u32::from(way).to_le_bytes());
+        bytes.extend_from_slice(&u32::from(action_kind).to_le_bytes());
         bytes.extend_from_slice(&state.to_le_bytes());
     }
-    bytes.extend_from_slice(&(ways.terminal().len() as u64).to_le_bytes());
-    for (state, bits) in ways.terminal() {
+    bytes.extend_from_slice(&(by_action.terminal().len() as u64).to_le_bytes());
+    for (state, bits) in by_action.terminal() {
         bytes.extend_from_slice(&state.to_le_bytes());
         bytes.extend_from_slice(&bits.to_le_bytes());
     }
@@ -102,7 +102,7 @@ pub(super) fn decode(bytes: &[u8], format: Format) -> Option<LevelRecord> {
         digest: u128::from_le_bytes(bytes.array()?),
         violated: decode_hits(bytes)?,
         reached: decode_hits(bytes)?,
-        ways: decode_ways(bytes)?,
+        by_action: decode_by_action(bytes)?,
         links: decode_links(bytes)?,
     };
     bytes.0.is_empty().then_some(record)
@@ -136,18 +136,18 @@ fn decode_hits(bytes: &mut Bytes<'_>) -> Option<Vec<(u32, u64, HitPlace)>> {
         .collect()
 }
 
-fn decode_ways(bytes: &mut Bytes<'_>) -> Option<HitsByAction> {
-    let mut ways = HitsByAction::default();
+fn decode_by_action(bytes: &mut Bytes<'_>) -> Option<HitsByAction> {
+    let mut by_action = HitsByAction::default();
     for _ in 0..bytes.u64()? {
         let bit = bytes.u32().filter(|bit| *bit < 64)?;
-        let (way, state) = (u16::try_from(bytes.u32()?).ok()?, bytes.state()?);
-        ways.record(1 << bit, way, state);
+        let (action_kind, state) = (u16::try_from(bytes.u32()?).ok()?, bytes.state()?);
+        by_action.record(1 << bit, action_kind, state);
     }
     for _ in 0..bytes.u64()? {
         let (state, bits) = (bytes.state()?, bytes.u64()?);
-        ways.record_terminal(bits, state);
+        by_action.record_terminal(bits, state);
     }
-    Some(ways)
+    Some(by_action)
 }
 
 /// Bytes still to be read.
@@ -187,9 +187,9 @@ mod tests {
     #[test]
     fn state_numbers_beyond_32_bits_round_trip() {
         let state = 5 << 40 | 7;
-        let mut ways = HitsByAction::default();
-        ways.record(0b10, 3, state);
-        ways.record_terminal(0b100, state + 1);
+        let mut by_action = HitsByAction::default();
+        by_action.record(0b10, 3, state);
+        by_action.record_terminal(0b100, state + 1);
         let record = LevelRecord {
             generated: 1,
             terminal: 2,
@@ -200,7 +200,7 @@ mod tests {
             digest: 6,
             violated: vec![(1, state + 2, HitPlace::Terminal)],
             reached: vec![(2, state + 3, HitPlace::State)],
-            ways,
+            by_action,
             links: [Link::new(state, 300)].into_iter().collect(),
         };
         let bytes = encode(&record);

@@ -159,10 +159,10 @@ fn results_do_not_depend_on_the_thread_count() {
         HitPlace::Terminal
     );
     for count in [2, 3, 5] {
-        let together = run_bfs(&grid, &grid_checks(), &threads(count));
-        assert_eq!(together.digest, alone.digest);
-        assert_eq!(together.generated, alone.generated);
-        assert_eq!(together.levels, alone.levels);
+        let parallel = run_bfs(&grid, &grid_checks(), &threads(count));
+        assert_eq!(parallel.digest, alone.digest);
+        assert_eq!(parallel.generated, alone.generated);
+        assert_eq!(parallel.levels, alone.levels);
         let traces = |outcome: &Outcome<_, _>| -> Vec<Trace<_, _>> {
             outcome
                 .violations
@@ -170,7 +170,7 @@ fn results_do_not_depend_on_the_thread_count() {
                 .map(|hit| hit.trace.clone())
                 .collect()
         };
-        assert_eq!(traces(&together), traces(&alone), "{count} threads");
+        assert_eq!(traces(&parallel), traces(&alone), "{count} threads");
     }
 }
 

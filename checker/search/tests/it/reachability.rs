@@ -18,29 +18,32 @@ fn last_action(_: &Graph, action: &usize) -> u16 {
 
 /// Each trace ends with a step that violates its property, no two have the same key, and the shortest is the reported
 /// counterexample.
-fn ways_are_sound(graph: &Graph, found: &Found) -> Result<(), TestCaseError> {
+fn hits_by_action_are_sound(graph: &Graph, found: &Found) -> Result<(), TestCaseError> {
     let mut seen = BTreeSet::new();
-    for way in &found.ways {
-        let last = way.trace.actions.last();
-        prop_assert!(last.is_some() && seen.insert((way.bit, last)));
-        let states = &way.trace.states;
+    for counterexample in &found.ways {
+        let last = counterexample.trace.actions.last();
+        prop_assert!(last.is_some() && seen.insert((counterexample.bit, last)));
+        let states = &counterexample.trace.states;
         let (before, end) = (states[states.len() - 2], states[states.len() - 1]);
         prop_assert!(graph.bad.contains(&end));
-        match way.place {
+        match counterexample.place {
             HitPlace::State => prop_assert!(!graph.bad.contains(&before)),
             HitPlace::Terminal => prop_assert!(graph.is_terminal(end)),
         }
     }
     for violation in found.violations.iter().filter(|hit| !hit.trace.is_empty()) {
-        let of_it = found.ways.iter().filter(|way| way.bit == violation.bit);
-        let shortest = of_it.map(|way| way.trace.len()).min();
+        let of_it = found
+            .ways
+            .iter()
+            .filter(|counterexample| counterexample.bit == violation.bit);
+        let shortest = of_it.map(|counterexample| counterexample.trace.len()).min();
         // The property must still hold before the last step.
         prop_assert!(shortest.is_none_or(|steps| steps >= violation.trace.len()));
-        let breaks_anew = violation.place == HitPlace::Terminal
+        let newly_violates = violation.place == HitPlace::Terminal
             || !graph
                 .bad
                 .contains(&violation.trace.states[violation.trace.len() - 1]);
-        if breaks_anew {
+        if newly_violates {
             prop_assert_eq!(shortest, Some(violation.trace.len()));
         }
     }
@@ -48,8 +51,8 @@ fn ways_are_sound(graph: &Graph, found: &Found) -> Result<(), TestCaseError> {
 }
 
 fn keys(found: &Found) -> Vec<(u32, usize, Vec<usize>)> {
-    let key = |way: &fencepost_search::Hit<u8, usize>| {
-        (way.bit, way.trace.len(), way.trace.actions.clone())
+    let key = |hit: &fencepost_search::Hit<u8, usize>| {
+        (hit.bit, hit.trace.len(), hit.trace.actions.clone())
     };
     found.ways.iter().map(key).collect()
 }
@@ -68,15 +71,15 @@ proptest! {
         let plain = run_bfs(&graph, &graph_checks(), &Options::default());
         prop_assert!(plain.ways.is_empty());
         let broad = run_bfs(&graph, &checks, &Options::default());
-        ways_are_sound(&graph, &broad)?;
+        hits_by_action_are_sound(&graph, &broad)?;
         prop_assert_eq!(broad.deadlocks, deadlocks(&graph));
         let two = Options { threads: 2, share: 1, ..Options::default() };
         prop_assert_eq!(keys(&run_bfs(&graph, &checks, &two)), keys(&broad));
         let deep = run_dfs(&graph, &checks, &Options::default());
-        ways_are_sound(&graph, &deep)?;
+        hits_by_action_are_sound(&graph, &deep)?;
         prop_assert_eq!(deep.deadlocks, broad.deadlocks);
         let walks = Simulation { seed: 3, walks: 20, steps: 20 };
-        ways_are_sound(&graph, &run_simulation(&graph, &checks, &Options::default(), walks))?;
+        hits_by_action_are_sound(&graph, &run_simulation(&graph, &checks, &Options::default(), walks))?;
     }
 }
 

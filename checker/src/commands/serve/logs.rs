@@ -16,10 +16,10 @@ use fencepost_model::exit::Failure;
 const VARIABLE: &str = "RUST_LOG";
 
 /// Installs the logger. The filter is `--log`, or else RUST_LOG, or else `info`.
-pub(super) fn begin(asked: Option<&str>, format: LogFormat) -> Result<(), Failure> {
+pub(super) fn begin(requested: Option<&str>, format: LogFormat) -> Result<(), Failure> {
     let environment = env::var(VARIABLE).ok().filter(|it| !it.is_empty());
-    let (origin, text) = match (asked, &environment) {
-        (Some(asked), _) => ("--log", asked),
+    let (origin, text) = match (requested, &environment) {
+        (Some(requested), _) => ("--log", requested),
         (None, Some(environment)) => (VARIABLE, environment.as_str()),
         (None, None) => ("", "info"),
     };

@@ -57,7 +57,7 @@ impl Events for Shown {
 #[derive(Debug)]
 pub(super) struct ModelValidation {
     validator: Validator,
-    refusal: Option<Rejection>,
+    rejection: Option<Rejection>,
     shown: Shown,
     /// Events that survive a crash once the journal is durable up to the given position.
     waiting: VecDeque<(Position, Vec<Event>)>,
@@ -97,7 +97,7 @@ impl ModelValidation {
         };
         Self {
             validator: Validator::new(Rules::kafka(version)).with_most_states(MOST_STATES),
-            refusal: None,
+            rejection: None,
             shown: Shown::default(),
             waiting: VecDeque::new(),
             written: Position::default(),
@@ -109,7 +109,7 @@ impl ModelValidation {
     }
 
     /// The statistics so far.
-    pub(super) fn judged(&self) -> ValidationStats {
+    pub(super) fn stats(&self) -> ValidationStats {
         let summary = self.validator.summary();
         ValidationStats {
             seeds: 1,
@@ -119,7 +119,7 @@ impl ModelValidation {
         }
     }
 
-    fn judge(&mut self, event: &Event) {
+    fn validate_event(&mut self, event: &Event) {
         match event {
             // Only the first incarnation starts empty, so ignore later reports of the initial state.
             Event::Shows { .. } if std::mem::replace(&mut self.has_begun, true) => return,
@@ -141,8 +141,8 @@ impl ModelValidation {
         if let Some(kept) = &mut self.kept {
             kept.push(event.clone());
         }
-        if self.refusal.is_none() {
-            self.refusal = self.validator.event(event).err();
+        if self.rejection.is_none() {
+            self.rejection = self.validator.event(event).err();
         }
     }
 
@@ -164,7 +164,7 @@ impl Observer for ModelValidation {
         self.waiting.clear();
         self.shown.events().clear();
         for exchange in self.open.clone() {
-            self.judge(&Event::Lost { exchange });
+            self.validate_event(&Event::Lost { exchange });
         }
         self.exchanges.0 = self.exchanges.1;
         watch(Box::new(self.shown.clone()))
@@ -183,12 +183,12 @@ impl Observer for ModelValidation {
     fn written(&mut self, up_to: Position) {
         self.written = up_to;
         while let Some((_, events)) = self.waiting.pop_front_if(|(last, _)| *last <= up_to) {
-            events.iter().for_each(|it| self.judge(it));
+            events.iter().for_each(|it| self.validate_event(it));
         }
     }
 
     fn refused(&self) -> Option<String> {
-        self.refusal.as_ref().map(ToString::to_string)
+        self.rejection.as_ref().map(ToString::to_string)
     }
 }
 
@@ -208,8 +208,8 @@ mod tests {
     fn watched(plan: &Plan) -> (Outcome, ValidationStats) {
         let model = Rc::new(RefCell::new(ModelValidation::new(plan.transaction_version)));
         let outcome = simulate_watched(plan, model.clone());
-        let judged = model.borrow().judged();
-        (outcome, judged)
+        let stats = model.borrow().stats();
+        (outcome, stats)
     }
 
     /// Drops an open transaction's partitions from the transaction log. No client can observe this until a restart loads the log.
@@ -244,9 +244,9 @@ mod tests {
         let mut plans = (0..).map(Plan::new).filter(of_version_2);
         let mut plan = plans.next().expect("the iterator is infinite");
         plan.faults.clear();
-        let (outcome, judged) = watched(&plan);
+        let (outcome, stats) = watched(&plan);
         assert_eq!(outcome.violations, []);
-        assert!(judged.judged > 20, "{judged:?}");
+        assert!(stats.judged > 20, "{stats:?}");
 
         plan.tamper = Tamper {
             coordinator_asks: forgets_partitions,

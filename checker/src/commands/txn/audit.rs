@@ -155,7 +155,7 @@ impl Report {
     }
 
     /// Why the audit is inconclusive, if it is.
-    fn doubt(&self) -> Option<&'static str> {
+    fn inconclusive_reason(&self) -> Option<&'static str> {
         if self.findings.iter().any(|it| !it.is_inconclusive) || !self.not_read.is_empty() {
             None
         } else if self.partitions.iter().any(|it| it.coverage.is_damaged()) {
@@ -177,7 +177,7 @@ impl Report {
         }
         let is_clear = self.findings.is_empty().then_some(BLIND_SPOTS);
         self.notes
-            .extend(self.doubt().or(is_clear).map(str::to_owned));
+            .extend(self.inconclusive_reason().or(is_clear).map(str::to_owned));
     }
 
     fn print(mut self, json: bool) -> Result<Exit, Failure> {
@@ -191,7 +191,7 @@ impl Report {
             .all(|it| matches!(it, RequestError::NoLeader) || is_corrupt(it))
         {
             true if self.findings.is_empty() && self.errors.iter().any(is_corrupt) => Exit::Usage,
-            true if self.doubt().is_some() => Exit::Usage,
+            true if self.inconclusive_reason().is_some() => Exit::Usage,
             true => Exit::of_report(self.findings.is_empty() && self.not_read.is_empty()),
             false => Exit::Unreachable,
         };

@@ -251,13 +251,13 @@ impl Bench<'_> {
         let rows = failover::measure(&mut clusters, &self.program, self.args.samples())?;
         self.print(&table::failover(&rows))?;
         for (_, figures) in rows {
-            if let [ours, .., kafka] = &figures[..]
+            if let [fencepost, .., kafka] = &figures[..]
                 && kafka.broker == KAFKA_TUNED
                 && kafka.value > 0.0
             {
                 self.report.ratios.insert(
-                    format!("tuned_cluster_{}", ours.name),
-                    ours.value / kafka.value,
+                    format!("tuned_cluster_{}", fencepost.name),
+                    fencepost.value / kafka.value,
                 );
             }
             self.report.figures.extend(figures);

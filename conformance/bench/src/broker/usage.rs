@@ -122,7 +122,7 @@ pub(super) fn number_after(text: &str, name: &str) -> Option<u64> {
 }
 
 fn flushes(metrics: SocketAddr) -> Option<u64> {
-    let asked = || -> io::Result<String> {
+    let scrape = || -> io::Result<String> {
         let mut stream = TcpStream::connect_timeout(&metrics, TIMEOUT)?;
         stream.set_read_timeout(Some(TIMEOUT))?;
         stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
@@ -130,7 +130,7 @@ fn flushes(metrics: SocketAddr) -> Option<u64> {
         stream.read_to_string(&mut text)?;
         Ok(text)
     };
-    number_after(&asked().ok()?, FLUSHES)
+    number_after(&scrape().ok()?, FLUSHES)
 }
 
 #[cfg(test)]

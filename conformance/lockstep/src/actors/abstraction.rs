@@ -123,11 +123,11 @@ fn then(ticket: &i::AppendTicket, blocking: bool) -> Result<Then, Difference> {
     };
     let unmapped = |token| Difference::from(Unmapped::new("pending request", token));
     match then {
-        i::Then::AnswerInitProducerId(to, _, answer) => match CoordinatorToken::unpack(*to)? {
+        i::Then::AnswerInitProducerId(to, _, response) => match CoordinatorToken::unpack(*to)? {
             CoordinatorToken::Producer(RequestKind::InitProducerId, correlation) => {
                 Ok(Then::AnswerInit {
                     correlation,
-                    ongoing: answer.ongoing.map(map::spec_identity).transpose()?,
+                    ongoing: response.ongoing.map(map::spec_identity).transpose()?,
                 })
             }
             token => Err(unmapped(token)),

@@ -129,24 +129,24 @@ impl Broker {
     /// Handles the result of one of this broker's appends.
     pub(super) fn append_finished(
         &mut self,
-        answer: &AppendTxnRecordAnswer,
+        response: &AppendTxnRecordAnswer,
         blocking: bool,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        if answer.coordinator_epoch != self.epoch {
+        if response.coordinator_epoch != self.epoch {
             return Ok(());
         }
-        let Some(ticket) = self.appending.remove(&answer.transactional_id) else {
+        let Some(ticket) = self.appending.remove(&response.transactional_id) else {
             return Ok(());
         };
-        let outcome = match answer.error {
+        let outcome = match response.error {
             ErrorCode::None => AppendOutcome::Written,
             error => AppendOutcome::Failed(map::impl_error(error)?),
         };
         if let Some(timeline) = &mut self.timeline
             && outcome == AppendOutcome::Written
         {
-            timeline.commit(answer.transactional_id);
+            timeline.commit(response.transactional_id);
         }
         self.finish(ticket, outcome, blocking, out)?;
         self.retry(out)
@@ -165,7 +165,7 @@ impl Broker {
         let input = Input::AppendFinished(ticket, outcome);
         let mut effects = self.core.step(input, self.now());
         if quiet {
-            effects.retain(|effect| !is_retriable_answer(effect));
+            effects.retain(|effect| !is_retriable_response(effect));
         }
         self.absorb(effects, out)
     }
@@ -173,11 +173,11 @@ impl Broker {
     /// Handles a partition leader's response to a marker of the current completion.
     pub(super) fn marker_answered(
         &mut self,
-        answer: &MarkerAnswer,
+        response: &MarkerAnswer,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let outcome = marker_outcome(answer.error)?;
-        self.marker_outcome(answer.transactional_id, answer.partition, outcome, out)
+        let outcome = marker_outcome(response.error)?;
+        self.marker_outcome(response.transactional_id, response.partition, outcome, out)
     }
 
     /// Reports a marker's outcome for the completion in progress.
@@ -268,10 +268,10 @@ impl Broker {
                 Effect::SendMarkers { ticket, partitions } => {
                     self.queue(ticket, self.topics.spec_set(&partitions)?)?;
                 }
-                Effect::Reply(to, answer) => {
+                Effect::Reply(to, response) => {
                     let token = CoordinatorToken::unpack(to)?;
-                    let answer = coordinator_response(self.topics, token, &answer, self.epoch)?;
-                    out.push(answer);
+                    let response = coordinator_response(self.topics, token, &response, self.epoch)?;
+                    out.push(response);
                 }
                 // The model represents this in the stage.
                 Effect::MarkerAbandoned { .. } => {}
@@ -371,7 +371,7 @@ impl Broker {
     /// # Errors
     /// [`Difference`] if the block is exhausted.
     pub(super) fn next_producer_id(&self) -> Result<ProducerId, Difference> {
-        let asked = Message::InitProducerId(InitProducerId {
+        let init = Message::InitProducerId(InitProducerId {
             correlation: Correlation {
                 producer: ProducerIndex(0),
                 number: 0,
@@ -384,12 +384,12 @@ impl Broker {
             timeout_in_range: true,
             authorized: true,
         });
-        let (token, request) = coordinator_request(self.topics, &asked)?;
+        let (token, request) = coordinator_request(self.topics, &init)?;
         let input = Input::Request(token.pack()?, request);
         let effects = self.core.clone().step(input, self.now());
         match effects.as_slice() {
-            [Effect::Reply(_, Response::InitProducerId(Ok(answer)))] => {
-                Ok(map::spec_producer_id(answer.producer.producer_id)?)
+            [Effect::Reply(_, Response::InitProducerId(Ok(response)))] => {
+                Ok(map::spec_producer_id(response.producer.producer_id)?)
             }
             _ => Err(Difference::effect("coordinator", effects)),
         }
@@ -448,7 +448,7 @@ fn is_fence(ticket: &AppendTicket) -> bool {
     }
 }
 
-fn is_retriable_answer(effect: &Effect) -> bool {
+fn is_retriable_response(effect: &Effect) -> bool {
     match effect {
         Effect::Reply(_, Response::InitProducerId(Err(error))) => {
             map::spec_error(*error).is_ok_and(ErrorCode::is_retriable)

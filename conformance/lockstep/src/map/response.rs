@@ -15,10 +15,10 @@ use fencepost_spec::types::{CoordinatorEpoch, Generation, Identity, PartitionInd
 pub fn coordinator_response(
     topics: Topics,
     token: CoordinatorToken,
-    answer: &c::Response,
+    response: &c::Response,
     epoch: CoordinatorEpoch,
 ) -> Result<Message, Unmapped> {
-    let verdict = verdict(topics, token, answer)?;
+    let verdict = verdict(topics, token, response)?;
     Ok(match token {
         CoordinatorToken::Producer(request, correlation) => {
             Message::CoordinatorAnswer(CoordinatorAnswer {
@@ -63,9 +63,9 @@ impl Verdict {
 fn verdict(
     topics: Topics,
     token: CoordinatorToken,
-    answer: &c::Response,
+    response: &c::Response,
 ) -> Result<Verdict, Unmapped> {
-    match answer {
+    match response {
         c::Response::InitProducerId(Ok(producer)) => Ok(Verdict {
             error: ErrorCode::None,
             identity: Some(spec_identity(producer.producer)?),
@@ -79,9 +79,10 @@ fn verdict(
         c::Response::AddPartitionsToTxn(Ok(outcomes)) => match outcomes.as_slice() {
             [(partition, error)] => {
                 if let CoordinatorToken::Leader {
-                    partition: asked, ..
+                    partition: requested,
+                    ..
                 } = token
-                    && topics.spec_partition(partition)? != asked
+                    && topics.spec_partition(partition)? != requested
                 {
                     return Err(Unmapped::new("partition", partition));
                 }
@@ -95,7 +96,7 @@ fn verdict(
         | c::Response::AddPartitionsToTxn(Err(error))
         | c::Response::AddOffsetsToTxn(Err(error)) => Verdict::of(*error),
         c::Response::DescribeTransactions(_) | c::Response::ListTransactions(_) => {
-            Err(Unmapped::new("answer", answer))
+            Err(Unmapped::new("answer", response))
         }
     }
 }
@@ -114,9 +115,9 @@ fn code<T>(result: &Result<T, ImplError>) -> Result<ErrorCode, Unmapped> {
 pub fn partition_response(
     partition: PartitionIndex,
     token: PartitionToken,
-    answer: &p::Answer,
+    response: &p::Answer,
 ) -> Result<Message, Unmapped> {
-    match (token, answer) {
+    match (token, response) {
         (
             PartitionToken::Produce {
                 correlation,
@@ -133,7 +134,7 @@ pub fn partition_response(
             error: code(result)?,
         }),
         (PartitionToken::Marker { .. }, p::Answer::WriteTxnMarker(result)) => {
-            marker_answer(partition, token, code(result)?)
+            marker_response(partition, token, code(result)?)
         }
         (
             PartitionToken::Produce { .. }
@@ -141,11 +142,11 @@ pub fn partition_response(
             | PartitionToken::TxnOffsetCommit { .. }
             | PartitionToken::OffsetFetch(_),
             _,
-        ) => Err(Unmapped::new("answer", answer)),
+        ) => Err(Unmapped::new("answer", response)),
     }
 }
 
-fn marker_answer(
+fn marker_response(
     partition: PartitionIndex,
     token: PartitionToken,
     error: ErrorCode,
@@ -178,10 +179,10 @@ pub fn group_response(
     partition: PartitionIndex,
     input: &OffsetCommitKey,
     token: PartitionToken,
-    answer: &g::Answer,
+    response: &g::Answer,
     generation: Generation,
 ) -> Result<Message, Unmapped> {
-    match (token, answer) {
+    match (token, response) {
         (
             PartitionToken::TxnOffsetCommit { correlation, .. },
             g::Answer::TxnOffsetCommit(results),
@@ -190,7 +191,7 @@ pub fn group_response(
                 correlation,
                 error: code(result)?,
             }),
-            _ => Err(Unmapped::new("answer", answer)),
+            _ => Err(Unmapped::new("answer", response)),
         },
         (PartitionToken::OffsetFetch(correlation), g::Answer::OffsetFetch(result)) => {
             let (error, offset) = fetched(input, result)?;
@@ -202,7 +203,7 @@ pub fn group_response(
             })
         }
         (PartitionToken::Marker { .. }, g::Answer::WriteTxnMarker(result)) => {
-            marker_answer(partition, token, code(result)?)
+            marker_response(partition, token, code(result)?)
         }
         (
             PartitionToken::Produce { .. }
@@ -210,7 +211,7 @@ pub fn group_response(
             | PartitionToken::TxnOffsetCommit { .. }
             | PartitionToken::OffsetFetch(_),
             _,
-        ) => Err(Unmapped::new("answer", answer)),
+        ) => Err(Unmapped::new("answer", response)),
     }
 }
 

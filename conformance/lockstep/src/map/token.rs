@@ -387,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_too_large_is_refused() {
+    fn a_field_too_large_is_rejected() {
         let negative = CoordinatorToken::Leader {
             partition: PartitionIndex(0),
             identity: Identity::new(ProducerId(1), ProducerEpoch(-1)),

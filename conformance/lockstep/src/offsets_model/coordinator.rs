@@ -174,7 +174,7 @@ impl Coordinator {
     /// A response of another kind shows as a missing one.
     fn send(&mut self, event: Event) -> Vec<Answer> {
         let classic = |response| match response {
-            Response::Classic(answer) => Some(answer),
+            Response::Classic(reply) => Some(reply),
             _ => None,
         };
         let responses = send(&mut self.0, event).into_iter();

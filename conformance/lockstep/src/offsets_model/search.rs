@@ -53,13 +53,13 @@ where
         scenario: scenario.to_owned(),
         rules: rules.name().to_owned(),
         model_states: search.seen.len() as u64,
-        edges: search.judged.steps,
+        edges: search.verdicts.steps,
         refused_actions: 0,
         impl_states: coordinators.len() as u64,
         hidden_states: search.seen.values().filter(|it| it.len() > 1).count() as u64,
         hidden_reasons: Vec::new(),
         complete,
-        properties: Properties::new(&search.judged, known, complete),
+        properties: Properties::new(&search.verdicts, known, complete),
         crash_points: Vec::new(),
         exclusions: Vec::new(),
         seconds: began.elapsed().as_secs_f64(),
@@ -72,7 +72,7 @@ struct Search {
     /// The coordinator states reached with each model state, by fingerprint.
     seen: HashMap<u128, HashSet<u128>>,
     probed: HashSet<(u128, u128)>,
-    judged: PropertyVerdicts,
+    verdicts: PropertyVerdicts,
 }
 
 impl Search {
@@ -100,13 +100,13 @@ impl Search {
                 return Some(divergence(&path, &mismatch));
             }
             let steps = model.next_steps(&state);
-            self.judged.states += 1;
-            self.judged.terminal_states += u64::from(steps.is_empty());
+            self.verdicts.states += 1;
+            self.verdicts.terminal_states += u64::from(steps.is_empty());
             // The responses and offsets that the properties read were found equal on both sides.
-            self.judged.model |= P::violated(model, &state);
-            self.judged.production = self.judged.model;
+            self.verdicts.model |= P::violated(model, &state);
+            self.verdicts.production = self.verdicts.model;
             for (action, next) in steps {
-                self.judged.steps += 1;
+                self.verdicts.steps += 1;
                 let (mut production, path) = (production.clone(), [&path[..], &[action]].concat());
                 if let Err(mismatch) = production.take(model, (&state, action, &next)) {
                     return Some(divergence(&path, &mismatch));

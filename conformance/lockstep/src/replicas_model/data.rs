@@ -3,7 +3,7 @@
 use crate::Mismatch;
 use crate::actors::{Difference, Replica};
 use crate::compacted::align;
-use crate::compare::refused;
+use crate::compare::rejected;
 use crate::map::{self, normal_partition};
 use fencepost::types::LeaderEpoch;
 use fencepost_spec::partition::RecordKind;
@@ -81,7 +81,7 @@ impl Followers {
     pub(super) fn compare(&self, model: &State) -> Result<(), Mismatch> {
         for (model, follower) in model.data_followers().iter().zip(self.0.values()) {
             let expected = normal_partition(&model.log, false);
-            let mut found = follower.abstract_state(None).map_err(refused)?;
+            let mut found = follower.abstract_state(None).map_err(rejected)?;
             // Until the marker follows, an emptied batch opens a transaction in production, as in Kafka, and not in the model.
             for producer in &mut found.producers {
                 let first = producer.open.and_then(|it| expected.record_at(it));

@@ -4,7 +4,7 @@ use super::data::Followers;
 use super::outruns_followers;
 use super::txn_log::TxnLogs;
 use crate::actors::{Excluded, Production};
-use crate::compare::{compare, refused};
+use crate::compare::{compare, rejected};
 use crate::map::Topics;
 use crate::properties::with_ghosts;
 use crate::report::{Properties, crash_rows, rows};
@@ -127,7 +127,7 @@ impl Search {
                 found,
             },
         ) = self.lockstep.start(&mut self.counters)?;
-        let leader = production.replica(PartitionIndex(0)).map_err(refused)?;
+        let leader = production.replica(PartitionIndex(0)).map_err(rejected)?;
         leader.use_one_key();
         let cluster = Cluster {
             followers: Followers::new(leader, &state),
@@ -180,11 +180,11 @@ impl Search {
     ) -> Result<world::State, Mismatch> {
         if let Some(logs) = &mut cluster.txn_logs {
             if step == world::Action::CommitRecord {
-                logs.commit(self.topics, before).map_err(refused)?;
+                logs.commit(self.topics, before).map_err(rejected)?;
                 logs.fetch((before, after));
             } else if let world::Action::Load(broker) = step {
-                let records = logs.records().map_err(refused)?;
-                let broker = cluster.leaders.broker(broker).map_err(refused)?;
+                let records = logs.records().map_err(rejected)?;
+                let broker = cluster.leaders.broker(broker).map_err(rejected)?;
                 broker.load_next(records);
                 cluster.txn_logs.take_if(|_| after.txn_logs().1.is_empty());
             }
@@ -192,7 +192,7 @@ impl Search {
         let found = self.step(&mut cluster.leaders, &before.world, step, &after.world)?;
         let leader = &cluster.leaders.replicas()[0];
         let fetched = cluster.followers.fetch(leader, (before, after));
-        fetched.map(|()| found).map_err(refused)
+        fetched.map(|()| found).map_err(rejected)
     }
 
     fn replica_step(
@@ -218,7 +218,7 @@ impl Search {
                     Ok(())
                 }),
         };
-        taken.map_err(refused)
+        taken.map_err(rejected)
     }
 
     /// The model's election begins with the protocol's own fault, which fails the requests that wait at the old leader.
@@ -280,10 +280,10 @@ impl Search {
         if !seen.insert(fingerprint.bits()) {
             return Ok(());
         }
-        let refused = self
+        let rejected = self
             .lockstep
             .refusals(&state.world, leaders, &mut self.counters);
-        self.refused += refused.map_err(|(_, mismatch)| mismatch)?;
+        self.refused += rejected.map_err(|(_, mismatch)| mismatch)?;
         self.check_properties(&state, found)?;
         self.queue.push_back(Pair {
             index: self.links.len(),

@@ -2,7 +2,7 @@
 
 use crate::Mismatch;
 use crate::actors::{Difference, clean, log_batch, records_of};
-use crate::compare::refused;
+use crate::compare::rejected;
 use crate::map::{self, Clock, RecordForm, Topics, log_record, read_log_record};
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::LogRecord;
@@ -127,7 +127,7 @@ fn same_records(
         expected.map(|(at, id, it)| (at, id, it.map(|it| TransactionMetadata { ghost, ..it })));
     let (expected, found) = (
         effective(expected.collect()),
-        effective(decode(topics, log).map_err(refused)?),
+        effective(decode(topics, log).map_err(rejected)?),
     );
     if expected == found {
         return Ok(());

@@ -49,9 +49,9 @@ fn small_scenarios_agree_in_every_reachable_state() {
     assert!(found.ok, "{}", report(&found));
     assert_eq!(found.runs.len(), MUTATION.len());
     let edges: u64 = found.runs.iter().map(|run| run.edges).sum();
-    let refused: u64 = found.runs.iter().map(|run| run.refused_actions).sum();
+    let rejected: u64 = found.runs.iter().map(|run| run.refused_actions).sum();
     assert!(edges > 150_000, "{edges}");
-    assert!(refused > 20_000, "{refused}");
+    assert!(rejected > 20_000, "{rejected}");
     for (run, case) in found.runs.iter().zip(MUTATION) {
         let entry = find(case.scenario).expect("a scenario of the catalogue");
         let reachable = reachable_states(entry, case.rules);
@@ -173,7 +173,7 @@ fn every_saved_counterexample_diverges_from_production() {
         match replay(&file) {
             Err(ReplayError::Differs(_)) => diverged += 1,
             Err(ReplayError::Excluded { .. }) => left_out += 1,
-            Err(ReplayError::NotEnabled(refused)) => panic!("{path:?}: {refused}"),
+            Err(ReplayError::NotEnabled(rejected)) => panic!("{path:?}: {rejected}"),
             Ok(_) if out_of_sight(&file).is_some() => unseen += 1,
             Ok(_) => followed.push(path),
         }

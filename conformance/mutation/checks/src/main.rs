@@ -64,7 +64,7 @@ fn simulation(nodes: u8, seed: u64) -> Check {
             // `fencepost simulate` has no mutants, so only the check's log can show what the model rejected.
             if let Some(model) = model.filter(|it| it.borrow().refused().is_some()) {
                 let model = model.borrow();
-                eprintln!("{:?}\n{}", model.judged(), model.recording());
+                eprintln!("{:?}\n{}", model.stats(), model.recording());
             }
             outcome
         } else {

@@ -34,7 +34,7 @@ pub(crate) struct Machine {
     /// The number of the disk operation that will fail.
     fails_at: Option<u64>,
     /// The fault that will end the process at a disk operation, and how.
-    pub(crate) armed: Option<(usize, Ending)>,
+    pub(crate) armed: Option<(usize, CrashKind)>,
     /// The fault that waits for the next journal write.
     pub(crate) in_journal: Option<usize>,
     /// The delay from the next start to a power loss, if one is planned.
@@ -48,7 +48,7 @@ pub(crate) struct Machine {
 
 /// How a process crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum CrashKind {
     /// Only the process dies, so its writes survive.
     Killed,
     /// Writes that were not fsynced may be lost.
@@ -156,32 +156,32 @@ impl Machine {
     }
 
     /// How the process crashed during a disk operation, if it did.
-    pub(crate) fn is_interrupted(&self) -> Option<Ending> {
+    pub(crate) fn is_interrupted(&self) -> Option<CrashKind> {
         let armed = self.armed.filter(|_| self.disk.is_off());
         armed.map(|(_, how)| how)
     }
 
     /// Ends the process, if there is one.
-    pub(crate) fn end(&mut self, how: Ending) -> Option<u64> {
+    pub(crate) fn end(&mut self, how: CrashKind) -> Option<u64> {
         let process = self.process.take().map(|it| it.number);
         match how {
-            Ending::Killed => self.disk.kill_instead(),
-            Ending::PowerLoss => {
+            CrashKind::Killed => self.disk.kill_instead(),
+            CrashKind::PowerLoss => {
                 self.disk.lose_power();
                 self.counts.torn_writes = self.disk.torn();
                 self.fails_at = None;
             }
         }
         match how {
-            Ending::Killed => self.counts.crashes += 1,
-            Ending::PowerLoss => self.counts.power_losses += 1,
+            CrashKind::Killed => self.counts.crashes += 1,
+            CrashKind::PowerLoss => self.counts.power_losses += 1,
         }
         self.armed = None;
         process
     }
 
     /// Arms a crash after `operations` more disk operations. Returns `false` if one is already armed.
-    pub(crate) fn arm(&mut self, fault: usize, how: Ending, operations: u64) -> bool {
+    pub(crate) fn arm(&mut self, fault: usize, how: CrashKind, operations: u64) -> bool {
         if self.armed.is_some() {
             return false;
         }
@@ -207,7 +207,7 @@ impl Machine {
     }
 
     /// Lifts the limit on disk space.
-    pub(crate) fn make_room(&mut self) {
+    pub(crate) fn lift_disk_limit(&mut self) {
         self.disk.set_capacity(u64::MAX);
         self.is_full = false;
     }

@@ -83,12 +83,12 @@ impl Connection {
     ///
     /// # Panics
     /// If the request cannot be encoded at this version, which is a bug in the client.
-    pub(crate) fn ask<R: Request>(&self, version: i16, request: &R) -> PendingRequest<R> {
+    pub(crate) fn send_request<R: Request>(&self, version: i16, request: &R) -> PendingRequest<R> {
         let sent = self.send(CLIENT.encode(version, request));
         PendingRequest(sent, version, PhantomData)
     }
 
-    /// Like [`Self::ask`], for an encoded request.
+    /// Like [`Self::send_request`], for an encoded request.
     pub(super) fn send(&self, frame: io::Result<Bytes>) -> Sent {
         let frame = ScheduledEvent::Request(self.id, frame.expect("a valid request"));
         let mut shared = self.context.shared.borrow_mut();
@@ -111,15 +111,15 @@ impl Connection {
     }
 
     /// Waits for the response to the oldest in-flight request.
-    pub(crate) async fn answer<R: Request>(
+    pub(crate) async fn receive_response<R: Request>(
         &self,
-        asked: &PendingRequest<R>,
+        pending: &PendingRequest<R>,
     ) -> Result<R::Response, Cut> {
-        let PendingRequest(sent, version, _) = asked;
+        let PendingRequest(sent, version, _) = pending;
         self.response(sent, |it| decode::<R>(*version, it)).await
     }
 
-    /// Like [`Self::answer`], with the caller's decoder.
+    /// Like [`Self::receive_response`], with the caller's decoder.
     pub(super) async fn response<T>(
         &self,
         sent: &Sent,
@@ -207,7 +207,8 @@ impl Connection {
         version: i16,
         request: &R,
     ) -> Result<R::Response, Cut> {
-        self.answer(&self.ask(version, request)).await
+        self.receive_response(&self.send_request(version, request))
+            .await
     }
 
     async fn next(&self, until: Duration) -> Result<Bytes, Cut> {
@@ -215,7 +216,7 @@ impl Connection {
         poll_fn(|_| {
             let mut shared = self.context.shared.borrow_mut();
             match shared.network.take(self.id) {
-                Some(answer) => Poll::Ready(answer),
+                Some(response) => Poll::Ready(response),
                 None if shared.queue.now() >= until => Poll::Ready(Err(Cut)),
                 None => Poll::Pending,
             }

@@ -43,14 +43,14 @@ impl Consumer {
                 self.id = format!("consumer-{}", context.below(u64::MAX));
             }
             // A member acknowledges a revocation immediately.
-            let is_told = self.beat(connection).await?;
-            if !is_told && !self.has.is_empty() {
+            let has_assignment = self.beat(connection).await?;
+            if !has_assignment && !self.has.is_empty() {
                 return Ok(self.member());
             }
             if !context.goes_on() {
                 return Err(Cut);
             }
-            if !is_told {
+            if !has_assignment {
                 context.pause(RETRY).await;
             }
         }
@@ -62,12 +62,12 @@ impl Consumer {
         connection: &Connection,
         member: &mut Member,
     ) -> Result<bool, Cut> {
-        let is_told = self.beat(connection).await?;
+        let has_assignment = self.beat(connection).await?;
         let has_same = self.has.iter().eq(&member.assigned);
         if has_same {
             *member = self.member();
         }
-        Ok(!is_told && has_same)
+        Ok(!has_assignment && has_same)
     }
 
     /// Sends a heartbeat and returns whether the assignment changed. The member is idle meanwhile, so it adopts the new
@@ -86,16 +86,16 @@ impl Consumer {
             .with_rebalance_timeout_ms(SESSION_MS)
             .with_subscribed_topic_names(Some(vec![topic_name(TOPIC)]))
             .with_topic_partitions(Some(owned.into_iter().collect()));
-        let answer: ConsumerGroupHeartbeatResponse = connection.call(1, &request).await?;
-        connection.expect_leader(answer.error_code).await?;
-        if answer.error_code != 0 {
+        let response: ConsumerGroupHeartbeatResponse = connection.call(1, &request).await?;
+        connection.expect_leader(response.error_code).await?;
+        if response.error_code != 0 {
             // Fenced or unknown: the member gives up its partitions and rejoins.
             self.epoch = 0;
             self.has.clear();
             return Ok(false);
         }
-        self.epoch = answer.member_epoch;
-        let Some(assignment) = answer.assignment else {
+        self.epoch = response.member_epoch;
+        let Some(assignment) = response.assignment else {
             return Ok(false);
         };
         let mut is_to_have = BTreeSet::new();

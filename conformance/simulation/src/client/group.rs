@@ -180,14 +180,14 @@ pub(crate) async fn committed_offsets(
             .with_group_id(group())
             .with_topics(Some(vec![topic]))
             .with_require_stable(true);
-        let answer: OffsetFetchResponse = connection.call(7, &request).await?;
-        connection.expect_leader(answer.error_code).await?;
-        let topics = answer.topics.iter();
+        let response: OffsetFetchResponse = connection.call(7, &request).await?;
+        connection.expect_leader(response.error_code).await?;
+        let topics = response.topics.iter();
         let lines = topics.flat_map(|it| &it.partitions).collect_vec();
         let is_settled = lines
             .iter()
             .all(|it| it.error_code == ErrorCode::None.code());
-        if answer.error_code == 0 && is_settled {
+        if response.error_code == 0 && is_settled {
             let offsets = lines.iter();
             let offsets = offsets.map(|it| (key(TOPIC, it.partition_index), it.committed_offset));
             return Ok(offsets.map(|(key, offset)| (key, offset.max(0))).collect());

@@ -110,8 +110,8 @@ impl Work {
             offsets,
             is_committed: true,
         };
-        let asked = assign(BTreeMap::new());
-        self.context.record(process, Kind::Invoke, asked);
+        let invocation = assign(BTreeMap::new());
+        self.context.record(process, Kind::Invoke, invocation);
         let offsets = committed_offsets(&self.context, connection, &member.assigned).await?;
         let heard = assign(offsets.clone());
         self.context.record(process, Kind::Ok, heard);

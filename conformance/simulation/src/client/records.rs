@@ -159,18 +159,18 @@ async fn fetch_from(
         .with_topics(topics.collect())
         .with_cluster_id(None)
         .with_session_epoch(-1);
-    let answer: FetchResponse = connection.call(VERSION, &request).await?;
+    let response: FetchResponse = connection.call(VERSION, &request).await?;
     // Committed records need no leader: any replica's are valid.
-    let mut partitions = answer.responses.iter().flat_map(|it| &it.partitions);
+    let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
     if let Some(failed) = partitions.find(|it| it.error_code != 0) {
         connection.expect_leader(failed.error_code).await?;
     }
     let mut fetched = Fetched {
         is_at_the_end: true,
-        has_failed: answer.error_code != 0,
+        has_failed: response.error_code != 0,
         ..Fetched::default()
     };
-    for topic in answer.responses {
+    for topic in response.responses {
         for data in topic.partitions {
             let key = key(topic.topic.as_str(), data.partition_index);
             let Some(position) = positions.get_mut(&key) else {

@@ -142,11 +142,11 @@ impl Session {
                 self.manager
             );
         };
-        let input = match self.answer(&flight).await {
+        let input = match self.receive_response(&flight).await {
             Ok(input) => input,
             Err(Cut) if self.ends_with_connection => {
-                let unanswered = CallError::Pending(Operation::Commit);
-                self.ended = Some(Err(unanswered));
+                let commit_pending = CallError::Pending(Operation::Commit);
+                self.ended = Some(Err(commit_pending));
                 return;
             }
             Err(Cut) => return self.disconnected(flight).await,
@@ -211,8 +211,8 @@ impl Session {
                     self.in_flight.push_back(flight);
                 }
                 Effect::Produce(batch) => {
-                    let asked = self.produce(&batch).await;
-                    self.in_flight.push_back(InFlight::Produce(batch, asked));
+                    let pending = self.produce(&batch).await;
+                    self.in_flight.push_back(InFlight::Produce(batch, pending));
                 }
             }
         }
@@ -308,11 +308,11 @@ impl Session {
         self.connections
             .to(&leader(batch))
             .await
-            .ask(version, &request)
+            .send_request(version, &request)
     }
 
     /// Waits for a response, and converts it to an input of the `TransactionManager`.
-    async fn answer(&mut self, flight: &InFlight) -> Result<Input, Cut> {
+    async fn receive_response(&mut self, flight: &InFlight) -> Result<Input, Cut> {
         let connection = self.connections.get(&self.target(flight)).ok_or(Cut)?;
         let response = match flight {
             InFlight::Request(request, sent) => {
@@ -324,9 +324,9 @@ impl Session {
                 }
                 response
             }
-            InFlight::Produce(batch, asked) => {
-                let answer = connection.answer(asked).await?;
-                let mut lines = answer
+            InFlight::Produce(batch, pending) => {
+                let reply = connection.receive_response(pending).await?;
+                let mut lines = reply
                     .responses
                     .iter()
                     .flat_map(|it| &it.partition_responses);

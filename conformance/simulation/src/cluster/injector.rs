@@ -7,7 +7,7 @@ use fencepost_broker::cluster::Input;
 use super::nodes::{Event, Nodes};
 use super::plan::{Fault, FaultKind, Trigger};
 use super::process::Turn;
-use crate::broker::{Ending, soon};
+use crate::broker::{CrashKind, soon};
 use crate::coverage::Category;
 use crate::event_queue::ScheduledEvent;
 use crate::workload::Brokers;
@@ -119,7 +119,7 @@ impl Injector {
                     } else {
                         soon(&mut nodes.random, 50_000)
                     };
-                    nodes.crash(other, Ending::PowerLoss, downtime);
+                    nodes.crash(other, CrashKind::PowerLoss, downtime);
                 }
             }
             FaultKind::Restart => {
@@ -227,7 +227,7 @@ impl Injector {
             }
             FaultKind::ShardOutage => {
                 for member in topology.members(shard) {
-                    nodes.crash(member, Ending::PowerLoss, duration);
+                    nodes.crash(member, CrashKind::PowerLoss, duration);
                 }
             }
             FaultKind::ShardPartition { inbound, outbound } => {

@@ -11,7 +11,7 @@ use fencepost_storage::{Disk, Position, Random, SimDisk};
 use super::peers::address;
 use super::plan::Plan;
 use super::process::{Fatal, Process, Turn};
-use crate::broker::Ending;
+use crate::broker::CrashKind;
 use crate::event_queue::BEGIN;
 use crate::reference::Reference;
 use crate::swarm::pick;
@@ -32,7 +32,7 @@ pub(super) struct Machine {
     pub down_until: Duration,
     pub clock_offset_ms: i64,
     /// How the process ends when the disk is cut off, and its downtime.
-    pub armed: (Ending, Duration),
+    pub armed: (CrashKind, Duration),
     pub is_corrupt: bool,
     /// The number of the disk operation that fails.
     fails_at: u64,
@@ -61,7 +61,7 @@ impl Machine {
             blocked: None,
             down_until: Duration::ZERO,
             clock_offset_ms: 0,
-            armed: (Ending::Killed, Duration::ZERO),
+            armed: (CrashKind::Killed, Duration::ZERO),
             is_corrupt: false,
             fails_at: 0,
             is_full: false,
@@ -126,16 +126,16 @@ impl Machine {
         Ok(())
     }
 
-    pub(super) fn stop(&mut self, how: Ending) {
+    pub(super) fn stop(&mut self, how: CrashKind) {
         match how {
-            Ending::Killed => self.disk.kill_instead(),
-            Ending::PowerLoss => self.disk.lose_power(),
+            CrashKind::Killed => self.disk.kill_instead(),
+            CrashKind::PowerLoss => self.disk.lose_power(),
         }
         (self.process, self.paused, self.blocked, self.proposed) = (None, None, None, None);
         self.reported_term = 0;
     }
 
-    pub(super) fn crash_during(&mut self, operation: u64, how: Ending, downtime: Duration) {
+    pub(super) fn crash_during(&mut self, operation: u64, how: CrashKind, downtime: Duration) {
         self.armed = (how, downtime);
         self.disk.cut_power_at(self.disk.operations() + operation);
     }

@@ -18,7 +18,7 @@ use super::outcome::Outcome;
 use super::peers::Peers;
 use super::plan::{Plan, Trigger};
 use super::process::{Effect, Fatal, Turn};
-use crate::broker::Ending;
+use crate::broker::CrashKind;
 use crate::client::Shared;
 use crate::event_queue::ScheduledEvent;
 use crate::history::{Kind, What};
@@ -299,7 +299,7 @@ impl Nodes {
     }
 
     /// Ends the node's process, if it has one, and schedules the next start.
-    pub(super) fn stop(&mut self, node: i32, how: Ending, downtime: Duration) {
+    pub(super) fn stop(&mut self, node: i32, how: CrashKind, downtime: Duration) {
         self.close_connections(node);
         let shard = self.shard_of(node);
         if self.leaders().newest(shard).1 == node {
@@ -313,10 +313,10 @@ impl Nodes {
         self.schedule(until, node, Event::Start);
     }
 
-    pub(super) fn crash(&mut self, node: i32, how: Ending, downtime: Duration) {
+    pub(super) fn crash(&mut self, node: i32, how: CrashKind, downtime: Duration) {
         let (what, count) = match how {
-            Ending::Killed => ("is killed", &mut self.outcome.counts.crashes),
-            Ending::PowerLoss => ("loses power", &mut self.outcome.counts.power_losses),
+            CrashKind::Killed => ("is killed", &mut self.outcome.counts.crashes),
+            CrashKind::PowerLoss => ("loses power", &mut self.outcome.counts.power_losses),
         };
         *count += 1;
         self.record(node, what);
@@ -329,7 +329,7 @@ impl Nodes {
         let process = self.machine(node).process.take();
         let is_clean = process.is_some_and(|it| it.engine.shut_down().is_ok());
         self.record(node, "shuts down");
-        self.stop(node, Ending::Killed, downtime);
+        self.stop(node, CrashKind::Killed, downtime);
         is_clean
     }
 
@@ -342,7 +342,7 @@ impl Nodes {
 
     pub(super) fn replace_disk(&mut self, node: i32, downtime: Duration) {
         self.record(node, "gets an empty disk");
-        self.stop(node, Ending::Killed, downtime);
+        self.stop(node, CrashKind::Killed, downtime);
         let shard = self.shard_of(node);
         // A start-up script may well repeat the founders' `cluster init`.
         let joins = self.plan.migrates(shard) || self.random.chance(50);
@@ -364,11 +364,11 @@ impl Nodes {
                 if machine.is_corrupt {
                     self.replace_disk(node, RETRY);
                 } else if machine.has_disk_fault {
-                    self.stop(node, Ending::Killed, RETRY);
+                    self.stop(node, CrashKind::Killed, RETRY);
                 } else {
                     self.leaders()
                         .violate("unexpected-exit", format!("node {node}: {error}"));
-                    self.stop(node, Ending::Killed, RETRY);
+                    self.stop(node, CrashKind::Killed, RETRY);
                 }
             }
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencepost_storage::{Fsync, Random};
 
-use crate::broker::Ending;
+use crate::broker::CrashKind;
 use crate::swarm::{Swarm, pick};
 use crate::topology::{CONTROLLER, Topology};
 use crate::{plan, shrink};
@@ -23,7 +23,7 @@ pub struct Plan {
     /// If set, node 1 serves alone for this long, then migrates its directory and the others join it.
     pub(super) migrates_after: Option<Duration>,
     /// Interrupts `cluster init`, the first start or the first election of this node after this many disk operations.
-    pub(super) founding_crash: Option<(i32, Ending, u64)>,
+    pub(super) founding_crash: Option<(i32, CrashKind, u64)>,
     pub(crate) engine: fencepost_cluster::Config,
     /// The speed of each node's Raft timers, in percent.
     pub(crate) clock_rates: Vec<u32>,
@@ -63,7 +63,7 @@ pub(super) enum Trigger {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum FaultKind {
     /// At once, or during the given disk operation from now.
-    Crash(Ending, u64),
+    Crash(CrashKind, u64),
     /// Every node loses power. A minority that includes this node stays off, so the rest must have all committed entries.
     Blackout,
     /// SIGTERM, which hands over leadership, and a restart.
@@ -153,8 +153,8 @@ impl FaultKind {
 
     pub(super) fn name(self) -> &'static str {
         match self {
-            Self::Crash(Ending::Killed, _) => "kill",
-            Self::Crash(Ending::PowerLoss, _) => "power-loss",
+            Self::Crash(CrashKind::Killed, _) => "kill",
+            Self::Crash(CrashKind::PowerLoss, _) => "power-loss",
             Self::Blackout => "blackout",
             Self::Restart => "restart",
             Self::Pause => "pause",
@@ -292,7 +292,7 @@ impl Plan {
                 .then(|| Duration::from_millis(random.below(1500))),
             founding_crash: random
                 .chance(40)
-                .then(|| (1, ending(random), 1 + random.below(150))),
+                .then(|| (1, crash_kind(random), 1 + random.below(150))),
             clock_rates: (0..nodes)
                 .map(|_| (100 - skew + random.below(2 * skew + 1)) as u32)
                 .collect(),
@@ -329,10 +329,14 @@ impl Plan {
     }
 }
 
-fn ending(random: &mut Random) -> Ending {
+fn crash_kind(random: &mut Random) -> CrashKind {
     pick(
         random,
-        &[Ending::Killed, Ending::PowerLoss, Ending::PowerLoss],
+        &[
+            CrashKind::Killed,
+            CrashKind::PowerLoss,
+            CrashKind::PowerLoss,
+        ],
     )
 }
 
@@ -356,7 +360,7 @@ pub(super) fn fault(random: &mut Random, time: Duration, nodes: u8) -> Fault {
     let most = pick(random, &[1, 4, 30, 150]);
     let operations = random.below(most);
     let kind = match random.below(100) {
-        0..25 => Crash(ending(random), operations),
+        0..25 => Crash(crash_kind(random), operations),
         25..33 => Blackout,
         33..37 => Restart,
         37..44 => Pause,

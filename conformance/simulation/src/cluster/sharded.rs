@@ -5,7 +5,7 @@ use std::time::Duration;
 use fencepost_storage::Random;
 
 use super::plan::{Fault, FaultKind, Plan, Trigger, fault};
-use crate::broker::Ending;
+use crate::broker::CrashKind;
 use crate::plan::Transaction;
 use crate::swarm::{Guarantee, Role, pick};
 use crate::topology::Topology;
@@ -90,7 +90,7 @@ impl Plan {
         self.engine.message_bytes = pick(random, &[500, 2000]);
         self.founding_crash = Some((
             self.topology.size(),
-            Ending::PowerLoss,
+            CrashKind::PowerLoss,
             60 + random.below(60),
         ));
         self.faults = vec![Fault {
@@ -101,7 +101,7 @@ impl Plan {
         }];
         self.faults.extend((0..8).map(|_| Fault {
             trigger: pick(random, &[Trigger::Commit, Trigger::Proposal]),
-            kind: FaultKind::Crash(Ending::Killed, 0),
+            kind: FaultKind::Crash(CrashKind::Killed, 0),
             duration: Duration::from_millis(1),
             ..fault(random, time, 1)
         }));

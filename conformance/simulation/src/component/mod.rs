@@ -32,7 +32,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("compaction delays", storage::compaction::check),
     ("config changes", node::configs::check),
     ("consumer group", node::consumer_group::check),
-    ("damaged files", storage::damage::check),
+    ("damaged files", storage::corruption::check),
     ("encodings", encodings::check),
     ("fetch limits", node::fetch::check),
     ("flush policy", storage::flush::check),

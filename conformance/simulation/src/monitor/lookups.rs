@@ -136,10 +136,10 @@ fn is_offset(
 pub(super) fn epoch_ends(
     view: &View<'_>,
     request: &Request,
-    asked: &OffsetForLeaderEpochRequest,
+    body: &OffsetForLeaderEpochRequest,
     response: &OffsetForLeaderEpochResponse,
 ) -> Verdict {
-    let queries = asked.topics.iter().flat_map(|topic| {
+    let queries = body.topics.iter().flat_map(|topic| {
         topic
             .partitions
             .iter()

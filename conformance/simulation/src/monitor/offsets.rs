@@ -212,12 +212,17 @@ pub(super) fn fetched(
         response.groups.iter().map(|it| it.group_id.as_str()),
     )?;
     for result in response.groups.iter().filter(|it| it.error_code == 0) {
-        let asked = fetch
+        let requested = fetch
             .groups
             .iter()
             .find(|it| it.group_id == result.group_id)
             .expect("the parts are the same");
-        check_group(view, request, fetch.require_stable, &group!(asked, result))?;
+        check_group(
+            view,
+            request,
+            fetch.require_stable,
+            &group!(requested, result),
+        )?;
     }
     Ok(())
 }

@@ -103,7 +103,7 @@ pub(super) fn records_deleted(
     delete: &DeleteRecordsRequest,
     response: &DeleteRecordsResponse,
 ) -> Verdict {
-    let asked = delete.topics.iter().flat_map(|topic| {
+    let requested = delete.topics.iter().flat_map(|topic| {
         topic
             .partitions
             .iter()
@@ -115,9 +115,12 @@ pub(super) fn records_deleted(
             .iter()
             .map(|it| ((topic.name.as_str(), it.partition_index), it))
     });
-    same_parts(asked.clone().map(|it| it.0), results.clone().map(|it| it.0))?;
+    same_parts(
+        requested.clone().map(|it| it.0),
+        results.clone().map(|it| it.0),
+    )?;
     for ((name, partition), result) in results {
-        let (_, offset) = asked
+        let (_, offset) = requested
             .clone()
             .find(|it| it.0 == (name, partition))
             .expect("the parts are the same");

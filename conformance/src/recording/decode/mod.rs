@@ -3,7 +3,7 @@
 mod request;
 mod response;
 
-pub(super) use request::{is_unanswered, request};
+pub(super) use request::{expects_no_response, request};
 pub(super) use response::{response, stored};
 
 use fencepost_wire::BatchView;

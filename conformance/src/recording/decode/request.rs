@@ -237,7 +237,7 @@ fn offset_fetch(request: &OffsetFetchRequest) -> RecordedRequest {
 }
 
 /// Whether this is a Produce with `acks=0`.
-pub(crate) fn is_unanswered(key: i16, version: i16, frame: Bytes) -> bool {
+pub(crate) fn expects_no_response(key: i16, version: i16, frame: Bytes) -> bool {
     let produce = || body::<ProduceRequest>(version, frame);
     key == 0 && produce().is_some_and(|it| it.acks == 0)
 }
@@ -324,7 +324,7 @@ mod tests {
             transactional: true,
         };
         let frame = frame.freeze();
-        assert!(!is_unanswered(0, 11, frame.clone()));
+        assert!(!expects_no_response(0, 11, frame.clone()));
         assert_eq!(
             super::request(0, 11, frame),
             Some(RecordedRequest::Produce {

@@ -16,7 +16,7 @@ use super::pair;
 use crate::recording::event::{Fetched, OffsetsOf, RecordedResponse, Stored, Verdict, Written};
 
 /// A response's body, after its header.
-fn answer_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<R> {
+fn response_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<R> {
     ResponseHeader::decode(&mut frame, R::header_version(version)).ok()?;
     R::decode(&mut frame, version).ok()
 }
@@ -25,8 +25,8 @@ fn answer_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> 
 pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedResponse> {
     match key {
         0 => {
-            let answer: ProduceResponse = answer_body(version, frame)?;
-            let written = answer.responses.iter().flat_map(|topic| {
+            let response: ProduceResponse = response_body(version, frame)?;
+            let written = response.responses.iter().flat_map(|topic| {
                 let name = topic.name.to_string();
                 topic.partition_responses.iter().map(move |it| Written {
                     at: (name.clone(), it.index),
@@ -38,10 +38,10 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
                 written: written.collect(),
             })
         }
-        1 => fetched(&answer_body(version, frame)?),
+        1 => fetched(&response_body(version, frame)?),
         8 => {
-            let answer: OffsetCommitResponse = answer_body(version, frame)?;
-            let lines = answer.topics.iter().flat_map(|topic| {
+            let response: OffsetCommitResponse = response_body(version, frame)?;
+            let lines = response.topics.iter().flat_map(|topic| {
                 let lines = topic.partitions.iter();
                 lines.map(|it| verdict("", &topic.name, it.partition_index, it.error_code))
             });
@@ -49,24 +49,24 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
                 verdicts: lines.collect(),
             })
         }
-        9 => Some(offsets(&answer_body(version, frame)?)),
+        9 => Some(offsets(&response_body(version, frame)?)),
         20 => {
-            let answer: DeleteTopicsResponse = answer_body(version, frame)?;
-            Some(plain(answer.responses.iter().map(|it| it.error_code)))
+            let response: DeleteTopicsResponse = response_body(version, frame)?;
+            Some(plain(response.responses.iter().map(|it| it.error_code)))
         }
         22 if version >= 6 => prepared_identity(frame),
         22 => {
-            let answer: InitProducerIdResponse = answer_body(version, frame)?;
+            let response: InitProducerIdResponse = response_body(version, frame)?;
             Some(RecordedResponse::Identity {
-                error: answer.error_code,
-                producer: (answer.producer_id.0, answer.producer_epoch),
+                error: response.error_code,
+                producer: (response.producer_id.0, response.producer_epoch),
                 ongoing: None,
             })
         }
-        24 if version >= 4 => Some(added(&answer_body(version, frame)?)),
+        24 if version >= 4 => Some(added(&response_body(version, frame)?)),
         24 => {
-            let answer: AddPartitionsToTxnResponse = answer_body(version, frame)?;
-            let errors = answer
+            let response: AddPartitionsToTxnResponse = response_body(version, frame)?;
+            let errors = response
                 .results_by_topic_v3_and_below
                 .iter()
                 .flat_map(|topic| &topic.results_by_partition)
@@ -74,22 +74,22 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
             Some(plain(errors))
         }
         25 => {
-            let answer: AddOffsetsToTxnResponse = answer_body(version, frame)?;
-            Some(plain([answer.error_code].into_iter()))
+            let response: AddOffsetsToTxnResponse = response_body(version, frame)?;
+            Some(plain([response.error_code].into_iter()))
         }
         26 => {
-            let answer: EndTxnResponse = answer_body(version, frame)?;
+            let response: EndTxnResponse = response_body(version, frame)?;
             Some(RecordedResponse::Identity {
-                error: answer.error_code,
-                producer: (answer.producer_id.0, answer.producer_epoch),
+                error: response.error_code,
+                producer: (response.producer_id.0, response.producer_epoch),
                 ongoing: None,
             })
         }
         // The response of version 2 is that of version 1.
-        27 => Some(marked(&answer_body(1, frame)?)),
+        27 => Some(marked(&response_body(1, frame)?)),
         28 => {
-            let answer = txn_offset_commit(version, frame)?;
-            let errors = answer
+            let response = txn_offset_commit(version, frame)?;
+            let errors = response
                 .topics
                 .iter()
                 .flat_map(|topic| &topic.partitions)
@@ -97,16 +97,16 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
             Some(plain(errors))
         }
         42 => {
-            let answer: DeleteGroupsResponse = answer_body(version, frame)?;
-            Some(plain(answer.results.iter().map(|it| it.error_code)))
+            let response: DeleteGroupsResponse = response_body(version, frame)?;
+            Some(plain(response.results.iter().map(|it| it.error_code)))
         }
         47 => {
-            let answer: OffsetDeleteResponse = answer_body(version, frame)?;
-            Some(plain([answer.error_code].into_iter()))
+            let response: OffsetDeleteResponse = response_body(version, frame)?;
+            Some(plain([response.error_code].into_iter()))
         }
         68 => {
-            let answer: ConsumerGroupHeartbeatResponse = answer_body(version, frame)?;
-            Some(plain([answer.error_code].into_iter()))
+            let response: ConsumerGroupHeartbeatResponse = response_body(version, frame)?;
+            Some(plain([response.error_code].into_iter()))
         }
         _ => None,
     }
@@ -114,7 +114,7 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
 
 fn txn_offset_commit(version: i16, mut frame: Bytes) -> Option<TxnOffsetCommitResponse> {
     if version < TOPIC_ID_VERSION {
-        return answer_body(version, frame);
+        return response_body(version, frame);
     }
     ResponseHeader::decode(&mut frame, TxnOffsetCommitResponse::header_version(version)).ok()?;
     Some(decode(frame).ok()?.0)
@@ -124,11 +124,11 @@ fn txn_offset_commit(version: i16, mut frame: Bytes) -> Option<TxnOffsetCommitRe
 fn prepared_identity(mut frame: Bytes) -> Option<RecordedResponse> {
     let header = InitProducerIdResponse::header_version(5);
     ResponseHeader::decode(&mut frame, header).ok()?;
-    let mut answer = Reader::new(frame);
-    answer.i32().ok()?;
-    let error = answer.i16().ok()?;
-    let producer = (answer.i64().ok()?, answer.i16().ok()?);
-    let ongoing = (answer.i64().ok()?, answer.i16().ok()?);
+    let mut response = Reader::new(frame);
+    response.i32().ok()?;
+    let error = response.i16().ok()?;
+    let producer = (response.i64().ok()?, response.i16().ok()?);
+    let ongoing = (response.i64().ok()?, response.i16().ok()?);
     Some(RecordedResponse::Identity {
         error,
         producer,
@@ -144,12 +144,12 @@ fn verdict(of: &str, topic: &TopicName, index: i32, error: i16) -> Verdict {
     }
 }
 
-fn added(answer: &AddPartitionsToTxnResponse) -> RecordedResponse {
-    let verdicts = answer.results_by_transaction.iter().flat_map(|of| {
+fn added(response: &AddPartitionsToTxnResponse) -> RecordedResponse {
+    let verdicts = response.results_by_transaction.iter().flat_map(|of| {
         of.topic_results.iter().flat_map(|topic| {
             let lines = topic.results_by_partition.iter();
             lines.map(|it| {
-                let error = match answer.error_code {
+                let error = match response.error_code {
                     0 => it.partition_error_code,
                     error => error,
                 };
@@ -162,8 +162,8 @@ fn added(answer: &AddPartitionsToTxnResponse) -> RecordedResponse {
     }
 }
 
-fn marked(answer: &WriteTxnMarkersResponse) -> RecordedResponse {
-    let verdicts = answer.markers.iter().flat_map(|of| {
+fn marked(response: &WriteTxnMarkersResponse) -> RecordedResponse {
+    let verdicts = response.markers.iter().flat_map(|of| {
         let producer = of.producer_id.0.to_string();
         of.topics.iter().flat_map(move |topic| {
             let producer = producer.clone();
@@ -177,11 +177,11 @@ fn marked(answer: &WriteTxnMarkersResponse) -> RecordedResponse {
 }
 
 /// Up to version 7 the response has a single, unnamed group.
-fn offsets(answer: &OffsetFetchResponse) -> RecordedResponse {
+fn offsets(response: &OffsetFetchResponse) -> RecordedResponse {
     let whole = OffsetsOf {
         group: String::new(),
-        error: answer.error_code,
-        offsets: answer
+        error: response.error_code,
+        offsets: response
             .topics
             .iter()
             .flat_map(|topic| {
@@ -193,7 +193,7 @@ fn offsets(answer: &OffsetFetchResponse) -> RecordedResponse {
             })
             .collect(),
     };
-    let named = answer.groups.iter().map(|of| OffsetsOf {
+    let named = response.groups.iter().map(|of| OffsetsOf {
         group: of.group_id.to_string(),
         error: of.error_code,
         offsets: of
@@ -225,9 +225,9 @@ fn plain(mut errors: impl Iterator<Item = i16>) -> RecordedResponse {
     }
 }
 
-fn fetched(answer: &FetchResponse) -> Option<RecordedResponse> {
+fn fetched(response: &FetchResponse) -> Option<RecordedResponse> {
     let mut partitions = Vec::new();
-    for topic in &answer.responses {
+    for topic in &response.responses {
         for data in &topic.partitions {
             let records = data.records.clone().unwrap_or_default();
             let aborted = data.aborted_transactions.iter().flatten();

@@ -9,7 +9,7 @@ use fencepost_spec::world::{State, World};
 use super::moves::{uncorrelated, without};
 use super::search::Reached;
 use super::{Cause, MOST_OPEN, Mismatch, OTHERS, Track, unique};
-use crate::oracle::take_answer;
+use crate::oracle::take_response;
 
 /// A request without a response may take effect this many messages late. Model correlation numbers repeat after 256.
 const MAX_DELAY: u8 = 128;
@@ -75,7 +75,7 @@ impl Track {
         request: &Message,
     ) -> Result<bool, Mismatch> {
         let mut goal = Reached(|state: &mut State| {
-            Some(take_answer(state, request)?.error == ErrorCode::None)
+            Some(take_response(state, request)?.error == ErrorCode::None)
         });
         let mut found = self.advance(world, &mut goal)?;
         if found.is_empty() {
@@ -113,7 +113,7 @@ impl Track {
                     if verification_fails {
                         fail_verifications(state);
                     }
-                    let response = take_answer(state, request)?;
+                    let response = take_response(state, request)?;
                     responds = true;
                     Some(may_succeed || response.error != ErrorCode::None)
                 });

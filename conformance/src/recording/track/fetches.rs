@@ -24,7 +24,7 @@ pub(super) struct OffsetQuery {
 
 impl Track {
     /// Starts a stable OffsetFetch. `None` if the ID has submitted nothing there, or uses several groups, which the model merges.
-    pub(super) fn ask_offsets(&mut self, group: &str) -> Option<OffsetQuery> {
+    pub(super) fn on_offsets_request(&mut self, group: &str) -> Option<OffsetQuery> {
         let latest = self.stagings.latest(group)?;
         let message = Message::OffsetFetch(self.correlation());
         for state in &mut self.states {
@@ -35,38 +35,38 @@ impl Track {
     }
 
     /// Whether the ID's last transaction before the request submitted an offset for this partition.
-    pub(super) fn has_staged(&self, asked: &OffsetQuery, place: &PartitionId) -> bool {
-        self.stagings.offset(asked.latest, place).is_some()
+    pub(super) fn has_staged(&self, query: &OffsetQuery, place: &PartitionId) -> bool {
+        self.stagings.offset(query.latest, place).is_some()
     }
 
     /// Checks the response for [this ID's partitions](Self::has_staged). If no other client committed there, `alone` has the
     /// offsets from before the recording.
-    pub(super) fn offsets_answered(
+    pub(super) fn on_offsets_response(
         &mut self,
         world: &World,
-        asked: &OffsetQuery,
+        query: &OffsetQuery,
         group: &str,
-        answers: &[(PartitionId, i64, i16)],
+        responses: &[(PartitionId, i64, i16)],
         alone: Option<&[Option<i64>]>,
     ) -> Result<(), Mismatch> {
-        let unstable = answers.iter().filter(|it| it.2 == UNSTABLE).count();
-        let given = answers.iter().filter(|it| it.2 == 0).count();
-        let one = unstable + given == answers.len() && unstable.min(given) == 0;
-        if answers.is_empty() || !one || self.stagings.latest(group) != Some(asked.latest) {
+        let unstable = responses.iter().filter(|it| it.2 == UNSTABLE).count();
+        let given = responses.iter().filter(|it| it.2 == 0).count();
+        let one = unstable + given == responses.len() && unstable.min(given) == 0;
+        if responses.is_empty() || !one || self.stagings.latest(group) != Some(query.latest) {
             // Another TxnOffsetCommit intervened, or the error is unrelated.
-            self.offsets_unanswered(asked);
+            self.on_offsets_no_response(query);
             return Ok(());
         }
         if unstable > 0 && alone.is_none() {
             // The pending offset may be another producer's.
-            self.offsets_unanswered(asked);
+            self.on_offsets_no_response(query);
             return Ok(());
         }
         let stagings = &self.stagings;
         let is_published = |name: Payload| {
             let before = alone.unwrap_or_default();
-            let mut answers = answers.iter().zip(before);
-            answers.all(|((place, offset, _), before)| {
+            let mut responses = responses.iter().zip(before);
+            responses.all(|((place, offset, _), before)| {
                 let published = match name {
                     Payload(0) => *before,
                     name => stagings.offset(name, place),
@@ -76,7 +76,7 @@ impl Track {
         };
         let mut allowed = HashSet::new();
         let mut goal = Reached(|state: &mut State| {
-            let (error, published) = take_answer(state, &asked.message)?;
+            let (error, published) = take_response(state, &query.message)?;
             allowed.insert((error, published));
             let fits = match error {
                 ErrorCode::None => given > 0 && is_published(published),
@@ -90,7 +90,7 @@ impl Track {
                 .iter()
                 .map(|(error, published)| match error {
                     ErrorCode::None => {
-                        let offsets: Vec<String> = answers
+                        let offsets: Vec<String> = responses
                             .iter()
                             .filter_map(|(place, _, _)| stagings.offset(*published, place))
                             .map(|it| it.to_string())
@@ -115,23 +115,23 @@ impl Track {
     }
 
     /// Drops a request whose response cannot be checked. It changes no state.
-    pub(super) fn offsets_unanswered(&mut self, asked: &OffsetQuery) {
+    pub(super) fn on_offsets_no_response(&mut self, query: &OffsetQuery) {
         let mut states = std::mem::take(&mut self.states);
         for state in &mut states {
-            if take_answer(state, &asked.message).is_none() {
-                state.network.retain(|it| *it != asked.message);
+            if take_response(state, &query.message).is_none() {
+                state.network.retain(|it| *it != query.message);
             }
         }
         self.states = unique(states);
     }
 }
 
-fn take_answer(state: &mut State, question: &Message) -> Option<(ErrorCode, Payload)> {
-    let Message::OffsetFetch(asked) = question else {
+fn take_response(state: &mut State, request: &Message) -> Option<(ErrorCode, Payload)> {
+    let Message::OffsetFetch(query) = request else {
         return None;
     };
     let at = state.network.iter().position(
-        |it| matches!(it, Message::OffsetFetchAnswer { correlation, .. } if correlation == asked),
+        |it| matches!(it, Message::OffsetFetchAnswer { correlation, .. } if correlation == query),
     )?;
     match state.network.remove(at) {
         Message::OffsetFetchAnswer { error, offset, .. } => Some((error, offset)),

@@ -116,17 +116,17 @@ impl Track {
         match operation {
             Operation::Request(request) => self.request(request),
             Operation::Batch { version, id, batch } => vec![self.produce(version, id, batch)],
-            Operation::Addition(asked, place) => {
+            Operation::Addition(requested, place) => {
                 let partition = PartitionIndex(self.place(place) as u8);
-                vec![self.verification(asked.producer, partition, asked.verify_only)]
+                vec![self.verification(requested.producer, partition, requested.verify_only)]
             }
-            Operation::Marker(asked, place) => vec![self.marker_request(asked, place)],
+            Operation::Marker(requested, place) => vec![self.marker_request(requested, place)],
         }
     }
 
-    fn request(&mut self, asked: &RecordedRequest) -> Vec<Message> {
+    fn request(&mut self, request: &RecordedRequest) -> Vec<Message> {
         let ghost = Ghost::NONE;
-        match asked {
+        match request {
             RecordedRequest::InitProducerId {
                 expected,
                 two_phase,
@@ -237,17 +237,17 @@ impl Track {
         })
     }
 
-    fn marker_request(&mut self, asked: &RecordedMarker, place: &PartitionId) -> Message {
-        let epoch = u8::try_from(asked.coordinator_epoch).unwrap_or(u8::MAX);
+    fn marker_request(&mut self, request: &RecordedMarker, place: &PartitionId) -> Message {
+        let epoch = u8::try_from(request.coordinator_epoch).unwrap_or(u8::MAX);
         Message::WriteTxnMarkers(message::WriteTxnMarkers {
             broker: BrokerId(0),
             coordinator_epoch: CoordinatorEpoch(epoch),
             transactional_id: ID,
             round: OUR_ROUND,
             partition: PartitionIndex(self.place(place) as u8),
-            identity: self.identity(asked.producer),
-            result: result(asked.commit),
-            version: version(asked.version.into(), 2),
+            identity: self.identity(request.producer),
+            result: result(request.commit),
+            version: version(request.version.into(), 2),
             ghost: Ghost::NONE,
         })
     }

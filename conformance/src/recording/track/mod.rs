@@ -25,7 +25,7 @@ use fencepost_spec::types::*;
 use fencepost_spec::world::{State, World};
 
 use super::event::{InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, Stored};
-use crate::oracle::{ModelResponse, take_answer};
+use crate::oracle::{ModelResponse, take_response};
 use compare::{
     AppendGoal, Known, LogGoal, is_of_membership, is_of_settings, is_of_storage, is_transient,
     same_error,
@@ -59,7 +59,7 @@ const NO_MEMBER: GroupMember = GroupMember {
 
 /// A response, in the broker's numbers.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Said {
+pub(super) struct ObservedResponse {
     /// Error code, 0 for none.
     pub error: i16,
     /// The new producer ID and epoch, if the response has them.
@@ -68,7 +68,7 @@ pub(super) struct Said {
     pub ongoing: Option<Pair>,
 }
 
-impl Said {
+impl ObservedResponse {
     /// A response with only an error code.
     pub(super) const fn error(error: i16) -> Self {
         Self {
@@ -172,7 +172,7 @@ impl Track {
     }
 
     /// Sends an operation as model messages.
-    fn ask(&mut self, operation: Operation<'_>) -> Vec<Message> {
+    fn submit(&mut self, operation: Operation<'_>) -> Vec<Message> {
         if let Operation::Request(
             RecordedRequest::EndTxn { .. } | RecordedRequest::InitProducerId { .. },
         ) = operation
@@ -196,7 +196,7 @@ impl Track {
         for state in &mut self.states {
             if is_external {
                 // An unclaimed response to an old request with the same correlation number.
-                take_answer(state, message);
+                take_response(state, message);
             }
             state.network.push(*message);
             state.network.sort_unstable();
@@ -213,12 +213,17 @@ impl Track {
     }
 
     /// The response to one message has come.
-    fn answered(&mut self, world: &World, message: &Message, said: Said) -> Result<(), Mismatch> {
-        let error = said.error;
+    fn on_response(
+        &mut self,
+        world: &World,
+        message: &Message,
+        observed: ObservedResponse,
+    ) -> Result<(), Mismatch> {
+        let error = observed.error;
         if let Message::TxnOffsetCommit(m) = message
             && error != 0
         {
-            self.stagings.refuse(m.offset);
+            self.stagings.reject(m.offset);
         }
         let is_external = self.is_external();
         if is_external {
@@ -249,22 +254,22 @@ impl Track {
             message = self.by_no_member(&message);
         }
         let known = Known(&self.producer_ids);
-        let fits = |answer: &ModelResponse| {
-            let identity = match (answer.identity, said.identity) {
+        let fits = |response: &ModelResponse| {
+            let identity = match (response.identity, observed.identity) {
                 (Some(model), Some(real)) => known.is(model, real),
                 (None, Some(real)) => real.0 < 0,
                 (_, None) => true,
             };
-            let membership = is_of_membership(error) && is_of_membership(answer.error.number());
-            (same_error(answer.error, error) || membership)
+            let membership = is_of_membership(error) && is_of_membership(response.error.number());
+            (same_error(response.error, error) || membership)
                 && identity
-                && known.is_maybe(answer.ongoing, said.ongoing)
+                && known.is_maybe(response.ongoing, observed.ongoing)
         };
         let mut allowed = HashSet::new();
         let mut goal = Reached(|state: &mut State| {
-            let answer = take_answer(state, &message)?;
-            allowed.insert(answer);
-            Some(fits(&answer))
+            let response = take_response(state, &message)?;
+            allowed.insert(response);
+            Some(fits(&response))
         });
         let mut found = self.advance(world, &mut goal)?;
         if found.is_empty() && is_external && error == ErrorCode::ConcurrentTransactions.number() {
@@ -272,7 +277,7 @@ impl Track {
             return self.failed(world, &message, error);
         }
         if found.is_empty() {
-            let mut allowed: Vec<String> = allowed.iter().map(answer_text).collect();
+            let mut allowed: Vec<String> = allowed.iter().map(response_text).collect();
             allowed.sort();
             return Err(Mismatch::Refused(format!(
                 "the model allows {}",
@@ -287,7 +292,7 @@ impl Track {
             self.drop_copies(&mut found, &message);
         }
         self.states = found;
-        if let Some((producer_id, _)) = said.identity {
+        if let Some((producer_id, _)) = observed.identity {
             self.learn(producer_id);
         }
         self.trim(world)
@@ -449,26 +454,26 @@ impl Track {
 
     /// Marks the commit as coming from a non-member.
     fn by_no_member(&mut self, message: &Message) -> Message {
-        let Message::TxnOffsetCommit(asked) = message else {
+        let Message::TxnOffsetCommit(request) = message else {
             return *message;
         };
-        let told = fencepost_spec::message::TxnOffsetCommit {
+        let without_member = fencepost_spec::message::TxnOffsetCommit {
             member: Some(NO_MEMBER),
-            ..*asked
+            ..*request
         };
         for state in &mut self.states {
             for sent in &mut state.network {
                 if sent == message {
-                    *sent = Message::TxnOffsetCommit(told);
+                    *sent = Message::TxnOffsetCommit(without_member);
                 }
             }
             for parked in &mut state.partitions[usize::from(OFFSETS.0)].parked {
-                if parked.request == ParkedRequest::TxnOffsetCommit(*asked) {
-                    parked.request = ParkedRequest::TxnOffsetCommit(told);
+                if parked.request == ParkedRequest::TxnOffsetCommit(*request) {
+                    parked.request = ParkedRequest::TxnOffsetCommit(without_member);
                 }
             }
         }
-        Message::TxnOffsetCommit(told)
+        Message::TxnOffsetCommit(without_member)
     }
 
     /// A topic was deleted. Without internal events, the exact time is unknown.
@@ -517,9 +522,9 @@ const fn result(commit: bool) -> TransactionResult {
     }
 }
 
-fn answer_text(answer: &ModelResponse) -> String {
-    match answer.identity {
-        Some(identity) => format!("{} {identity}", answer.error),
-        None => answer.error.to_string(),
+fn response_text(response: &ModelResponse) -> String {
+    match response.identity {
+        Some(identity) => format!("{} {identity}", response.error),
+        None => response.error.to_string(),
     }
 }

@@ -10,7 +10,7 @@ use fencepost_spec::types::{BrokerId, PartitionIndex};
 use fencepost_spec::world::{Action, State, World};
 
 use super::{ID, OFFSETS, OTHERS};
-use crate::oracle::{OUR_ROUND, is_to_coordinator, take_answer};
+use crate::oracle::{OUR_ROUND, is_to_coordinator, take_response};
 
 #[derive(Clone, Copy)]
 pub(super) struct Moves<'a> {
@@ -75,7 +75,7 @@ impl Moves<'_> {
     /// Responses that no client reads would keep otherwise equal states apart.
     pub(super) fn discard_responses(self, state: &mut State) {
         for (_, request) in self.abandoned {
-            take_answer(state, request);
+            take_response(state, request);
         }
     }
 
@@ -125,7 +125,7 @@ impl Moves<'_> {
         }
         // A request without an effect may as well stay in flight.
         let mut rest = next.clone();
-        let is_void = match take_answer(&mut rest, message) {
+        let is_void = match take_response(&mut rest, message) {
             Some(_) if is_abandoned => without(state, message) == Some(rest),
             Some(response) => response.error != ErrorCode::None,
             None => false,

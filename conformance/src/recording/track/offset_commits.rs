@@ -46,7 +46,7 @@ impl OffsetCommits {
     }
 
     /// Marks a commit as rejected.
-    pub(super) fn refuse(&mut self, name: Payload) {
+    pub(super) fn reject(&mut self, name: Payload) {
         if let Some(found) = self.all.iter_mut().rev().find(|it| it.name == name) {
             found.refused = true;
         }

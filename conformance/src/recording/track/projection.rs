@@ -9,7 +9,7 @@ use fencepost_spec::world::World;
 
 use super::compare::{is_of_storage, is_transient};
 use super::fetches::OffsetQuery;
-use super::{Mismatch, Operation, OperationId, Said, Track};
+use super::{Mismatch, ObservedResponse, Operation, OperationId, Track};
 use crate::recording::event::{Pair, RecordedRequest};
 
 /// The number of pipelined batches that are remembered.
@@ -49,7 +49,7 @@ impl Projection {
         }
     }
 
-    pub(super) fn ask(&mut self, id: OperationId, operation: Operation<'_>) {
+    pub(super) fn submit(&mut self, id: OperationId, operation: Operation<'_>) {
         match operation {
             Operation::Batch {
                 batch,
@@ -72,7 +72,7 @@ impl Projection {
             ) => self.added = None,
             _ => {}
         }
-        let messages = self.track.ask(operation);
+        let messages = self.track.submit(operation);
         let batches = self.awaited.values().flatten().chain(&messages);
         let batches: Vec<_> = batches.filter_map(batch_of).collect();
         if batches.len() > 1 && self.track.is_external() {
@@ -85,24 +85,24 @@ impl Projection {
         self.awaited.insert(id, messages);
     }
 
-    pub(super) fn answered(
+    pub(super) fn on_response(
         &mut self,
         world: &World,
         id: OperationId,
-        said: Said,
+        observed: ObservedResponse,
     ) -> Result<(), Mismatch> {
         for message in self.awaited.remove(&id).into_iter().flatten() {
             // Earlier searches assumed that pipelined batches arrive in order, and this error shows that they did not.
-            let is_reordered = said.error == ErrorCode::OutOfOrderSequenceNumber.number()
+            let is_reordered = observed.error == ErrorCode::OutOfOrderSequenceNumber.number()
                 && batch_of(&message).is_some_and(|it| self.pipelined.contains(&it));
-            match self.track.answered(world, &message, said) {
+            match self.track.on_response(world, &message, observed) {
                 Err(Mismatch::Refused(_)) if is_reordered => {
                     self.track.settle(world, &message, true)?;
                 }
                 result => result?,
             }
         }
-        self.end_addition(world, id, Some(said.error))
+        self.end_addition(world, id, Some(observed.error))
     }
 
     pub(super) fn lost(&mut self, world: &World, id: OperationId) -> Result<(), Mismatch> {

@@ -13,7 +13,7 @@ use std::iter;
 use fencepost_spec::world::World;
 
 use super::projection::Projection;
-use super::{Mismatch, Operation, Said, Track};
+use super::{Mismatch, ObservedResponse, Operation, Track};
 use crate::recording::event::{PartitionId, Stored};
 
 /// Identifies an operation: the exchange, and the index within its request.
@@ -51,7 +51,7 @@ impl Projections {
             .chain(iter::once(&mut self.base))
     }
 
-    pub(crate) fn ask(&mut self, id: OperationId, operation: Operation<'_>) {
+    pub(crate) fn submit(&mut self, id: OperationId, operation: Operation<'_>) {
         for place in operation.partitions() {
             if self.base.track.omits(place) && !self.partitions.contains_key(place) {
                 let mut projection = self.base.clone();
@@ -59,16 +59,17 @@ impl Projections {
                 self.partitions.insert(place.clone(), projection);
             }
         }
-        self.all().for_each(|it| it.ask(id, operation));
+        self.all().for_each(|it| it.submit(id, operation));
     }
 
-    pub(crate) fn answered(
+    pub(crate) fn on_response(
         &mut self,
         world: &World,
         id: OperationId,
-        said: Said,
+        observed: ObservedResponse,
     ) -> Result<(), Mismatch> {
-        self.all().try_for_each(|it| it.answered(world, id, said))
+        self.all()
+            .try_for_each(|it| it.on_response(world, id, observed))
     }
 
     /// No response will arrive. The operation may take effect at any time, or never.
@@ -94,10 +95,10 @@ impl Projections {
     }
 
     /// Starts a stable OffsetFetch. Returns whether the ID's state determines its response.
-    pub(crate) fn ask_offsets(&mut self, id: OperationId, group: &str) -> bool {
+    pub(crate) fn on_offsets_request(&mut self, id: OperationId, group: &str) -> bool {
         for it in self.all() {
             it.queries
-                .extend(it.track.ask_offsets(group).map(|query| (id, query)));
+                .extend(it.track.on_offsets_request(group).map(|query| (id, query)));
         }
         self.base.queries.contains_key(&id)
     }
@@ -108,27 +109,27 @@ impl Projections {
         query.is_some_and(|it| self.base.track.has_staged(it, place))
     }
 
-    /// See [`Track::offsets_answered`].
-    pub(crate) fn offsets_answered(
+    /// See [`Track::on_offsets_response`].
+    pub(crate) fn on_offsets_response(
         &mut self,
         world: &World,
         id: OperationId,
         group: &str,
-        answers: &[(PartitionId, i64, i16)],
+        responses: &[(PartitionId, i64, i16)],
         alone: Option<&[Option<i64>]>,
     ) -> Result<(), Mismatch> {
         self.all().try_for_each(|it| match it.queries.remove(&id) {
             Some(query) => it
                 .track
-                .offsets_answered(world, &query, group, answers, alone),
+                .on_offsets_response(world, &query, group, responses, alone),
             None => Ok(()),
         })
     }
 
-    pub(crate) fn offsets_unanswered(&mut self, id: OperationId) {
+    pub(crate) fn on_offsets_no_response(&mut self, id: OperationId) {
         for it in self.all() {
             if let Some(query) = it.queries.remove(&id) {
-                it.track.offsets_unanswered(&query);
+                it.track.on_offsets_no_response(&query);
             }
         }
     }

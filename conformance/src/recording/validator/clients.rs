@@ -32,7 +32,7 @@ pub struct Warning {
 
 /// The event and error with which a batch was rejected.
 #[derive(Clone, Copy, Debug)]
-struct Refused {
+struct RejectedBatch {
     event: u64,
     error: i16,
 }
@@ -41,7 +41,7 @@ struct Refused {
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     /// Rejected and still unwritten batches of open transactions, by producer, partition and sequence.
-    unwritten: HashMap<String, BTreeMap<(Pair, PartitionId, i32), Refused>>,
+    unwritten: HashMap<String, BTreeMap<(Pair, PartitionId, i32), RejectedBatch>>,
     /// The event at which each ID's last transaction ended. Batches sent before it do not belong to the next one.
     ended: HashMap<String, u64>,
     /// Requests with a non-retriable error.
@@ -64,13 +64,13 @@ impl Clients {
         };
         // A fenced instance shares the ID, but not the epoch.
         let own = unwritten.iter().find(|((by, ..), _)| by == producer);
-        if let Some(((_, place, sequence), refused)) = own {
+        if let Some(((_, place, sequence), rejected)) = own {
             let what = format!(
                 "{id} commits without its batch for {}-{} (sequence {sequence}), which event {} rejected: {}",
                 place.0,
                 place.1,
-                refused.event,
-                ErrorCode(refused.error)
+                rejected.event,
+                ErrorCode(rejected.error)
             );
             self.warnings.push(Warning {
                 event: events.start,
@@ -80,13 +80,13 @@ impl Clients {
     }
 
     /// `events` runs from the request to the response.
-    pub(super) fn answered(
+    pub(super) fn on_response(
         &mut self,
         events: Range<u64>,
         request: &RecordedRequest,
-        answer: &RecordedResponse,
+        response: &RecordedResponse,
     ) {
-        let error = match (request, answer) {
+        let error = match (request, response) {
             (
                 RecordedRequest::InitProducerId { id: Some(id), .. }
                 | RecordedRequest::EndTxn { id, .. },
@@ -140,7 +140,7 @@ impl Clients {
             if is_current {
                 unwritten.insert(
                     key,
-                    Refused {
+                    RejectedBatch {
                         event: events.end,
                         error,
                     },
@@ -203,17 +203,17 @@ mod tests {
     fn warned(batches: &[(i32, i16)], commit: bool) -> (u64, Vec<Warning>) {
         let mut clients = Clients::default();
         for (event, (sequence, error)) in (1..).zip(batches) {
-            clients.answered(event..event, &produce(*sequence), &written(*error));
+            clients.on_response(event..event, &produce(*sequence), &written(*error));
         }
-        clients.answered(9..10, &end(commit), &ENDED);
-        clients.answered(11..12, &end(commit), &ENDED);
+        clients.on_response(9..10, &end(commit), &ENDED);
+        clients.on_response(11..12, &end(commit), &ENDED);
         (clients.refusals, clients.warnings)
     }
 
     #[test]
     fn a_commit_after_a_rejected_batch_warns_once() {
-        let (refusals, warnings) = warned(&[(0, 0), (2, OUT_OF_ORDER)], true);
-        assert_eq!((refusals, warnings.len()), (1, 1));
+        let (rejections, warnings) = warned(&[(0, 0), (2, OUT_OF_ORDER)], true);
+        assert_eq!((rejections, warnings.len()), (1, 1));
         assert_eq!(warnings[0].event, 9);
         let what = &warnings[0].what;
         assert!(what.contains("event 2 rejected: OUT_OF_ORDER"), "{what}");
@@ -222,9 +222,9 @@ mod tests {
     #[test]
     fn a_batch_that_is_rejected_after_its_abort_is_not_blamed_on_the_next_commit() {
         let mut clients = Clients::default();
-        clients.answered(2..3, &end(false), &ENDED);
-        clients.answered(1..4, &produce(0), &written(OUT_OF_ORDER));
-        clients.answered(5..6, &end(true), &ENDED);
+        clients.on_response(2..3, &end(false), &ENDED);
+        clients.on_response(1..4, &produce(0), &written(OUT_OF_ORDER));
+        clients.on_response(5..6, &end(true), &ENDED);
         assert_eq!(clients.warnings, []);
     }
 

@@ -9,7 +9,7 @@ const UNSTABLE: i16 = 88;
 
 impl Validator {
     /// Starts an OffsetFetch with `require_stable`.
-    pub(super) fn asked_offsets(
+    pub(super) fn on_offsets_request(
         &mut self,
         groups: &[(String, Option<Vec<PartitionId>>)],
         open: &mut Open,
@@ -18,7 +18,7 @@ impl Validator {
             for id in self.groups.stagers(group, places.as_deref()) {
                 let operation = (open.exchange, open.offsets.len());
                 let track = self.ids.get_mut(&id);
-                if track.is_some_and(|it| it.ask_offsets(operation, group)) {
+                if track.is_some_and(|it| it.on_offsets_request(operation, group)) {
                     open.offsets.push((id, group.clone(), operation));
                 }
             }
@@ -29,41 +29,41 @@ impl Validator {
         &mut self,
         open: &Open,
         require_stable: bool,
-        asked: &[(String, Option<Vec<PartitionId>>)],
-        answers: &[OffsetsOf],
+        queried: &[(String, Option<Vec<PartitionId>>)],
+        responses: &[OffsetsOf],
     ) -> Result<(), String> {
-        for answer in answers {
+        for response in responses {
             // In older versions the response is for the single requested group.
-            let group = match asked {
+            let group = match queried {
                 [(group, _)] => group,
-                _ => &answer.group,
+                _ => &response.group,
             };
-            let errors = answer.offsets.iter().map(|(.., error)| *error);
-            check_read_errors("OffsetFetch", errors.chain([answer.error]))?;
+            let errors = response.offsets.iter().map(|(.., error)| *error);
+            check_read_errors("OffsetFetch", errors.chain([response.error]))?;
             // If a request names a group twice, either entry may be the one answered.
-            let mut entries = asked.iter().filter(|(it, _)| it == group);
+            let mut entries = queried.iter().filter(|(it, _)| it == group);
             let requested = entries
                 .next()
-                .filter(|_| answer.error == 0 && entries.next().is_none());
+                .filter(|_| response.error == 0 && entries.next().is_none());
             let mut requested = requested
                 .into_iter()
                 .flat_map(|(_, it)| it.iter().flatten());
             if let Some((topic, index)) =
-                requested.find(|it| answer.offsets.iter().all(|(at, ..)| at != *it))
+                requested.find(|it| response.offsets.iter().all(|(at, ..)| at != *it))
             {
                 return Err(format!("OffsetFetch of {group} omits {topic}-{index}"));
             }
             let of_group = open.offsets.iter().filter(|(_, of, _)| of == group);
-            for (id, _, question) in of_group {
+            for (id, _, query) in of_group {
                 let Some(track) = self.ids.get_mut(id) else {
                     continue;
                 };
-                if answer.error != 0 {
-                    track.offsets_unanswered(*question);
+                if response.error != 0 {
+                    track.on_offsets_no_response(*query);
                     continue;
                 }
-                let mut own = answer.offsets.clone();
-                own.retain(|(place, _, _)| track.has_staged(*question, place));
+                let mut own = response.offsets.clone();
+                own.retain(|(place, _, _)| track.has_staged(*query, place));
                 let alone = own
                     .iter()
                     .all(|(place, _, _)| self.groups.is_alone(group, place));
@@ -72,7 +72,7 @@ impl Validator {
                     .map(|(place, _, _)| self.groups.before(group, place))
                     .collect();
                 let before = alone.then_some(before.as_slice());
-                let taken = track.offsets_answered(&self.world, *question, group, &own, before);
+                let taken = track.on_offsets_response(&self.world, *query, group, &own, before);
                 self.summary.judged += u64::from(!own.is_empty());
                 self.misfit(id, taken, || {
                     let offsets = own.iter().map(|(place, offset, error)| match error {
@@ -83,7 +83,7 @@ impl Validator {
                     format!("OffsetFetch of {group} returned {}", offsets.join(", "))
                 })?;
             }
-            self.values_given(require_stable, group, answer)?;
+            self.values_given(require_stable, group, response)?;
         }
         Ok(())
     }
@@ -92,23 +92,23 @@ impl Validator {
         &mut self,
         require_stable: bool,
         group: &str,
-        answer: &OffsetsOf,
+        response: &OffsetsOf,
     ) -> Result<(), String> {
-        if answer.error != 0 {
+        if response.error != 0 {
             return Ok(());
         }
-        for (place, offset, error) in &answer.offsets {
-            let told = |why: &str| {
+        for (place, offset, error) in &response.offsets {
+            let describe = |why: &str| {
                 let (topic, index) = place;
                 format!("OffsetFetch of {group} for {topic}-{index}: {why}")
             };
             match *error {
                 0 => {
                     let given = self.groups.given(group, place, *offset);
-                    given.map_err(|why| told(&why))?;
+                    given.map_err(|why| describe(&why))?;
                 }
                 UNSTABLE if !require_stable => {
-                    return Err(told("UNSTABLE_OFFSET_COMMIT without require_stable"));
+                    return Err(describe("UNSTABLE_OFFSET_COMMIT without require_stable"));
                 }
                 _ => {}
             }

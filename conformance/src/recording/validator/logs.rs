@@ -8,7 +8,7 @@ use crate::recording::event::{
     Fetched, InternalEventKind, PartitionId, RecordedMarker, Sent, Stored, Written,
 };
 use crate::recording::log::FetchRequest;
-use crate::recording::track::{Cause, Operation, Said};
+use crate::recording::track::{Cause, ObservedResponse, Operation};
 
 impl Validator {
     /// What the events so far leave undecided about the partitions' logs.
@@ -125,8 +125,8 @@ impl Validator {
         if open.messages.is_empty() {
             return Ok(());
         }
-        self.judge(open, |at, _| {
-            Said::error(errors.get(at).copied().unwrap_or(0))
+        self.check_response(open, |at, _| {
+            ObservedResponse::error(errors.get(at).copied().unwrap_or(0))
         })
     }
 
@@ -134,28 +134,30 @@ impl Validator {
         &mut self,
         open: &Open,
         committed: bool,
-        asked: &[(PartitionId, i64)],
-        answers: &[Fetched],
+        requested: &[(PartitionId, i64)],
+        responses: &[Fetched],
     ) -> Result<(), String> {
-        check_read_errors("Fetch", answers.iter().map(|it| it.error))?;
-        for answer in answers.iter().filter(|it| it.error == 0) {
-            let at = asked.iter().position(|(place, _)| *place == answer.at);
-            let log = self.logs.entry(answer.at.clone()).or_default();
-            let in_session = || log.session_offset(*self.fetch_offsets.get(&answer.at)?);
+        check_read_errors("Fetch", responses.iter().map(|it| it.error))?;
+        for response in responses.iter().filter(|it| it.error == 0) {
+            let at = requested
+                .iter()
+                .position(|(place, _)| *place == response.at);
+            let log = self.logs.entry(response.at.clone()).or_default();
+            let in_session = || log.session_offset(*self.fetch_offsets.get(&response.at)?);
             let request = FetchRequest {
                 committed,
-                from: at.map(|at| asked[at].1).or_else(in_session),
+                from: at.map(|at| requested[at].1).or_else(in_session),
                 events: (open.event, self.summary.events),
             };
-            let located = |why| format!("Fetch of {}-{}: {why}", answer.at.0, answer.at.1);
+            let located = |why| format!("Fetch of {}-{}: {why}", response.at.0, response.at.1);
             let markers = log
-                .fetched(request, self.options.expiry, answer)
+                .fetched(request, self.options.expiry, response)
                 .map_err(located)?;
             let decided = log.outcomes.take_decided();
-            self.markers(&answer.at, &markers)?;
+            self.markers(&response.at, &markers)?;
             for (transaction, commit) in decided {
                 self.decisions
-                    .marker(transaction, commit, &answer.at)
+                    .marker(transaction, commit, &response.at)
                     .map_err(located)?;
             }
         }
@@ -209,13 +211,13 @@ impl Validator {
     }
 
     /// Markers that may not come from a coordinator.
-    pub(super) fn asked_markers(&mut self, markers: &[RecordedMarker], open: &mut Open) {
-        for asked in markers {
-            self.transactions.forget(asked.producer.0);
+    pub(super) fn on_markers_request(&mut self, markers: &[RecordedMarker], open: &mut Open) {
+        for requested in markers {
+            self.transactions.forget(requested.producer.0);
             for log in self.logs.values_mut() {
-                log.outcomes.overridden(asked.producer.0);
+                log.outcomes.overridden(requested.producer.0);
             }
-            let Some(id) = self.owners.get(&asked.producer.0).cloned() else {
+            let Some(id) = self.owners.get(&requested.producer.0).cloned() else {
                 continue;
             };
             if !self.shows(InternalEventKind::Partitions) {
@@ -225,9 +227,9 @@ impl Validator {
                 }
                 continue;
             }
-            for place in &asked.partitions {
-                let of = Some((asked.producer.0.to_string(), place.clone()));
-                self.ask(&id, Operation::Marker(asked, place), of, open);
+            for place in &requested.partitions {
+                let of = Some((requested.producer.0.to_string(), place.clone()));
+                self.submit(&id, Operation::Marker(requested, place), of, open);
             }
         }
     }

@@ -21,11 +21,12 @@ use super::event::{
 use super::log::Log;
 use super::offsets::Groups;
 use super::track::{
-    DATA_PARTITIONS, Mismatch, Operation, OperationId, Options, Projections, Said, Track,
+    DATA_PARTITIONS, Mismatch, ObservedResponse, Operation, OperationId, Options, Projections,
+    Track,
 };
 use clients::Clients;
 pub use clients::{Warning, is_rejection};
-use stateless::{answer_text, is_malformed, name, verdict_of};
+use stateless::{is_malformed, name, response_text, verdict_of};
 pub use summary::{Abandoned, Limitation, Rejection, Summary};
 use transactions::Transactions;
 
@@ -65,7 +66,7 @@ struct Open {
     exchange: u64,
     /// The number of its event.
     event: u64,
-    asked: RecordedRequest,
+    request: RecordedRequest,
     /// The request for each transactional ID, with its key in a batched response.
     messages: Vec<Part>,
     /// For an OffsetFetch: the queries to the transactional IDs, by group.
@@ -177,22 +178,22 @@ impl Validator {
             Event::Asked { exchange, request } => {
                 self.first_exchange.get_or_insert(*exchange);
                 self.transactions.requested(*exchange, request);
-                self.asked(*exchange, request);
+                self.on_request(*exchange, request);
                 Ok(())
             }
             Event::Answered { exchange, answer } => match self.open.remove(exchange) {
                 Some(open) => {
                     let events = open.event..self.summary.events;
-                    self.clients.answered(events, &open.asked, answer);
+                    self.clients.on_response(events, &open.request, answer);
                     self.completed(*exchange, &open, answer)
                 }
                 None => self.without_request(*exchange),
             },
             Event::Lost { exchange } => {
                 if let Some(open) = self.open.remove(exchange) {
-                    self.transactions.completed(*exchange, &open.asked, None);
+                    self.transactions.completed(*exchange, &open.request, None);
                     self.lost_responses += 1;
-                    self.unanswered(&open);
+                    self.on_no_response(&open);
                 }
                 Ok(())
             }
@@ -215,16 +216,16 @@ impl Validator {
         &mut self,
         exchange: u64,
         open: &Open,
-        answer: &RecordedResponse,
+        response: &RecordedResponse,
     ) -> Result<(), String> {
-        self.answered(open, answer)?;
+        self.on_response(open, response)?;
         // With internal events, the model checks every append itself.
         if self.shows(InternalEventKind::Partitions) {
             return Ok(());
         }
         let ended = self
             .transactions
-            .completed(exchange, &open.asked, Some(answer));
+            .completed(exchange, &open.request, Some(response));
         ended.map_or(Ok(()), |it| self.ended(&it))
     }
 
@@ -251,11 +252,11 @@ impl Validator {
         self.shown.contains(&inside)
     }
 
-    fn asked(&mut self, exchange: u64, request: &RecordedRequest) {
+    fn on_request(&mut self, exchange: u64, request: &RecordedRequest) {
         let mut open = Open {
             exchange,
             event: self.summary.events,
-            asked: request.clone(),
+            request: request.clone(),
             messages: Vec::new(),
             offsets: Vec::new(),
         };
@@ -268,16 +269,25 @@ impl Validator {
             | RecordedRequest::AddOffsets { .. }
             | RecordedRequest::EndTxn { .. }
             | RecordedRequest::Produce { .. }
-            | RecordedRequest::TxnOffsetCommit { .. } => self.asked_of_an_id(request, &mut open),
+            | RecordedRequest::TxnOffsetCommit { .. } => {
+                self.on_transactional_request(request, &mut open)
+            }
             RecordedRequest::BrokerAdditions { transactions } => {
-                for asked in transactions {
-                    for place in &asked.partitions {
-                        let of = Some((asked.id.clone(), place.clone()));
-                        self.ask(&asked.id, Operation::Addition(asked, place), of, &mut open);
+                for requested in transactions {
+                    for place in &requested.partitions {
+                        let of = Some((requested.id.clone(), place.clone()));
+                        self.submit(
+                            &requested.id,
+                            Operation::Addition(requested, place),
+                            of,
+                            &mut open,
+                        );
                     }
                 }
             }
-            RecordedRequest::WriteTxnMarkers { markers } => self.asked_markers(markers, &mut open),
+            RecordedRequest::WriteTxnMarkers { markers } => {
+                self.on_markers_request(markers, &mut open)
+            }
             RecordedRequest::Fetch { partitions, .. } => {
                 for (place, from) in partitions {
                     let highest = self.fetch_offsets.entry(place.clone()).or_default();
@@ -292,7 +302,7 @@ impl Validator {
                 groups,
             } => {
                 if *require_stable {
-                    self.asked_offsets(groups, &mut open);
+                    self.on_offsets_request(groups, &mut open);
                 }
             }
             RecordedRequest::ForgetOffsets { groups } => {
@@ -304,7 +314,7 @@ impl Validator {
         self.open.insert(exchange, open);
     }
 
-    fn asked_of_an_id(&mut self, request: &RecordedRequest, open: &mut Open) {
+    fn on_transactional_request(&mut self, request: &RecordedRequest, open: &mut Open) {
         let Some(id) = self.id_of(request).filter(|_| !is_malformed(request)) else {
             return;
         };
@@ -317,11 +327,11 @@ impl Validator {
             batches,
         } = request
         else {
-            return self.ask(&id, Operation::Request(request), None, open);
+            return self.submit(&id, Operation::Request(request), None, open);
         };
         for batch in batches {
             let (version, named) = (*version, named.as_deref());
-            self.ask(
+            self.submit(
                 &id,
                 Operation::Batch {
                     version,
@@ -334,7 +344,7 @@ impl Validator {
         }
     }
 
-    fn ask(
+    fn submit(
         &mut self,
         id: &str,
         operation: Operation<'_>,
@@ -349,7 +359,7 @@ impl Validator {
             of,
             operation: (open.exchange, open.messages.len()),
         };
-        track.ask(part.operation, operation);
+        track.submit(part.operation, operation);
         open.messages.push(part);
         for (topic, _) in operation.partitions() {
             let writers = self.writers.entry(topic.clone()).or_default();
@@ -358,8 +368,8 @@ impl Validator {
     }
 
     /// The request's transactional ID, or for a batch without one, the owner of its producer ID.
-    fn id_of(&self, asked: &RecordedRequest) -> Option<String> {
-        match asked {
+    fn id_of(&self, request: &RecordedRequest) -> Option<String> {
+        match request {
             RecordedRequest::InitProducerId { id, .. } => id.clone(),
             RecordedRequest::Produce { id: Some(id), .. } => Some(id.clone()),
             RecordedRequest::Produce {
@@ -385,8 +395,8 @@ impl Validator {
         }
     }
 
-    fn unanswered(&mut self, open: &Open) {
-        if let RecordedRequest::Produce { batches, .. } = &open.asked {
+    fn on_no_response(&mut self, open: &Open) {
+        if let RecordedRequest::Produce { batches, .. } = &open.request {
             self.unacknowledged(batches);
         }
         for part in &open.messages {
@@ -397,15 +407,15 @@ impl Validator {
                 self.give_up(&part.id, why);
             }
         }
-        for (id, _, asked) in &open.offsets {
+        for (id, _, request) in &open.offsets {
             if let Some(track) = self.ids.get_mut(id) {
-                track.offsets_unanswered(*asked);
+                track.on_offsets_no_response(*request);
             }
         }
     }
 
-    fn answered(&mut self, open: &Open, answer: &RecordedResponse) -> Result<(), String> {
-        match (&open.asked, answer) {
+    fn on_response(&mut self, open: &Open, response: &RecordedResponse) -> Result<(), String> {
+        match (&open.request, response) {
             (
                 RecordedRequest::InitProducerId { id, two_phase, .. },
                 RecordedResponse::Identity {
@@ -414,12 +424,12 @@ impl Validator {
                     ongoing,
                 },
             ) => {
-                let said = Said {
+                let observed = ObservedResponse {
                     error: *error,
                     identity: Some(*producer),
                     ongoing: *ongoing,
                 };
-                self.identity(open, id.as_deref(), *two_phase, said)
+                self.identity(open, id.as_deref(), *two_phase, observed)
             }
             (
                 RecordedRequest::EndTxn { id, version, .. },
@@ -428,22 +438,24 @@ impl Validator {
                 },
             ) => {
                 self.given(id, *error, *producer)?;
-                let said = Said {
+                let observed = ObservedResponse {
                     identity: (*version >= 5).then_some(*producer),
-                    ..Said::error(*error)
+                    ..ObservedResponse::error(*error)
                 };
-                self.judge(open, |_, _| said)
+                self.check_response(open, |_, _| observed)
             }
             (
                 RecordedRequest::AddPartitions { .. }
                 | RecordedRequest::AddOffsets { .. }
                 | RecordedRequest::TxnOffsetCommit { .. },
                 RecordedResponse::Plain { error },
-            ) => self.judge(open, |_, _| Said::error(*error)),
+            ) => self.check_response(open, |_, _| ObservedResponse::error(*error)),
             (
                 RecordedRequest::BrokerAdditions { .. } | RecordedRequest::WriteTxnMarkers { .. },
                 RecordedResponse::Each { verdicts },
-            ) => self.judge(open, |_, part| Said::error(verdict_of(verdicts, part))),
+            ) => self.check_response(open, |_, part| {
+                ObservedResponse::error(verdict_of(verdicts, part))
+            }),
             (RecordedRequest::Produce { batches, .. }, RecordedResponse::Produce { written }) => {
                 self.produced(open, batches, written)
             }
@@ -461,8 +473,8 @@ impl Validator {
                     require_stable,
                     groups,
                 },
-                RecordedResponse::Offsets { groups: answers },
-            ) => self.offsets_given(open, *require_stable, groups, answers),
+                RecordedResponse::Offsets { groups: responses },
+            ) => self.offsets_given(open, *require_stable, groups, responses),
             (RecordedRequest::DeleteTopics { topics }, RecordedResponse::Plain { error }) => {
                 if *error == 0 {
                     topics.iter().for_each(|it| self.deleted(it));
@@ -474,7 +486,9 @@ impl Validator {
                 RecordedRequest::ForgetOffsets { .. } | RecordedRequest::ConsumerGroup { .. },
                 RecordedResponse::Plain { .. },
             ) => Ok(()),
-            (asked, _) => Err(format!("the response does not match the request {asked:?}")),
+            (request, _) => Err(format!(
+                "the response does not match the request {request:?}"
+            )),
         }
     }
 
@@ -483,31 +497,31 @@ impl Validator {
         open: &Open,
         id: Option<&str>,
         two_phase: bool,
-        said: Said,
+        observed: ObservedResponse,
     ) -> Result<(), String> {
-        let producer = said.identity.unwrap_or((-1, -1));
+        let producer = observed.identity.unwrap_or((-1, -1));
         let Some(id) = id else {
             let owner = format!("an idempotent producer ({})", producer.0);
-            return self.given(&owner, said.error, producer);
+            return self.given(&owner, observed.error, producer);
         };
-        if is_malformed(&open.asked) {
-            return if said.error == 0 {
-                Err(format!("{:?} returned NONE", open.asked))
+        if is_malformed(&open.request) {
+            return if observed.error == 0 {
+                Err(format!("{:?} returned NONE", open.request))
             } else {
                 Ok(())
             };
         }
-        self.given(id, said.error, producer)?;
+        self.given(id, observed.error, producer)?;
         if self.ids.contains_key(id) && !open.messages.is_empty() {
-            return self.judge(open, |_, _| said);
+            return self.check_response(open, |_, _| observed);
         }
-        if said.ongoing.is_some() || said.error != 0 && self.lost.contains(id) {
-            self.skip(&open.asked);
+        if observed.ongoing.is_some() || observed.error != 0 && self.lost.contains(id) {
+            self.skip(&open.request);
             return Ok(());
         }
         // A rejected producer has not started yet; the coordinator may be loading.
         self.begun += 1;
-        if said.error == 0 {
+        if observed.error == 0 {
             let track = Track::adopted(&self.world, &self.shown, self.options, producer, two_phase);
             self.ids.insert(id.to_owned(), Projections::new(track));
             self.lost.remove(id);
@@ -536,24 +550,28 @@ impl Validator {
     }
 
     /// Checks a response against the model, message by message.
-    fn judge(&mut self, open: &Open, said: impl Fn(usize, &Part) -> Said) -> Result<(), String> {
-        let mut judged = false;
+    fn check_response(
+        &mut self,
+        open: &Open,
+        observed: impl Fn(usize, &Part) -> ObservedResponse,
+    ) -> Result<(), String> {
+        let mut checked = false;
         for (at, part) in open.messages.iter().enumerate() {
             let Some(track) = self.ids.get_mut(&part.id) else {
                 continue;
             };
-            judged = true;
-            let said = said(at, part);
-            let taken = track.answered(&self.world, part.operation, said);
+            checked = true;
+            let observed = observed(at, part);
+            let taken = track.on_response(&self.world, part.operation, observed);
             self.misfit(&part.id, taken, || {
-                let what = name(&open.asked);
-                format!("{what} of {} returned {}", part.id, answer_text(said))
+                let what = name(&open.request);
+                format!("{what} of {} returned {}", part.id, response_text(observed))
             })?;
         }
-        if judged {
+        if checked {
             self.summary.judged += 1;
         } else {
-            self.skip(&open.asked);
+            self.skip(&open.request);
         }
         Ok(())
     }

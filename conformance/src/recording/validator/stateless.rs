@@ -5,11 +5,11 @@ use kafka_protocol::ResponseError;
 
 use super::Part;
 use crate::recording::event::{RecordedRequest, Verdict};
-use crate::recording::track::Said;
+use crate::recording::track::ObservedResponse;
 
 /// An InitProducerId with an empty ID, or with only one of producer ID and epoch.
-pub(super) fn is_malformed(asked: &RecordedRequest) -> bool {
-    match asked {
+pub(super) fn is_malformed(request: &RecordedRequest) -> bool {
+    match request {
         RecordedRequest::InitProducerId { id, expected, .. } => {
             let half = expected.is_some_and(|it| (it.0 < 0) != (it.1 < 0));
             id.as_deref() == Some("") || half
@@ -53,8 +53,8 @@ pub(super) fn verdict_of(verdicts: &[Verdict], part: &Part) -> i16 {
     found.map_or(13, |it| it.error)
 }
 
-pub(super) const fn name(asked: &RecordedRequest) -> &'static str {
-    match asked {
+pub(super) const fn name(request: &RecordedRequest) -> &'static str {
+    match request {
         RecordedRequest::InitProducerId { .. } => "InitProducerId",
         RecordedRequest::AddPartitions { .. } | RecordedRequest::BrokerAdditions { .. } => {
             "AddPartitionsToTxn"
@@ -73,9 +73,9 @@ pub(super) const fn name(asked: &RecordedRequest) -> &'static str {
     }
 }
 
-pub(super) fn answer_text(said: Said) -> String {
-    let error = ErrorCode(said.error);
-    match said.identity.filter(|it| it.0 >= 0) {
+pub(super) fn response_text(observed: ObservedResponse) -> String {
+    let error = ErrorCode(observed.error);
+    match observed.identity.filter(|it| it.0 >= 0) {
         Some((producer, epoch)) => format!("{error} ({producer},{epoch})"),
         None => error.to_string(),
     }

@@ -9,21 +9,21 @@ const KIP_98: &str = "KIP-98: AddPartitionsToTxn";
 const KIP_890: &str = "KIP-890: AddPartitionsToTxn v4, verifyOnly";
 
 /// Wrong and right identities around Empty and Ongoing, by one form of the request.
-fn identities(s: &mut TestContext, ask: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
+fn identities(s: &mut TestContext, send: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
     setup::empty(s, 1)?;
-    for step in [STRANGER, 0, 2, 1, 1, STRANGER, 0, 2] {
-        ask(s, step)?;
+    for step in [UNKNOWN_PRODUCER, 0, 2, 1, 1, UNKNOWN_PRODUCER, 0, 2] {
+        send(s, step)?;
     }
     compare::transaction(s)
 }
 
 /// The current producer ID and epoch and the one before it, after a transaction ended.
-fn after(s: &mut TestContext, ask: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
+fn after(s: &mut TestContext, send: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
     for result in [Commit, Abort] {
         setup::complete(s, 1, result, 4)?;
         let epoch = s.me().producer_epoch.0;
-        ask(s, epoch - 1)?;
-        ask(s, epoch)?;
+        send(s, epoch - 1)?;
+        send(s, epoch)?;
         compare::transaction(s)?;
         s.producers.switch();
     }
@@ -31,10 +31,10 @@ fn after(s: &mut TestContext, ask: fn(&mut TestContext, i16) -> Outcome) -> Outc
 }
 
 /// An unassigned producer ID.
-const STRANGER: i16 = -2;
+const UNKNOWN_PRODUCER: i16 = -2;
 
 fn who(s: &TestContext, epoch: i16) -> fencepost_spec::types::Identity {
-    if epoch == STRANGER {
+    if epoch == UNKNOWN_PRODUCER {
         s.unassigned()
     } else {
         s.at(epoch)
@@ -58,13 +58,13 @@ fn offsets(s: &mut TestContext, epoch: i16) -> Outcome {
 }
 
 /// Sends requests while a commit or abort is pending.
-fn pending(s: &mut TestContext, ask: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
+fn pending(s: &mut TestContext, send: fn(&mut TestContext, i16) -> Outcome) -> Outcome {
     setup::ongoing(s, 1)?;
     partition::hold_markers(s)?;
     coordinator::end(s, s.features.end_version(), s.me(), Commit)?;
     let epoch = s.me().producer_epoch.0;
-    for epoch in [epoch, STRANGER, 0] {
-        ask(s, epoch)?;
+    for epoch in [epoch, UNKNOWN_PRODUCER, 0] {
+        send(s, epoch)?;
     }
     Ok(())
 }
@@ -99,7 +99,7 @@ pub(super) const CASES: &[Case] = &[
         "verifyOnly rejects another producer ID and any other epoch.",
         |s| {
             setup::ongoing(s, 1)?;
-            for epoch in [STRANGER, 0, 2] {
+            for epoch in [UNKNOWN_PRODUCER, 0, 2] {
                 verify(s, epoch)?;
             }
             Ok(())

@@ -18,16 +18,16 @@ pub(crate) fn producer_text(oracle: &Oracle, producer: Producer) -> String {
 /// An exchange for the report.
 pub(super) fn exchange(
     request: &str,
-    answer: String,
+    response: String,
     allowed: &[Allowed],
     seen: &impl Fn(ModelError) -> ModelError,
 ) -> Exchange {
-    let mut answers: Vec<String> = allowed
+    let mut responses: Vec<String> = allowed
         .iter()
-        .map(|it| answer_text(&it.answer, seen))
+        .map(|it| response_text(&it.answer, seen))
         .collect();
-    answers.sort();
-    answers.dedup();
+    responses.sort();
+    responses.dedup();
     let mut cells: Vec<String> = allowed
         .iter()
         .filter_map(|it| it.cell.map(|cell| cell.to_string()))
@@ -36,8 +36,8 @@ pub(super) fn exchange(
     cells.dedup();
     Exchange {
         request: request.to_owned(),
-        answer,
-        allowed: answers,
+        answer: response,
+        allowed: responses,
         rule: cells.join("; "),
     }
 }
@@ -60,13 +60,13 @@ pub(crate) fn pair(identity: Identity) -> String {
     )
 }
 
-fn answer_text(answer: &ModelResponse, seen: &impl Fn(ModelError) -> ModelError) -> String {
-    let mut text = seen(answer.error).name().to_owned();
-    if let Some(identity) = answer.identity {
+fn response_text(response: &ModelResponse, seen: &impl Fn(ModelError) -> ModelError) -> String {
+    let mut text = seen(response.error).name().to_owned();
+    if let Some(identity) = response.identity {
         text.push(' ');
         text.push_str(&pair(identity));
     }
-    if let Some(offset) = answer.offset {
+    if let Some(offset) = response.offset {
         text.push_str(&format!(" at {offset}"));
     }
     text

@@ -167,8 +167,10 @@ impl TestContext {
         }
         loop {
             let allowed = match self.mode {
-                SendMode::WrongBroker => self.oracle.ask_elsewhere(message),
-                SendMode::Retrying | SendMode::Once | SendMode::Blocked => self.oracle.ask(message),
+                SendMode::WrongBroker => self.oracle.allowed_elsewhere(message),
+                SendMode::Retrying | SendMode::Once | SendMode::Blocked => {
+                    self.oracle.allowed_responses(message)
+                }
             };
             if allowed.is_empty() {
                 return Err(Stop::Unclear(format!(
@@ -195,7 +197,7 @@ impl TestContext {
             let first = matching.first().map(|it| it.answer);
             let cells = matching.iter().filter_map(|it| it.cell);
             self.cells = cells.collect();
-            if let Some(identity) = first.and_then(|answer| answer.identity) {
+            if let Some(identity) = first.and_then(|response| response.identity) {
                 self.oracle.name(identity.producer_id, observed.producer.id);
             }
             if first.is_some() {
@@ -210,10 +212,10 @@ impl TestContext {
                         let error = timed_out(&format!("a response other than {}", observed.error));
                         return Err(self.record_failure(request, error, &allowed, &to_wire));
                     }
-                    let answer = observed.text(&self.oracle);
-                    let why = format!("{request}: {answer} until the case timed out");
+                    let response = observed.text(&self.oracle);
+                    let why = format!("{request}: {response} until the case timed out");
                     self.transcript
-                        .push(exchange(request, answer, &allowed, &to_wire));
+                        .push(exchange(request, response, &allowed, &to_wire));
                     return Err(Stop::Unclear(why));
                 }
                 continue;
@@ -243,12 +245,12 @@ impl TestContext {
             Err(WireError::Io(error)) if matches!(error.kind(), TimedOut | WouldBlock) => {}
             Err(error) => return Err(self.record_failure(request, error, &[], &|it| it)),
             Ok(observed) => {
-                let answer = observed.text(&self.oracle);
-                return Err(Stop::Unclear(format!("{request} returned {answer}")));
+                let response = observed.text(&self.oracle);
+                return Err(Stop::Unclear(format!("{request} returned {response}")));
             }
         }
         self.faults.add_blocked(router);
-        self.oracle.leave_unanswered(message);
+        self.oracle.send_without_response(message);
         self.transcript.push(Exchange {
             request: request.to_owned(),
             answer: "none yet".to_owned(),
@@ -275,21 +277,21 @@ impl TestContext {
     pub(super) fn compare(
         &mut self,
         request: &str,
-        answer: &str,
+        response: &str,
         shows: impl Fn(&State) -> String,
         rule: &str,
     ) -> Outcome {
         let allowed: BTreeSet<String> = self.oracle.reachable().iter().map(&shows).collect();
         self.transcript.push(Exchange {
             request: request.to_owned(),
-            answer: answer.to_owned(),
+            answer: response.to_owned(),
             allowed: allowed.into_iter().collect(),
             rule: rule.to_owned(),
         });
-        if self.oracle.keep(|state| shows(state) == answer) {
+        if self.oracle.keep(|state| shows(state) == response) {
             Ok(())
         } else {
-            Err(Stop::Wrong(format!("{request}: {answer}")))
+            Err(Stop::Wrong(format!("{request}: {response}")))
         }
     }
 
@@ -305,20 +307,20 @@ impl TestContext {
     pub(super) fn expect(
         &mut self,
         request: &str,
-        answer: &str,
+        response: &str,
         allowed: &[&str],
         source: &'static str,
     ) -> Outcome {
         self.transcript.push(Exchange {
             request: request.to_owned(),
-            answer: answer.to_owned(),
+            answer: response.to_owned(),
             allowed: allowed.iter().map(|it| (*it).to_owned()).collect(),
             rule: source.to_owned(),
         });
-        if allowed.contains(&answer) {
+        if allowed.contains(&response) {
             Ok(())
         } else {
-            Err(Stop::Wrong(format!("{request}: {answer}")))
+            Err(Stop::Wrong(format!("{request}: {response}")))
         }
     }
 }

@@ -27,10 +27,10 @@ impl Observed {
     pub(super) fn matches(
         &self,
         oracle: &Oracle,
-        answer: &ModelResponse,
+        response: &ModelResponse,
         to_wire: &impl Fn(ModelError) -> ModelError,
     ) -> bool {
-        let identity = match answer.identity {
+        let identity = match response.identity {
             Some(identity) => {
                 identity.producer_epoch.0 == self.producer.epoch
                     && oracle.agrees(identity.producer_id, self.producer.id)
@@ -38,10 +38,10 @@ impl Observed {
             // Clients ignore the other fields of an error response.
             None => self.error != ErrorCode::NONE || self.producer == Producer::NONE,
         };
-        let offset = answer
+        let offset = response
             .offset
             .is_none_or(|offset| i64::from(offset) == self.offset);
-        to_wire(answer.error).number() == self.error.0 && identity && offset
+        to_wire(response.error).number() == self.error.0 && identity && offset
     }
 
     /// The response in a report, with producer IDs by their letters.

@@ -59,9 +59,12 @@ impl Transcript {
             },
             (None, None) => return Some(Stop::ResponseFailure(failure)),
         };
-        let answer = failure.to_string();
+        let response = failure.to_string();
         failure.set_request(&exchange.request);
-        self.exchanges.push(Exchange { answer, ..exchange });
+        self.exchanges.push(Exchange {
+            answer: response,
+            ..exchange
+        });
         Some(Stop::ResponseFailure(failure))
     }
 

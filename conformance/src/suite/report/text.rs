@@ -67,8 +67,8 @@ impl Report {
     /// The failed exchanges, the totals, leftover resources, and whether the run was abandoned.
     #[must_use]
     pub fn told(&self) -> String {
-        let stories = self.cases.iter().filter(|case| case.is_told());
-        let mut text: String = stories.map(|case| format!("\n{}", case.story())).collect();
+        let detailed = self.cases.iter().filter(|case| case.is_told());
+        let mut text: String = detailed.map(|case| format!("\n{}", case.story())).collect();
         if text.contains("(P,") || text.contains("(X,") {
             let _ = write!(text, "\n{LEGEND}");
         }

@@ -27,17 +27,17 @@ pub(crate) fn commit_as(
 pub(crate) fn join_as(s: &mut TestContext, instance: Option<&str>) -> Result<GroupMember, Stop> {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-    let mut answer = coordinator.join_group(&group, "", instance)?;
-    if answer.error == ErrorCode(79) {
-        answer = coordinator.join_group(&group, &answer.member.member_id, instance)?;
+    let mut response = coordinator.join_group(&group, "", instance)?;
+    if response.error == ErrorCode(79) {
+        response = coordinator.join_group(&group, &response.member.member_id, instance)?;
     }
-    let error = answer.error.to_string();
-    if answer.error == ErrorCode::NONE && answer.leader == answer.member.member_id {
-        coordinator.sync_group(&group, &answer.member)?;
+    let error = response.error.to_string();
+    if response.error == ErrorCode::NONE && response.leader == response.member.member_id {
+        coordinator.sync_group(&group, &response.member)?;
     }
     let request = format!("JoinGroup v5 as {instance:?}");
     s.expect(&request, &error, &["NONE"], CLASSIC)?;
-    Ok(answer.member)
+    Ok(response.member)
 }
 
 /// JoinGroup with any member ID.
@@ -50,10 +50,10 @@ pub(crate) fn try_join(
 ) -> Result<GroupMember, Stop> {
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-    let answer = coordinator.join_group_as(&group, member_id, instance, as_what)?;
+    let response = coordinator.join_group_as(&group, member_id, instance, as_what)?;
     let request = format!("JoinGroup v5 of {member_id:?} as {instance:?}, {as_what:?}");
-    s.expect(&request, &answer.error.to_string(), &[allowed], CLASSIC)?;
-    Ok(answer.member)
+    s.expect(&request, &response.error.to_string(), &[allowed], CLASSIC)?;
+    Ok(response.member)
 }
 
 /// SyncGroup of a member.

@@ -65,9 +65,9 @@ fn end_transaction(s: &mut TestContext, id: &str) -> Result<(), Stop> {
         if is_transient {
             s.router.reset();
         } else if !is_decided {
-            let answer = coordinator.init_producer_id(1, InitProducerId::plain(id))?;
+            let response = coordinator.init_producer_id(1, InitProducerId::plain(id))?;
             let again =
-                answer.error == CONCURRENT_TRANSACTIONS || TRANSIENT.contains(&answer.error.0);
+                response.error == CONCURRENT_TRANSACTIONS || TRANSIENT.contains(&response.error.0);
             if !can_describe && !again {
                 return Ok(());
             }

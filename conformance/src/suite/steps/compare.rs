@@ -70,7 +70,7 @@ pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     let (_, stable) = leader.latest_offset(&partition, IsolationLevel::ReadCommitted)?;
     let all = fetch_all(leader, &partition, start, IsolationLevel::ReadUncommitted)?;
     let committed = fetch_all(leader, &partition, start, IsolationLevel::ReadCommitted)?;
-    let answer = format!(
+    let response = format!(
         "{} hw {} lso {stable} {} aborted [{}] delivered [{}]",
         log_text(&all.batches, |id| name_of(s, id)),
         all.high_watermark,
@@ -86,7 +86,7 @@ pub(crate) fn read_log(s: &mut TestContext) -> Result<PartitionLog, Stop> {
     let request = format!("Fetch and ListOffsets, both levels, partition {at}");
     let rule = "KIP-98: last stable offset, aborted list, read_committed";
     let shows = |state: &State| partition_text(state, at, Offset(start as u8));
-    s.compare(&request, &answer, shows, rule)?;
+    s.compare(&request, &response, shows, rule)?;
     Ok(PartitionLog {
         start,
         stable,
@@ -104,7 +104,7 @@ pub(crate) fn transaction(s: &mut TestContext) -> Outcome {
     let id = s.producers.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
     let found = coordinator.describe_transaction(&id)?;
-    let answer = if found.error == fencepost_wire::ErrorCode::NONE {
+    let response = if found.error == fencepost_wire::ErrorCode::NONE {
         let pair = producer_text(&s.oracle, found.producer);
         format!(
             "{} {pair} {} partitions",
@@ -125,7 +125,7 @@ pub(crate) fn transaction(s: &mut TestContext) -> Outcome {
             m.partitions.iter().count()
         ),
     };
-    s.compare("DescribeTransactions v0", &answer, shows, "KIP-664")
+    s.compare("DescribeTransactions v0", &response, shows, "KIP-664")
 }
 
 /// DescribeProducers of the active partition, without the coordinator epoch; nothing where the
@@ -139,7 +139,7 @@ pub(crate) fn producers(s: &mut TestContext) -> Outcome {
     let (_, mut producers) = leader.describe_producers(&partition)?;
     // The model numbers producers in order of assignment, but each coordinator may have its own range of IDs.
     producers.sort_by_key(|it| s.oracle.named(it.producer.id));
-    let answer: Vec<String> = producers
+    let response: Vec<String> = producers
         .iter()
         .map(|it| {
             let pair = producer_text(&s.oracle, it.producer);
@@ -162,7 +162,12 @@ pub(crate) fn producers(s: &mut TestContext) -> Outcome {
         });
         entries.collect::<Vec<_>>().join("; ")
     };
-    s.compare("DescribeProducers v0", &answer.join("; "), shows, "KIP-664")
+    s.compare(
+        "DescribeProducers v0",
+        &response.join("; "),
+        shows,
+        "KIP-664",
+    )
 }
 
 /// ListTransactions with filters, narrowed to the active ID: its state, or nothing.
@@ -191,8 +196,8 @@ pub(crate) fn transactions(
         "ListTransactions v1 states {states:?}, {} producer ID, open for {min_duration_ms} ms",
         if own_producer_id { "own" } else { "another" }
     );
-    let answer = format!("{error} [{}]", mine.join(" "));
-    s.expect(&words, &answer, &[allowed], "KIP-664, KIP-994")
+    let response = format!("{error} [{}]", mine.join(" "));
+    s.expect(&words, &response, &[allowed], "KIP-664, KIP-994")
 }
 
 fn name_of(s: &TestContext, observed: i64) -> String {
@@ -230,22 +235,22 @@ fn fetch_all(
     let mut aborted = BTreeSet::new();
     for _ in 0..MAX_FETCHES {
         let from = batches.last().map_or(start, |batch| batch.last_offset + 1);
-        let answer = leader.fetch(partition, from, level)?;
-        if answer.error != fencepost_wire::ErrorCode::NONE {
-            return Err(WireError::Malformed(format!("Fetch: {}", answer.error)));
+        let response = leader.fetch(partition, from, level)?;
+        if response.error != fencepost_wire::ErrorCode::NONE {
+            return Err(WireError::Malformed(format!("Fetch: {}", response.error)));
         }
-        aborted.extend(answer.aborted.unwrap_or_default());
+        aborted.extend(response.aborted.unwrap_or_default());
         let end = batches.len();
         batches.extend(
-            answer
+            response
                 .batches
                 .into_iter()
                 .filter(|batch| batch.last_offset >= from),
         );
         if batches.len() == end {
             return Ok(Fetched {
-                high_watermark: answer.high_watermark,
-                last_stable_offset: answer.last_stable_offset,
+                high_watermark: response.high_watermark,
+                last_stable_offset: response.last_stable_offset,
                 aborted: aborted.into_iter().collect(),
                 batches,
             });

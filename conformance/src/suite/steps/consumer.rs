@@ -164,12 +164,12 @@ pub(crate) fn converges_to_any(
 ) -> Outcome {
     let since = Instant::now();
     loop {
-        let answer = send_heartbeat(s, of, HAS)?;
-        let found = if answer.starts_with("epoch") {
+        let response = send_heartbeat(s, of, HAS)?;
+        let found = if response.starts_with("epoch") {
             let held = s.topics.format_assignment(&mut s.router, &of.held)?;
             format!("epoch {} with {held}", of.epoch)
         } else {
-            answer
+            response
         };
         let is_over = since.elapsed() > TIMEOUT || !found.starts_with("epoch");
         if allowed.contains(&found.as_str()) || is_over || !await_next_assignment(s)? {
@@ -219,27 +219,27 @@ fn send_heartbeat(s: &mut TestContext, of: &mut Consumer, beat: Heartbeat) -> Re
         assignor: beat.assignor.map(str::to_owned),
         owned,
     };
-    let answer = loop {
+    let response = loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&s.group.id()))?;
-        let answer = coordinator.consumer_heartbeat(beat.version, &request)?;
-        if !TRANSIENT.contains(&answer.error.0) {
-            break answer;
+        let response = coordinator.consumer_heartbeat(beat.version, &request)?;
+        if !TRANSIENT.contains(&response.error.0) {
+            break response;
         }
         s.router.reset();
         if !s.router.pause(RETRY_DELAY) {
-            break answer;
+            break response;
         }
     };
-    if answer.error != ErrorCode::NONE {
-        return Ok(answer.error.to_string());
+    if response.error != ErrorCode::NONE {
+        return Ok(response.error.to_string());
     }
-    if let Some(id) = answer.member_id {
+    if let Some(id) = response.member_id {
         s.group.add_consumer(id.clone(), (of.name, of.instance_id));
         of.id = id;
     }
-    of.epoch = answer.epoch;
-    let mut found = format!("epoch {}", answer.epoch);
-    if let Some(assignment) = answer.assignment {
+    of.epoch = response.epoch;
+    let mut found = format!("epoch {}", response.epoch);
+    if let Some(assignment) = response.assignment {
         found = format!(
             "{found}, assigned {}",
             s.topics.format_assignment(&mut s.router, &assignment)?
@@ -343,9 +343,9 @@ fn await_topics(s: &mut TestContext) -> Outcome {
         let coordinator = s
             .router
             .coordinator(CoordinatorKey::Group(&joins.group_id))?;
-        let answer = coordinator.consumer_heartbeat(1, &joins)?;
+        let response = coordinator.consumer_heartbeat(1, &joins)?;
         coordinator.consumer_heartbeat(1, &leaves)?;
-        if answer.assignment.map(|it| it.len()) == expected {
+        if response.assignment.map(|it| it.len()) == expected {
             coordinator.delete_group(&joins.group_id)?;
             return Ok(());
         }

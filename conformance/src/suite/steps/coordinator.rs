@@ -59,12 +59,12 @@ pub(crate) fn init_timed(
         ..wire::InitProducerId::plain(&id).expecting(sent)
     };
     let observed = s.check(&request, &message, fenced_below(version, 4), |router| {
-        let answer = router
+        let response = router
             .coordinator(CoordinatorKey::Transaction(&id))?
             .init_producer_id(version, init)?;
         Ok(Observed {
-            producer: answer.producer,
-            ..Observed::error(answer.error)
+            producer: response.producer,
+            ..Observed::error(response.error)
         })
     })?;
     Ok(adopted(s, &observed))
@@ -100,10 +100,10 @@ pub(crate) fn init_idempotent(s: &mut TestContext) -> Result<Identity, Stop> {
         &message,
         |error| error,
         |router| {
-            let answer = router.any()?.init_producer_id(2, plain)?;
+            let response = router.any()?.init_producer_id(2, plain)?;
             Ok(Observed {
-                producer: answer.producer,
-                ..Observed::error(answer.error)
+                producer: response.producer,
+                ..Observed::error(response.error)
             })
         },
     )?;
@@ -139,13 +139,13 @@ pub(crate) fn init_two_phase(
         &message,
         |error| error,
         |router| {
-            let answer = router
+            let response = router
                 .coordinator(CoordinatorKey::Transaction(&id))?
                 .init_producer_id(6, flags)?;
-            lacking = lacks_two_phase(answer.error, is_managed);
+            lacking = lacks_two_phase(response.error, is_managed);
             Ok(Observed {
-                producer: answer.producer,
-                ..Observed::error(answer.error)
+                producer: response.producer,
+                ..Observed::error(response.error)
             })
         },
     );
@@ -173,12 +173,12 @@ pub(crate) fn init_with_timeout(s: &mut TestContext, timeout_ms: i32) -> Outcome
         &message,
         |error| error,
         |router| {
-            let answer = router
+            let response = router
                 .coordinator(CoordinatorKey::Transaction(&id))?
                 .init_producer_id(4, plain)?;
             Ok(Observed {
-                producer: answer.producer,
-                ..Observed::error(answer.error)
+                producer: response.producer,
+                ..Observed::error(response.error)
             })
         },
     )?;
@@ -194,13 +194,13 @@ pub(crate) fn init_rejected(
     source: &'static str,
 ) -> Outcome {
     s.features.require(22, "InitProducerId", 4)?;
-    let answer = s.router.any()?.init_producer_id(4, request)?;
+    let response = s.router.any()?.init_producer_id(4, request)?;
     let id = request.transactional_id.unwrap_or("(none)");
     let words = format!(
         "InitProducerId v4 of id {id:?}, timeout {} ms, expecting ({},{})",
         request.timeout_ms, request.expected.id, request.expected.epoch
     );
-    s.expect(&words, &answer.error.to_string(), allowed, source)
+    s.expect(&words, &response.error.to_string(), allowed, source)
 }
 
 /// AddPartitionsToTxn as clients send it, v0 to v3.
@@ -344,12 +344,12 @@ pub(crate) fn end(
     let on_wire = on_wire(result);
     let request = format!("EndTxn v{version} {result} {}", pair(who));
     let observed = s.check(&request, &message, fenced_below(version, 2), |router| {
-        let answer = router
+        let response = router
             .coordinator(CoordinatorKey::Transaction(&id))?
             .end_txn(version, &id, sent, on_wire)?;
         Ok(Observed {
-            producer: answer.producer,
-            ..Observed::error(answer.error)
+            producer: response.producer,
+            ..Observed::error(response.error)
         })
     })?;
     adopted(s, &observed);

@@ -19,15 +19,15 @@ pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
     let mut member_id = String::new();
     let member = loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let answer = coordinator.join_group(&group, &member_id, None)?;
-        if answer.error == ErrorCode::NONE {
-            break answer.member;
+        let response = coordinator.join_group(&group, &member_id, None)?;
+        if response.error == ErrorCode::NONE {
+            break response.member;
         }
-        if answer.error == MEMBER_ID_REQUIRED {
-            member_id = answer.member.member_id;
+        if response.error == MEMBER_ID_REQUIRED {
+            member_id = response.member.member_id;
         }
         if !s.router.pause(std::time::Duration::from_millis(10)) {
-            return Err(timed_out(&format!("the group: {}", answer.error)).into());
+            return Err(timed_out(&format!("the group: {}", response.error)).into());
         }
     };
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
@@ -56,8 +56,8 @@ pub(crate) fn begin_rebalance(s: &mut TestContext) -> Outcome {
     if joining.error == MEMBER_ID_REQUIRED {
         let coordinator = router.coordinator(key)?;
         let joined = coordinator.join_group(&group, &joining.member.member_id, None);
-        if let Ok(answer) = joined {
-            return Err(Stop::Unclear(format!("JoinGroup: {}", answer.error)));
+        if let Ok(response) = joined {
+            return Err(Stop::Unclear(format!("JoinGroup: {}", response.error)));
         }
     }
     s.group.keep_open(router);
@@ -260,7 +260,7 @@ pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome
             break found;
         }
     };
-    let answer = format!("{} {}", found.error, found.offset);
+    let response = format!("{} {}", found.error, found.offset);
     let seen = |state: &fencepost_spec::world::State| {
         let group = state.group.as_deref().cloned().unwrap_or_default();
         if require_stable && !group.staged.is_empty() {
@@ -272,5 +272,10 @@ pub(crate) fn fetch_offset(s: &mut TestContext, require_stable: bool) -> Outcome
         }
     };
     let stable = if require_stable { " requireStable" } else { "" };
-    s.compare(&format!("OffsetFetch v7{stable}"), &answer, seen, "KIP-447")
+    s.compare(
+        &format!("OffsetFetch v7{stable}"),
+        &response,
+        seen,
+        "KIP-447",
+    )
 }

@@ -44,9 +44,9 @@ pub(crate) fn new_member(
 
 /// JoinGroup without a member ID, which only obtains one.
 pub(crate) fn request_member_id(s: &mut TestContext, client: &mut ClassicMember) -> Outcome {
-    let answer = join_group(s, client)?;
-    let found = answer.error.to_string();
-    client.member.member_id = answer.member_id;
+    let response = join_group(s, client)?;
+    let found = response.error.to_string();
+    client.member.member_id = response.member_id;
     s.group
         .add_classic(client.member.member_id.clone(), client.name);
     let request = format!("JoinGroup v5 of {} without a member ID", client.name);
@@ -72,14 +72,14 @@ pub(crate) fn send_join(s: &mut TestContext, client: &mut ClassicMember) -> Outc
 pub(crate) fn joined(s: &mut TestContext, client: &mut ClassicMember, allowed: &str) -> Outcome {
     let group = s.group.id();
     let wire = client.router.coordinator(CoordinatorKey::Group(&group))?;
-    let answer = wire.receive_join_group()?;
-    let found = if answer.error == ErrorCode::NONE {
-        client.member.member_id = answer.member_id;
-        client.member.generation_id = answer.generation_id;
+    let response = wire.receive_join_group()?;
+    let found = if response.error == ErrorCode::NONE {
+        client.member.member_id = response.member_id;
+        client.member.generation_id = response.generation_id;
         s.group
             .add_classic(client.member.member_id.clone(), client.name);
-        let leader = s.group.classic_name(&answer.leader);
-        let mut members: Vec<String> = answer
+        let leader = s.group.classic_name(&response.leader);
+        let mut members: Vec<String> = response
             .members
             .iter()
             .map(|(id, instance, metadata)| {
@@ -94,10 +94,10 @@ pub(crate) fn joined(s: &mut TestContext, client: &mut ClassicMember, allowed: &
         let members = members.join(", ");
         format!(
             "generation {} by {}, {leader} leads [{members}]",
-            answer.generation_id, answer.protocol
+            response.generation_id, response.protocol
         )
     } else {
-        answer.error.to_string()
+        response.error.to_string()
     };
     let request = format!("JoinGroup v5 of {}", client.name);
     s.expect(&request, &found, &[allowed], CLASSIC)

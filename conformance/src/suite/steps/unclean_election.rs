@@ -24,8 +24,8 @@ pub(crate) fn produce_several(
     let mut batch = Batch::transactional(s.wire(s.me()), sequence, "again");
     batch.records = vec![batch.records[0].clone(); records];
     let leader = s.router.leader(&partition)?;
-    let answer = leader.produce(11, Some(&id), &partition, &batch)?;
-    let found = format!("{} at {}", answer.error, answer.base_offset);
+    let response = leader.produce(11, Some(&id), &partition, &batch)?;
+    let found = format!("{} at {}", response.error, response.base_offset);
     let who = pair(s.me());
     let request = format!("Produce v11 {who} sequence {sequence}, {records} records");
     s.expect(&request, &found, &[allowed], UNCLEAN)

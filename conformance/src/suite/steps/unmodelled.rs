@@ -91,15 +91,19 @@ impl Corruption {
 }
 
 /// Sends a malformed batch, which must have no effect.
-pub(crate) fn produce_corrupt(s: &mut TestContext, damage: Corruption, allowed: &str) -> Outcome {
+pub(crate) fn produce_corrupt(
+    s: &mut TestContext,
+    corruption: Corruption,
+    allowed: &str,
+) -> Outcome {
     let (id, partition) = (s.producers.id(), s.topics.partition());
     let batch = Batch::transactional(s.wire(s.me()), 0, "damaged");
-    let id = (damage != Corruption::NoId).then_some(id.as_str());
-    let bytes = damage.of(&batch);
+    let id = (corruption != Corruption::NoId).then_some(id.as_str());
+    let bytes = corruption.of(&batch);
     let leader = s.router.leader(&partition)?;
-    let answer = leader.produce_bytes(11, id, &partition, bytes)?;
-    let request = format!("Produce v11 {} {damage:?}", pair(s.me()));
-    let error = answer.error.to_string();
+    let response = leader.produce_bytes(11, id, &partition, bytes)?;
+    let request = format!("Produce v11 {} {corruption:?}", pair(s.me()));
+    let error = response.error.to_string();
     s.expect(&request, &error, &[allowed], "Kafka's record validation")
 }
 
@@ -109,12 +113,12 @@ pub(crate) fn produce_to_a_failing_disk(s: &mut TestContext, sequence: i32) -> O
     let (id, partition) = (s.producers.id(), s.topics.partition());
     let batch = Batch::transactional(s.wire(s.me()), sequence, "lost");
     let leader = s.router.leader(&partition)?;
-    let answer = leader.produce(11, Some(&id), &partition, &batch)?;
+    let response = leader.produce(11, Some(&id), &partition, &batch)?;
     let request = format!(
         "Produce v11 {} sequence {sequence}, append fails",
         pair(s.me())
     );
-    let error = answer.error.to_string();
+    let error = response.error.to_string();
     s.expect(
         &request,
         &error,
@@ -264,12 +268,15 @@ fn plain_producer_id(s: &mut TestContext) -> Result<i64, Stop> {
         ..fencepost_wire::InitProducerId::plain("")
     };
     loop {
-        let answer = s.router.any()?.init_producer_id(2, plain)?;
-        if answer.error == ErrorCode::NONE {
-            return Ok(answer.producer.id);
+        let response = s.router.any()?.init_producer_id(2, plain)?;
+        if response.error == ErrorCode::NONE {
+            return Ok(response.producer.id);
         }
-        if answer.error != LOADING || !s.router.pause(std::time::Duration::from_millis(1)) {
-            return Err(Stop::Wrong(format!("InitProducerId v2: {}", answer.error)));
+        if response.error != LOADING || !s.router.pause(std::time::Duration::from_millis(1)) {
+            return Err(Stop::Wrong(format!(
+                "InitProducerId v2: {}",
+                response.error
+            )));
         }
     }
 }
@@ -284,12 +291,12 @@ pub(crate) fn use_up_producer_ids(s: &mut TestContext, allowed: &str) -> Result<
     let mut error = ErrorCode::NONE;
     let mut last = None;
     for _ in 0..MOST {
-        let answer = s.router.any()?.init_producer_id(2, plain)?;
-        error = answer.error;
+        let response = s.router.any()?.init_producer_id(2, plain)?;
+        error = response.error;
         if error != ErrorCode::NONE {
             break;
         }
-        last = Some(answer.producer.id);
+        last = Some(response.producer.id);
     }
     let request = "InitProducerId v2 without transactional ID, to the end of the block";
     s.expect(
@@ -308,8 +315,8 @@ pub(crate) fn init_two_phase_rejected(s: &mut TestContext, allowed: &str) -> Out
         enable_2pc: true,
         ..fencepost_wire::InitProducerId::plain(&id)
     };
-    let answer = s.router.any()?.init_producer_id(6, flags)?;
-    let error = answer.error.to_string();
+    let response = s.router.any()?.init_producer_id(6, flags)?;
+    let error = response.error.to_string();
     s.expect("InitProducerId v6 enable2Pc", &error, &[allowed], "KIP-939")
 }
 
@@ -320,8 +327,8 @@ pub(crate) fn init_keep_prepared_rejected(s: &mut TestContext, allowed: &str) ->
         keep_prepared: true,
         ..fencepost_wire::InitProducerId::plain(&id)
     };
-    let answer = s.router.any()?.init_producer_id(6, flags)?;
-    let error = answer.error.to_string();
+    let response = s.router.any()?.init_producer_id(6, flags)?;
+    let error = response.error.to_string();
     s.expect(
         "InitProducerId v6 keepPreparedTxn",
         &error,
@@ -350,9 +357,9 @@ pub(crate) fn read_limited(
     let first = leader.fetch_up_to(&partition, from, level, 1)?;
     let size = first.1;
     let limit = size * batches;
-    let (answer, _) = leader.fetch_up_to(&partition, from, level, limit.max(1))?;
+    let (response, _) = leader.fetch_up_to(&partition, from, level, limit.max(1))?;
     let request = format!("Fetch v12 from {from}, up to {batches} batches");
-    let found = format!("{} and {}", first.0.batches.len(), answer.batches.len());
+    let found = format!("{} and {}", first.0.batches.len(), response.batches.len());
     let expected = format!("{} and {expected}", expected.min(1));
     s.expect(&request, &found, &[&expected], "KIP-74")
 }
@@ -374,11 +381,11 @@ pub(crate) fn described(s: &mut TestContext, id: &str, allowed: &str) -> Outcome
 pub(crate) fn init_long(s: &mut TestContext, letters: usize, allowed: &str) -> Outcome {
     let id = "x".repeat(letters);
     let request = fencepost_wire::InitProducerId::plain(&id);
-    let answer = s.router.any()?.init_producer_id(4, request)?;
+    let response = s.router.any()?.init_producer_id(4, request)?;
     let words = format!("InitProducerId v4 with an ID of {letters} bytes");
     s.expect(
         &words,
-        &answer.error.to_string(),
+        &response.error.to_string(),
         &[allowed],
         "the size limit of a record key",
     )

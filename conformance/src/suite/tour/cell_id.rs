@@ -17,8 +17,8 @@ pub(super) fn cell_id(cell: &Cell) -> String {
         | CellState::GroupRebalancing => snake(&format!("{:?}", cell.state)),
     };
     let request = snake(&format!("{:?}", cell.request));
-    let answer = cell.answer.name().to_ascii_lowercase();
-    format!("tour/{request}/{state}/{answer}")
+    let response = cell.answer.name().to_ascii_lowercase();
+    format!("tour/{request}/{state}/{response}")
 }
 
 fn snake(camel: &str) -> String {

@@ -21,10 +21,10 @@ pub use paths::is_toured;
 pub use undriven::{UNDRIVEN, Undriven};
 
 /// A path's cost: harmless, leaves state until a reload, or pauses a broker.
-fn trouble(way: &[Command]) -> u8 {
-    if way.contains(&Command::HoldLog) {
+fn trouble(path: &[Command]) -> u8 {
+    if path.contains(&Command::HoldLog) {
         2
-    } else if way.iter().any(is_far_marker) {
+    } else if path.iter().any(is_far_marker) {
         1
     } else {
         0

@@ -42,11 +42,11 @@ pub fn is_toured(version: TransactionVersion, cell: &Cell) -> bool {
     let id = cell_id(cell);
     TOURS
         .iter()
-        .any(|tour| tour.id == id && !tour.way(version).is_empty())
+        .any(|tour| tour.id == id && !tour.path_for(version).is_empty())
 }
 
 fn case(tour: &'static Tour) -> Case {
-    let level = match tour.ways().map(trouble).max() {
+    let level = match tour.all_paths().map(trouble).max() {
         Some(0) | None => Level::Full,
         Some(_) => Level::Fault,
     };
@@ -64,14 +64,14 @@ fn case(tour: &'static Tour) -> Case {
 
 impl Script for Tour {
     /// Runs the path. Its last response must come from the cell.
-    fn play(&self, s: &mut TestContext) -> Outcome {
+    fn execute(&self, s: &mut TestContext) -> Outcome {
         let version = if s.features.is_tv2() {
             TransactionVersion::Tv2
         } else {
             TransactionVersion::Tv1
         };
-        let way = self.way(version);
-        let Some((last, before)) = way.split_last() else {
+        let path = self.path_for(version);
+        let Some((last, before)) = path.split_last() else {
             return Err(Stop::Skip(
                 "unreachable in the model at the cluster's transaction.version".to_owned(),
             ));
@@ -89,23 +89,23 @@ impl Script for Tour {
         s.set_mode(SendMode::Retrying);
         broker::resume(s)?;
         setup::settle_if_busy(s)?;
-        let gone = way.contains(&Command::DeleteTopic);
+        let gone = path.contains(&Command::DeleteTopic);
         if gone { Ok(()) } else { compare::all(s) }
     }
 }
 
 impl Tour {
-    fn way(&self, version: TransactionVersion) -> &[Command] {
+    fn path_for(&self, version: TransactionVersion) -> &[Command] {
         match version {
             TransactionVersion::Tv1 => &self.tv1,
             TransactionVersion::Tv2 => &self.tv2,
         }
     }
 
-    fn ways(&self) -> impl Iterator<Item = &[Command]> {
+    fn all_paths(&self) -> impl Iterator<Item = &[Command]> {
         [self.tv1.as_slice(), self.tv2.as_slice()]
             .into_iter()
-            .filter(|way| !way.is_empty())
+            .filter(|path| !path.is_empty())
     }
 
     /// `unanswered` holds for the next request alone.
@@ -130,8 +130,8 @@ fn read_tours() -> Vec<Tour> {
             let words: Vec<&str> = id.split('/').skip(1).collect();
             let name = words.join("-").replace('_', "-");
             let title = match words.as_slice() {
-                [request, state, answer] => {
-                    format!("{request} in {state}: {}.", answer.to_ascii_uppercase())
+                [request, state, response] => {
+                    format!("{request} in {state}: {}.", response.to_ascii_uppercase())
                 }
                 _ => String::new(),
             };
@@ -155,16 +155,16 @@ fn read_or_empty(text: &str) -> BTreeMap<String, Vec<Command>> {
 
 /// `cell ID`, then its steps, indented.
 fn read(text: &str) -> Result<BTreeMap<String, Vec<Command>>, UnreadableCommand> {
-    let mut ways: BTreeMap<String, Vec<Command>> = BTreeMap::new();
+    let mut paths: BTreeMap<String, Vec<Command>> = BTreeMap::new();
     let mut cell = None;
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         match (line.strip_prefix("cell "), &cell) {
             (Some(id), _) => cell = Some(id.to_owned()),
-            (None, Some(id)) => ways.entry(id.clone()).or_default().push(line.parse()?),
+            (None, Some(id)) => paths.entry(id.clone()).or_default().push(line.parse()?),
             (None, None) => return Err(UnreadableCommand(line.to_owned())),
         }
     }
-    Ok(ways)
+    Ok(paths)
 }
 
 /// What the broker must speak for the steps of either path.
@@ -230,14 +230,14 @@ mod tests {
     use crate::suite::tour::generate::{Paths, generate, met};
     use std::fmt::Write;
 
-    fn written(level: i16, ways: &Paths) -> String {
+    fn written(level: i16, paths: &Paths) -> String {
         let mut text = format!(
             "# The shortest path to each cell at transaction.version {level}, generated from the model:\n\
              # FENCEPOST_RECORD=1 cargo test --release -p fencepost-conformance the_tour\n"
         );
-        for (id, way) in ways {
+        for (id, path) in paths {
             let _ = writeln!(text, "cell {id}");
-            for command in way {
+            for command in path {
                 let _ = writeln!(text, "  {command}");
             }
         }
@@ -258,10 +258,10 @@ mod tests {
                 std::fs::write(file, &made).expect("the tour's file");
                 continue;
             }
-            let ways = read(saved).expect("steps");
-            assert!(ways.len() > 250, "{}", ways.len());
-            for (id, way) in &ways {
-                assert_eq!(met(&rules, way).as_ref(), Some(id), "tv{level}");
+            let paths = read(saved).expect("steps");
+            assert!(paths.len() > 250, "{}", paths.len());
+            for (id, path) in &paths {
+                assert_eq!(met(&rules, path).as_ref(), Some(id), "tv{level}");
             }
         }
     }

@@ -147,23 +147,23 @@ fn compare_with_parts<P>(
     send: impl Fn(&mut Connection, &[P]) -> Results,
 ) -> Outcome {
     let connection = route(s)?;
-    let together = send(connection, parts)?;
+    let batched = send(connection, parts)?;
     let mut alone = Vec::new();
     for part in parts.chunks(1) {
         alone.extend(send(connection, part)?);
     }
     // A coordinator may finish loading between the requests.
     let is_loading = |it: &(i16, String)| TRANSIENT[..2].contains(&it.0);
-    if together.iter().chain(&alone).any(is_loading) {
+    if batched.iter().chain(&alone).any(is_loading) {
         return Ok(());
     }
-    let [together, alone] = [together, alone].map(|results| {
+    let [batched, alone] = [batched, alone].map(|results| {
         let lines = results.iter();
         let mut lines = Vec::from_iter(lines.map(|it| format!("{} {}", it.1, ErrorCode(it.0))));
         lines.sort();
         lines.join("; ")
     });
-    s.expect(request, &together, &[&alone], RULE)
+    s.expect(request, &batched, &[&alone], RULE)
 }
 
 fn to_coordinator(s: &mut TestContext) -> Result<&mut Connection, WireError> {

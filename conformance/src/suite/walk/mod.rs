@@ -97,7 +97,7 @@ pub(super) fn case(seed: u64) -> Case {
         needs: NEEDS,
         source: "the model",
         title: "Every response to a random request sequence is one that the model allows.",
-        body: Body::Seeded(play, seed),
+        body: Body::Seeded(execute, seed),
     }
 }
 
@@ -122,7 +122,7 @@ struct Walk {
     offset: u8,
 }
 
-fn play(s: &mut TestContext, seed: u64) -> Outcome {
+fn execute(s: &mut TestContext, seed: u64) -> Outcome {
     let mut walk = Walk::new(s, seed)?;
     walk.init(s, None)?;
     for step in 1..=LENGTH {

@@ -140,7 +140,7 @@ impl Finding {
     #[must_use]
     pub fn qualified(&self, description: String) -> String {
         match self.doubt {
-            Some(doubt) => format!("possibly {description}, unless {doubt}"),
+            Some(caveat) => format!("possibly {description}, unless {caveat}"),
             None => description,
         }
     }

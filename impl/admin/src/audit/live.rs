@@ -107,18 +107,18 @@ fn read_offsets(
         accepted(error)?;
         let before = next;
         while !log.is_empty() {
-            let damaged = |error| LiveError::Damaged {
+            let corrupt = |error| LiveError::Damaged {
                 offset: next,
                 error,
             };
             match RecordBatch::parse_first(log) {
                 Ok((batch, rest)) => {
-                    take(&batch).map_err(damaged)?;
+                    take(&batch).map_err(corrupt)?;
                     (next, log) = (batch.next_offset().get(), rest);
                 }
                 // A response may end inside a batch.
                 Err(BatchError::Truncated { .. }) if next > before => break,
-                Err(error) => return Err(damaged(error)),
+                Err(error) => return Err(corrupt(error)),
             }
         }
         if next <= before {
@@ -132,6 +132,6 @@ fn read_offsets(
 fn accepted(error: ErrorCode) -> Result<(), LiveError> {
     match error {
         ErrorCode::NONE => Ok(()),
-        refused => Err(LiveError::Refused(refused)),
+        code => Err(LiveError::Refused(code)),
     }
 }

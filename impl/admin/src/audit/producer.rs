@@ -75,10 +75,10 @@ impl Producer {
     /// The open transactions that a later one has followed.
     pub(super) fn unmarked(&self) -> impl Iterator<Item = Finding> {
         let passed = self.open.iter().rev().skip(1).filter(|_| self.is_in_window);
-        passed.map(|&(written, doubt)| Finding {
+        passed.map(|&(written, caveat)| Finding {
             written,
             flaw: Flaw::Unmarked(None),
-            doubt,
+            doubt: caveat,
         })
     }
 
@@ -106,14 +106,18 @@ impl Producer {
             }
         }
         let unmarked = Flaw::Unmarked(result.map(|result| Decision { offset, result }));
-        found.extend(self.open.drain(..).map(|(it, doubt)| (it, unmarked, doubt)));
+        found.extend(
+            self.open
+                .drain(..)
+                .map(|(it, caveat)| (it, unmarked, caveat)),
+        );
         self.reaches(marker.producer_epoch);
         let found = found.into_iter();
         found
-            .map(|(written, flaw, doubt)| Finding {
+            .map(|(written, flaw, caveat)| Finding {
                 written,
                 flaw,
-                doubt,
+                doubt: caveat,
             })
             .collect()
     }
@@ -151,10 +155,10 @@ impl Producer {
                 .skip(usize::from(data.is_transactional));
             earlier.take(1).for_each(|it| it.1 = Some(NOT_READ));
         }
-        found.map(|(flaw, doubt)| Finding {
+        found.map(|(flaw, caveat)| Finding {
             written,
             flaw,
-            doubt,
+            doubt: caveat,
         })
     }
 

@@ -46,13 +46,13 @@ pub enum SegmentError {
 /// # Errors
 /// [`SegmentError`].
 pub fn read_partition(folder: &Path, audit: &mut LogAudit) -> Result<(), SegmentError> {
-    let refused = |error| SegmentError::Io {
+    let io_error = |error| SegmentError::Io {
         path: folder.to_owned(),
         error,
     };
     let mut segments = Vec::new();
-    for entry in folder.read_dir().map_err(refused)? {
-        let path = entry.map_err(refused)?.path();
+    for entry in folder.read_dir().map_err(io_error)? {
+        let path = entry.map_err(io_error)?.path();
         if path.extension().is_some_and(|it| it == "log") {
             segments.push(path);
         }
@@ -69,23 +69,23 @@ pub fn read_partition(folder: &Path, audit: &mut LogAudit) -> Result<(), Segment
 
 /// Only the last segment may end in a partial batch or preallocated zeros.
 fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), SegmentError> {
-    let refused = |error| SegmentError::Io {
+    let io_error = |error| SegmentError::Io {
         path: path.to_owned(),
         error,
     };
-    let damaged = |at, error| SegmentError::Damaged {
+    let corrupt = |at, error| SegmentError::Damaged {
         path: path.to_owned(),
         at,
         error,
     };
-    let mut file = BufReader::with_capacity(1 << 20, File::open(path).map_err(refused)?);
+    let mut file = BufReader::with_capacity(1 << 20, File::open(path).map_err(io_error)?);
     audit.may_skip();
     if let Some(base) = path.file_stem().and_then(|it| it.to_str()?.parse().ok()) {
         audit.coverage.start_at(base);
     }
     let mut at = 0;
     loop {
-        let batch = next_batch(&mut file).map_err(refused)?;
+        let batch = next_batch(&mut file).map_err(io_error)?;
         if batch.is_empty() {
             return Ok(());
         }
@@ -97,13 +97,13 @@ fn segment(path: &Path, is_last: bool, audit: &mut LogAudit) -> Result<(), Segme
             // These formats predate transactions.
             Ok(()) | Err(BatchError::Magic(0 | 1)) => at = end,
             Err(BatchError::Truncated { .. } | BatchError::Length(0)) if is_last => {
-                if !(is_zero && has_only_zeros(&mut file).map_err(refused)?) {
-                    let length = file.get_ref().metadata().map_err(refused)?.len();
+                if !(is_zero && has_only_zeros(&mut file).map_err(io_error)?) {
+                    let length = file.get_ref().metadata().map_err(io_error)?.len();
                     audit.coverage.unread_bytes += length.max(end) - at;
                 }
                 return Ok(());
             }
-            Err(error) => return Err(damaged(at, error)),
+            Err(error) => return Err(corrupt(at, error)),
         }
     }
 }

@@ -90,7 +90,7 @@ pub(super) fn handle(
         regexes,
     });
     cx.respond_to_one(move |outcome| match outcome {
-        Outcome::Group(Response::ConsumerHeartbeat(Ok(answer))) => success(answer),
+        Outcome::Group(Response::ConsumerHeartbeat(Ok(response))) => success(response),
         Outcome::Group(Response::ConsumerHeartbeat(Err(error))) => {
             rejected(error.code(), error.to_string())
         }
@@ -132,8 +132,8 @@ fn from_wire(
     beat
 }
 
-fn success(answer: HeartbeatAnswer) -> ConsumerGroupHeartbeatResponse {
-    let assignment = answer.assignment.map(|assignment| {
+fn success(response: HeartbeatAnswer) -> ConsumerGroupHeartbeatResponse {
+    let assignment = response.assignment.map(|assignment| {
         let topics = assignment.into_iter().map(|(topic, partitions)| {
             TopicPartitions::default()
                 .with_topic_id(Uuid::from_bytes(topic))
@@ -142,8 +142,8 @@ fn success(answer: HeartbeatAnswer) -> ConsumerGroupHeartbeatResponse {
         Assignment::default().with_topic_partitions(topics.collect())
     });
     ConsumerGroupHeartbeatResponse::default()
-        .with_member_id(Some(text(answer.member_id.as_str())))
-        .with_member_epoch(answer.epoch)
-        .with_heartbeat_interval_ms(answer.heartbeat_interval_ms)
+        .with_member_id(Some(text(response.member_id.as_str())))
+        .with_member_epoch(response.epoch)
+        .with_heartbeat_interval_ms(response.heartbeat_interval_ms)
         .with_assignment(assignment)
 }

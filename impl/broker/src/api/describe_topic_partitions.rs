@@ -46,9 +46,9 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics, topology: &Topolog
         let cursor = Cursor::default().with_topic_name(text(name).into());
         Some(cursor.with_partition_index(index))
     };
-    let mut room = request.response_partition_limit.clamp(1, MAX_PARTITIONS);
+    let mut budget = request.response_partition_limit.clamp(1, MAX_PARTITIONS);
     for name in names {
-        if room == 0 {
+        if budget == 0 {
             response.next_cursor = resume_at(name, 0);
             break;
         }
@@ -56,8 +56,8 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics, topology: &Topolog
             Some(found) => {
                 let count = found.partition_count();
                 let start = if name == first_name { first_index } else { 0 }.min(count);
-                let end = count.min(start + room);
-                room -= end - start;
+                let end = count.min(start + budget);
+                budget -= end - start;
                 if end < count {
                     response.next_cursor = resume_at(name, end);
                 }

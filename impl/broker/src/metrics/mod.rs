@@ -88,7 +88,7 @@ pub(crate) struct Metrics {
     memory: Gauge,
     registry: Registry,
     /// Held while the gauges are set and read, so that concurrent scrapes do not mix their values.
-    asked: Mutex<()>,
+    scrape_lock: Mutex<()>,
 }
 
 /// A latency histogram with buckets from 0.25 ms to about 30 s.
@@ -226,17 +226,17 @@ impl Metrics {
                 Gauge::default(),
             ),
             registry,
-            asked: Mutex::default(),
+            scrape_lock: Mutex::default(),
         }
     }
 
     /// Records the size of a received request, including its length prefix.
-    pub(crate) fn asked(&self, bytes: usize) {
+    pub(crate) fn record_request(&self, bytes: usize) {
         self.bytes_in.inc_by(bytes as u64);
     }
 
     /// Records a completed request. `frame` is the response, or `None` if the request expects none.
-    pub(crate) fn answered(
+    pub(crate) fn record_response(
         &self,
         key: i16,
         version: i16,
@@ -275,7 +275,10 @@ impl Metrics {
     /// Renders all metrics as text. This reads files and visits every transactional ID, so do not call it on a network thread.
     pub(crate) fn text(&self, node: &Measured, connections: usize) -> Result<String, fmt::Error> {
         // A poisoned lock is safe to use: the gauges are overwritten below.
-        let _alone = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
+        let _alone = self
+            .scrape_lock
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let gauge = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         let open = node.open_transactions();
         self.open_transactions.set(gauge(open.count));

@@ -17,15 +17,15 @@ use fencepost::types::TransactionVersion;
 fn get(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("the broker listens");
     write!(stream, "{request} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("a request");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("a response");
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("a response");
+    response
 }
 
 /// Every series with its value. Each line must be valid in the text format.
 fn scrape(address: SocketAddr) -> BTreeMap<String, f64> {
-    let answer = get(address, "GET /metrics");
-    let (head, body) = answer.split_once("\r\n\r\n").expect("a head");
+    let response = get(address, "GET /metrics");
+    let (head, body) = response.split_once("\r\n\r\n").expect("a head");
     assert!(head.starts_with("HTTP/1.1 200 OK\r\n"), "{head}");
     assert!(
         head.contains("content-type: text/plain; version=0.0.4"),

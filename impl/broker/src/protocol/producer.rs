@@ -161,14 +161,14 @@ pub fn identity(error: i16, id: WireProducerId, epoch: i16) -> Response {
         }
         // A success has to name one.
         (ErrorCode::None, None) => Response::Code(ErrorCode::UnknownServerError),
-        (refused, _) => Response::Code(refused),
+        (error_code, _) => Response::Code(error_code),
     }
 }
 
 /// Converts an AddPartitionsToTxn response.
 #[must_use]
-pub fn added(answer: &AddPartitionsToTxnResponse) -> Response {
-    let topics = answer.results_by_topic_v3_and_below.iter();
+pub fn added(response: &AddPartitionsToTxnResponse) -> Response {
+    let topics = response.results_by_topic_v3_and_below.iter();
     let lines = topics.flat_map(|topic| {
         topic.results_by_partition.iter().map(|it| {
             let at = TopicPartition::new(topic.name.as_str(), it.partition_index);

@@ -212,8 +212,8 @@ async fn accept(
         let (inbox, limits, endings) = (inbox.clone(), limits.clone(), Arc::clone(&endings));
         tokio::spawn(async move {
             let id = ConnectionId(number);
-            let ending = connection::serve(id, stream, peer, &listener, &inbox, &limits).await;
-            ending.log(peer, &endings);
+            let reason = connection::serve(id, stream, peer, &listener, &inbox, &limits).await;
+            reason.log(peer, &endings);
             drop((permit, slot, on_listener));
         });
     }

@@ -18,7 +18,7 @@ use tracing::debug;
 
 use super::ServerConfig;
 use super::checking::Checking;
-use super::ending::Ending;
+use super::ending::CloseReason;
 use super::exchange::Exchange;
 use super::incoming::{Frame, FrameLimits, Incoming};
 use super::login::{ListenerContext, Login, Verdict};
@@ -72,11 +72,11 @@ pub(super) async fn serve(
     listener: &ListenerContext,
     inbox: &Inbox,
     limits: &Limits,
-) -> Ending {
+) -> CloseReason {
     let mut login = Login::new(listener, peer, limits.metrics.as_deref());
     let (read, mut write, principal) = match transport::open(stream, &listener.security).await {
         Ok(opened) => opened,
-        Err(ending) => return login.closed(ending),
+        Err(reason) => return login.closed(reason),
     };
     login.connected(principal);
     let (responses, outbox) = unbounded_channel();
@@ -87,7 +87,7 @@ pub(super) async fn serve(
         responses,
     };
     if inbox.send(opened).is_err() {
-        return Ending::Stopping;
+        return CloseReason::Stopping;
     }
     let (in_flight, exchanges) = unbounded_channel();
     let permits = Arc::new(Semaphore::new(MAX_PIPELINED as usize));
@@ -109,15 +109,15 @@ pub(super) async fn serve(
         limits,
     };
     // Whichever ends first ends the connection.
-    let ending = tokio::select! {
+    let reason = tokio::select! {
         ending = writer.write(&mut write, outbox) => ending,
         ending = reader.read() => ending,
     };
     let _ = inbox.send(Message::Closed(connection));
-    let ending = reader.login.closed(ending);
+    let reason = reader.login.closed(reason);
     // Sends TLS's close_notify, unless that would block.
     let _ = timeout(Duration::ZERO, write.shutdown()).await;
-    ending
+    reason
 }
 
 /// The half that reads requests.
@@ -134,30 +134,30 @@ struct RequestReader<'a> {
 }
 
 impl RequestReader<'_> {
-    async fn read(&mut self) -> Ending {
+    async fn read(&mut self) -> CloseReason {
         loop {
             let handled = match self.login.restrictions() {
                 None => self.next(None).await,
                 // A timeout alone would not stop a client that always has another frame ready.
                 Some((_, deadline)) if deadline <= Instant::now() => {
-                    Err(Ending::authentication_timeout())
+                    Err(CloseReason::authentication_timeout())
                 }
                 Some((limit, deadline)) => timeout_at(deadline.into(), self.next(Some(limit)))
                     .await
-                    .unwrap_or_else(|_| Err(Ending::authentication_timeout())),
+                    .unwrap_or_else(|_| Err(CloseReason::authentication_timeout())),
             };
-            if let Err(ending) = handled {
-                return ending;
+            if let Err(reason) = handled {
+                return reason;
             }
         }
     }
 
     /// Handles one frame. Authentication sees it before anything is decoded or decompressed.
-    async fn next(&mut self, login_limit: Option<usize>) -> Result<(), Ending> {
+    async fn next(&mut self, login_limit: Option<usize>) -> Result<(), CloseReason> {
         self.take_permits(1).await?;
         let (frame, memory) = self.stream.frame(login_limit).await?;
         if let Some(metrics) = &self.limits.metrics {
-            metrics.asked(frame.len() + 4);
+            metrics.record_request(frame.len() + 4);
         }
         let exchange = match self.login.expects_raw() {
             true => Exchange::raw_sasl(Instant::now()),
@@ -184,7 +184,11 @@ impl RequestReader<'_> {
         }
     }
 
-    async fn forward(&mut self, exchange: Exchange, (frame, memory): Frame) -> Result<(), Ending> {
+    async fn forward(
+        &mut self,
+        exchange: Exchange,
+        (frame, memory): Frame,
+    ) -> Result<(), CloseReason> {
         // Nothing is pipelined with a Fetch, whose response may be large, or before authentication.
         let is_alone = exchange.is_fetch() || self.login.restrictions().is_some();
         let api = exchange.api();
@@ -196,7 +200,7 @@ impl RequestReader<'_> {
             .request(frame, self.login.session())
             .await
         else {
-            return Err(Ending::Rejected(
+            return Err(CloseReason::Rejected(
                 Some(api),
                 "record validation panicked".to_owned(),
             ));
@@ -206,7 +210,7 @@ impl RequestReader<'_> {
             connection: self.connection,
             request,
             memory,
-            _slot: slot.map_err(|_| Ending::Stopping)?,
+            _slot: slot.map_err(|_| CloseReason::Stopping)?,
         };
         if self.inbox.send(request).is_err() {
             // The broker is stopping, and the writer may still have responses to send.
@@ -216,30 +220,30 @@ impl RequestReader<'_> {
     }
 
     /// Responds without the node. Holding all permits keeps the response behind those to earlier requests.
-    async fn respond(&mut self, exchange: Exchange, response: Bytes) -> Result<(), Ending> {
+    async fn respond(&mut self, exchange: Exchange, response: Bytes) -> Result<(), CloseReason> {
         self.track(exchange, MAX_PIPELINED).await?;
-        let responses = self.own_responses.upgrade().ok_or(Ending::Stopping)?;
+        let responses = self.own_responses.upgrade().ok_or(CloseReason::Stopping)?;
         responses
             .send(Unsent::default().add(response))
-            .map_err(|_| Ending::Stopping)
+            .map_err(|_| CloseReason::Stopping)
     }
 
     /// Passes a request to the writer, which returns its permits. One of them is already taken.
-    async fn track(&mut self, exchange: Exchange, permits: u32) -> Result<(), Ending> {
+    async fn track(&mut self, exchange: Exchange, permits: u32) -> Result<(), CloseReason> {
         self.take_permits(permits - 1).await?;
         let _ = self.in_flight.send(exchange.with_permits(permits));
         Ok(())
     }
 
     /// Waits until enough responses are written or the client disconnects.
-    async fn take_permits(&mut self, count: u32) -> Result<(), Ending> {
+    async fn take_permits(&mut self, count: u32) -> Result<(), CloseReason> {
         tokio::select! {
             biased;
             permits = self.permits.acquire_many(count) => {
-                permits.map_err(|_| Ending::Stopping)?.forget();
+                permits.map_err(|_| CloseReason::Stopping)?.forget();
                 Ok(())
             }
-            () = self.stream.gone() => Err(Ending::ByClient),
+            () = self.stream.gone() => Err(CloseReason::ByClient),
         }
     }
 }
@@ -258,7 +262,7 @@ impl ResponseWriter<'_> {
         mut self,
         stream: &mut WriteHalf,
         mut outbox: UnboundedReceiver<Response>,
-    ) -> Ending {
+    ) -> CloseReason {
         while let Some(response) = outbox.recv().await {
             // There is one response for each request, in order.
             let exchange = self.exchanges.try_recv().ok();
@@ -266,19 +270,19 @@ impl ResponseWriter<'_> {
                 Response::Frame(counted) => Some(&counted.frame),
                 Response::Nothing => None,
                 Response::Close(reason) => {
-                    return Ending::Rejected(exchange.map(|it| it.api()), reason.clone());
+                    return CloseReason::Rejected(exchange.map(|it| it.api()), reason.clone());
                 }
             };
             if let Some(frame) = frame
-                && let Err(ending) = self.sender.send(stream, frame.parts()).await
+                && let Err(close_reason) = self.sender.send(stream, frame.parts()).await
             {
-                return ending;
+                return close_reason;
             }
             if let Some(exchange) = exchange {
                 self.completed(&exchange, frame);
             }
         }
-        Ending::Stopping
+        CloseReason::Stopping
     }
 
     fn completed(&self, exchange: &Exchange, frame: Option<&ResponseFrame>) {
@@ -286,7 +290,7 @@ impl ResponseWriter<'_> {
         debug!(peer = %self.peer, %api, client = exchange.client(), ?took, "request completed");
         if let Some(metrics) = self.metrics {
             let frame = frame.filter(|_| exchange.has_header());
-            metrics.answered(api.key, api.version, frame, took);
+            metrics.record_response(api.key, api.version, frame, took);
         }
         self.permits.add_permits(exchange.permits() as usize);
     }

@@ -10,7 +10,7 @@ use super::exchange::Api;
 
 /// Why a connection was closed.
 #[derive(Debug)]
-pub(super) enum Ending {
+pub(super) enum CloseReason {
     /// The client ended it, or the network did.
     ByClient,
     /// The broker is stopping.
@@ -31,7 +31,7 @@ pub(super) enum Ending {
     SessionExpired,
 }
 
-impl Ending {
+impl CloseReason {
     pub(super) fn authentication_timeout() -> Self {
         Self::Unauthenticated("not complete within connection.authentication.timeout.ms".to_owned())
     }

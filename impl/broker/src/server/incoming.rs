@@ -13,7 +13,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
 use super::ServerConfig;
-use super::ending::Ending;
+use super::ending::CloseReason;
 use super::memory::Memory;
 use super::transport::ReadHalf;
 use crate::protocol::apis::Api;
@@ -80,20 +80,20 @@ impl<'a> Incoming<'a> {
     }
 
     /// The next request. `login_limit` is the maximum size while the client is not authenticated.
-    pub(super) async fn frame(&mut self, login_limit: Option<usize>) -> Result<Frame, Ending> {
+    pub(super) async fn frame(&mut self, login_limit: Option<usize>) -> Result<Frame, CloseReason> {
         let limits = self.limits;
         let announced = timeout(limits.max_idle, self.length())
             .await
-            .map_err(|_| Ending::Idle)?
-            .map_err(|_| Ending::ByClient)?;
+            .map_err(|_| CloseReason::Idle)?
+            .map_err(|_| CloseReason::ByClient)?;
         let length = usize::try_from(announced)
             .ok()
             .filter(|length| *length <= limits.max_bytes)
-            .ok_or(Ending::InvalidLength(announced))?;
+            .ok_or(CloseReason::InvalidLength(announced))?;
         let memory = match login_limit {
             None => &limits.memory,
             Some(limit) if length > limit => {
-                return Err(Ending::Unauthenticated(format!(
+                return Err(CloseReason::Unauthenticated(format!(
                     "a request of {length} bytes exceeds sasl.server.max.receive.size"
                 )));
             }
@@ -103,8 +103,8 @@ impl<'a> Incoming<'a> {
         let max_time = limits.max_stall + Duration::from_secs((length / SLOWEST) as u64);
         match timeout(max_time, self.body(length, memory)).await {
             Ok(Ok(frame)) => Ok(frame),
-            Ok(Err(error)) if error.kind() != io::ErrorKind::TimedOut => Err(Ending::ByClient),
-            Ok(Err(_)) | Err(_) => Err(Ending::SlowRequest),
+            Ok(Err(error)) if error.kind() != io::ErrorKind::TimedOut => Err(CloseReason::ByClient),
+            Ok(Err(_)) | Err(_) => Err(CloseReason::SlowRequest),
         }
     }
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use tokio::time::sleep;
 use tracing::debug;
 
-use super::ending::Ending;
+use super::ending::CloseReason;
 use crate::clock::Clock;
 use crate::metrics::{Authentication, Metrics};
 use crate::security::credentials::random_text;
@@ -33,7 +33,7 @@ pub(super) enum Verdict {
     Close {
         delay: Duration,
         response: Option<Bytes>,
-        ending: Ending,
+        ending: CloseReason,
     },
 }
 
@@ -144,33 +144,36 @@ impl<'a> Login<'a> {
                 Verdict::Close {
                     delay: sasl.config().failure_delay,
                     response,
-                    ending: Ending::Unauthenticated(reason),
+                    ending: CloseReason::Unauthenticated(reason),
                 }
             }
             Step::Expired => Verdict::Close {
                 delay: Duration::ZERO,
                 response: None,
-                ending: Ending::SessionExpired,
+                ending: CloseReason::SessionExpired,
             },
         }
     }
 
     /// Counts a failure, and returns the reason to log.
-    pub(super) fn closed(mut self, ending: Ending) -> Ending {
-        let ending = self.failure.take().map_or(ending, Ending::Unauthenticated);
+    pub(super) fn closed(mut self, reason: CloseReason) -> CloseReason {
+        let reason = self
+            .failure
+            .take()
+            .map_or(reason, CloseReason::Unauthenticated);
         let is_repeat = self
             .sasl
             .as_ref()
             .is_some_and(Authenticator::has_ever_authenticated);
-        match ending {
-            Ending::Unauthenticated(_) if is_repeat => {
+        match reason {
+            CloseReason::Unauthenticated(_) if is_repeat => {
                 self.count(Authentication::FailedReauthentication)
             }
-            Ending::Unauthenticated(_) => self.count(Authentication::Failed),
-            Ending::SessionExpired => self.count(Authentication::Expired),
+            CloseReason::Unauthenticated(_) => self.count(Authentication::Failed),
+            CloseReason::SessionExpired => self.count(Authentication::Expired),
             _ => {}
         }
-        ending
+        reason
     }
 
     fn authenticated(&mut self, principal: String, result: Authentication) {

@@ -10,7 +10,7 @@ use tokio::runtime::Handle;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
-use super::ending::Ending;
+use super::ending::CloseReason;
 use super::transport::WriteHalf;
 
 /// The client must read this many bytes in each `max_stall`.
@@ -28,7 +28,11 @@ pub(super) struct Sender {
 }
 
 impl Sender {
-    pub(super) async fn send(&self, stream: &mut WriteHalf, parts: &[Bytes]) -> Result<(), Ending> {
+    pub(super) async fn send(
+        &self,
+        stream: &mut WriteHalf,
+        parts: &[Bytes],
+    ) -> Result<(), CloseReason> {
         let max_stall = self.max_stall;
         if parts.iter().map(Bytes::len).sum::<usize>() <= TURN_BYTES {
             return send(stream, parts, max_stall).await;
@@ -39,7 +43,7 @@ impl Sender {
         let sending = async move { (send(&mut lent, &parts, max_stall).await, lent) };
         task.spawn_on(sending, &self.bulk);
         let Some(Ok((sent, lent))) = task.join_next().await else {
-            return Err(Ending::Stopping);
+            return Err(CloseReason::Stopping);
         };
         *stream = lent;
         sent
@@ -50,7 +54,7 @@ async fn send(
     stream: &mut (impl AsyncWrite + Unpin),
     parts: &[Bytes],
     max_stall: Duration,
-) -> Result<(), Ending> {
+) -> Result<(), CloseReason> {
     let mut slices: Vec<_> = parts.iter().map(|it| IoSlice::new(it)).collect();
     let mut rest = &mut slices[..];
     let mut in_turn = 0;
@@ -71,8 +75,8 @@ async fn send(
         };
         in_turn += timeout(max_stall, progress)
             .await
-            .map_err(|_| Ending::UnreadResponse)?
-            .ok_or(Ending::ByClient)?;
+            .map_err(|_| CloseReason::UnreadResponse)?
+            .ok_or(CloseReason::ByClient)?;
     }
     Ok(())
 }
@@ -179,7 +183,7 @@ mod tests {
         let parts = [vec![0; PROGRESS].into()];
         tokio::select! {
             sent = send(&mut server, &parts, Duration::from_millis(100)) => {
-                assert!(matches!(sent, Err(Ending::UnreadResponse)));
+                assert!(matches!(sent, Err(CloseReason::UnreadResponse)));
             }
             () = trickle => panic!("the connection is still open"),
         }

@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
-use super::ending::Ending;
+use super::ending::CloseReason;
 use crate::security::listener::ListenerSecurity;
 use crate::security::session::ANONYMOUS;
 
@@ -20,7 +20,7 @@ pub(super) type WriteHalf = Box<dyn AsyncWrite + Send + Sync + Unpin>;
 pub(super) async fn open(
     stream: TcpStream,
     security: &ListenerSecurity,
-) -> Result<(ReadHalf, WriteHalf, String), Ending> {
+) -> Result<(ReadHalf, WriteHalf, String), CloseReason> {
     // A failure only costs latency.
     let _ = stream.set_nodelay(true);
     let Some(tls) = &security.tls else {
@@ -31,28 +31,28 @@ pub(super) async fn open(
     let handshake = Box::pin(TlsAcceptor::from(Arc::clone(&*tls.get())).accept(stream));
     let stream = timeout(security.timeout, handshake)
         .await
-        .map_err(|_| Ending::authentication_timeout())?
+        .map_err(|_| CloseReason::authentication_timeout())?
         .map_err(handshake_failure)?;
     let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
     let principal = security
         .principal(chain.first().map(AsRef::as_ref))
-        .map_err(Ending::Unauthenticated)?;
+        .map_err(CloseReason::Unauthenticated)?;
     let (read, write) = tokio::io::split(stream);
     Ok((Box::new(read), Box::new(write), principal))
 }
 
-fn handshake_failure(error: io::Error) -> Ending {
+fn handshake_failure(error: io::Error) -> CloseReason {
     match error.downcast::<rustls::Error>() {
         Ok(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)) => {
-            Ending::Unauthenticated(
+            CloseReason::Unauthenticated(
                 "expected a TLS handshake; check the client's security.protocol".to_owned(),
             )
         }
-        Ok(error) => Ending::Unauthenticated(format!(
+        Ok(error) => CloseReason::Unauthenticated(format!(
             "TLS handshake: {}",
             fencepost_tls::describe(&error)
         )),
         // Health checks connect and disconnect.
-        Err(_) => Ending::ByClient,
+        Err(_) => CloseReason::ByClient,
     }
 }

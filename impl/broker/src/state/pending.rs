@@ -43,9 +43,9 @@ impl Outcome {
     /// The error code of the operation as a whole, 0 for success.
     pub(crate) fn code(&self) -> i16 {
         match self {
-            Self::Coordinator(answer) => coordinator_error(answer).map_or(0, ErrorCode::code),
-            Self::Group(group::Response::Classic(answer)) => {
-                group_error(answer).map_or(0, ErrorCode::code)
+            Self::Coordinator(response) => coordinator_error(response).map_or(0, ErrorCode::code),
+            Self::Group(group::Response::Classic(response)) => {
+                group_error(response).map_or(0, ErrorCode::code)
             }
             Self::Group(
                 group::Response::DeleteGroup(Err(error))
@@ -111,9 +111,9 @@ fn coordinator_error(response: &coordinator::Response) -> Option<ErrorCode> {
     }
 }
 
-fn group_error(answer: &group::Answer) -> Option<ErrorCode> {
+fn group_error(response: &group::Answer) -> Option<ErrorCode> {
     use group::Answer;
-    match answer {
+    match response {
         Answer::TxnOffsetCommit(_) | Answer::OffsetCommit(_) => None,
         Answer::OffsetFetch(result) => result.as_ref().err().copied(),
         Answer::WriteTxnMarker(result) | Answer::Heartbeat(result) | Answer::LeaveGroup(result) => {

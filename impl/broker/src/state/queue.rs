@@ -32,16 +32,22 @@ impl Work {
     pub(crate) fn verified(
         at: TopicPartition,
         request: RequestId,
-        answer: Result<(), ErrorCode>,
+        result: Result<(), ErrorCode>,
     ) -> Self {
         match at.topic.as_str() {
             OFFSETS_TOPIC => Self::Group(
                 at.partition,
-                group::Event::CoordinatorAnswered { request, answer },
+                group::Event::CoordinatorAnswered {
+                    request,
+                    answer: result,
+                },
             ),
             _ => Self::Partition(
                 at,
-                partition::Event::CoordinatorAnswered { request, answer },
+                partition::Event::CoordinatorAnswered {
+                    request,
+                    answer: result,
+                },
             ),
         }
     }

@@ -193,8 +193,8 @@ impl<'a> Router<'a> {
                     self.send_marker(ticket.clone(), at);
                 }
             }
-            Effect::Reply(Correlation(token), answer) => {
-                self.complete(token, Outcome::Coordinator(answer))
+            Effect::Reply(Correlation(token), response) => {
+                self.complete(token, Outcome::Coordinator(response))
             }
             Effect::AllocateProducerIds => {
                 let block = self.state.controller.allocate_block(&mut self.state.store);
@@ -496,9 +496,9 @@ impl<'a> Router<'a> {
     }
 }
 
-fn partition_outcome(log: Option<&Log>, answer: partition::Answer) -> Outcome {
+fn partition_outcome(log: Option<&Log>, response: partition::Answer) -> Outcome {
     use partition::Answer;
-    let base_offset = match answer {
+    let base_offset = match response {
         Answer::Produce(Ok(produced)) => produced.base_offset,
         Answer::WriteTxnMarker(Ok(())) => return Outcome::MarkerWritten,
         Answer::Produce(Err(code)) | Answer::WriteTxnMarker(Err(code)) => {

@@ -14,7 +14,7 @@ use crate::protocol::client::{Encoder, decode};
 
 pub(super) const CLIENT: Encoder = Encoder("fencepost");
 /// The request timeout.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An error from the test broker or its built-in clients.
 #[derive(Debug, Error)]
@@ -54,7 +54,7 @@ impl Connection {
     pub(crate) fn open(address: SocketAddr) -> io::Result<Self> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         Ok(Self { stream })
     }
 
@@ -77,8 +77,8 @@ impl Connection {
         let mut length = [0; 4];
         self.stream.read_exact(&mut length)?;
         let length = u64::from(u32::from_be_bytes(length));
-        let mut answer = Vec::new();
-        (&self.stream).take(length).read_to_end(&mut answer)?;
-        Ok(answer.into())
+        let mut response = Vec::new();
+        (&self.stream).take(length).read_to_end(&mut response)?;
+        Ok(response.into())
     }
 }

@@ -15,8 +15,8 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::TestBroker;
-use super::answers::topic;
 use super::connection::{Connection, Error};
+use super::responses::topic;
 
 const UNKNOWN_MEMBER_ID: i16 = 25;
 const NON_EMPTY_GROUP: i16 = 68;
@@ -74,8 +74,8 @@ fn set_offset(connection: &mut Connection) -> Result<i16, Error> {
     let request = OffsetCommitRequest::default()
         .with_group_id(group())
         .with_topics(vec![of_topic]);
-    let answer = connection.call(9, &request)?;
-    Ok(answer.topics[0].partitions[0].error_code)
+    let response = connection.call(9, &request)?;
+    Ok(response.topics[0].partitions[0].error_code)
 }
 
 fn delete_offset(connection: &mut Connection) -> Result<i16, Error> {
@@ -85,8 +85,8 @@ fn delete_offset(connection: &mut Connection) -> Result<i16, Error> {
     let request = OffsetDeleteRequest::default()
         .with_group_id(group())
         .with_topics(vec![of_topic]);
-    let answer = connection.call(0, &request)?;
-    Ok(answer.topics[0].partitions[0].error_code)
+    let response = connection.call(0, &request)?;
+    Ok(response.topics[0].partitions[0].error_code)
 }
 
 fn delete(connection: &mut Connection) -> Result<i16, Error> {

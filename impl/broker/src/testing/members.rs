@@ -7,8 +7,8 @@ use kafka_protocol::messages::{GroupId, JoinGroupRequest, JoinGroupResponse, Syn
 use kafka_protocol::protocol::StrBytes;
 
 use super::TestBroker;
-use super::answers::with;
 use super::connection::{Connection, Error};
+use super::responses::with;
 
 fn join(
     connection: &mut Connection,

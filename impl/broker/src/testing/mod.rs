@@ -22,29 +22,29 @@
 //! # }
 //! ```
 
-#[cfg(test)]
-mod answers;
-#[cfg(test)]
-mod behind;
-#[cfg(test)]
-mod configured;
 pub(crate) mod connection;
 #[cfg(test)]
 mod consumer_groups;
 mod control;
 #[cfg(test)]
+mod lagging_consumers;
+#[cfg(test)]
+mod list_offsets;
+#[cfg(test)]
 mod members;
 mod orders;
 #[cfg(test)]
-mod produced;
+mod produce_responses;
 mod producer;
 mod reader;
 #[cfg(test)]
-mod refused;
+mod rejections;
+#[cfg(test)]
+mod responses;
 #[cfg(test)]
 mod sessions;
 #[cfg(test)]
-mod times;
+mod settings;
 #[cfg(test)]
 mod tools;
 #[cfg(test)]
@@ -272,8 +272,8 @@ mod tests {
         let mut producer = broker.producer("shop")?;
         producer.set_patience(Duration::from_millis(20));
         producer.begin()?;
-        let refused = producer.send("order", 0, "one");
-        let why = refused.expect_err("there is no such topic").to_string();
+        let rejected = producer.send("order", 0, "one");
+        let why = rejected.expect_err("there is no such topic").to_string();
         assert_eq!(why, "UnknownTopicOrPartition");
         producer.abort()?;
         producer.begin()?;

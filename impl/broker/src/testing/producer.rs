@@ -22,7 +22,7 @@ const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// Short, because the broker is local.
 const BACKOFF: Duration = Duration::from_millis(2);
 /// Production clients retry for a minute or two. In a test, a long wait usually means a misspelt topic.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A transactional producer for tests. Each call blocks until it completes, and retries on retriable errors.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub struct Producer {
     manager: TransactionManager,
     values: BTreeMap<BatchId, Vec<NewRecord>>,
     next_batch: u64,
-    patience: Duration,
+    retry_timeout: Duration,
 }
 
 impl Producer {
@@ -84,7 +84,7 @@ impl Producer {
             }),
             values: BTreeMap::new(),
             next_batch: 0,
-            patience: PATIENCE,
+            retry_timeout: TIMEOUT,
         };
         producer.call(Call::InitTransactions)?;
         Ok(producer)
@@ -146,8 +146,8 @@ impl Producer {
     }
 
     /// Sets how long a call retries on retriable errors. The default is ten seconds.
-    pub fn set_patience(&mut self, patience: Duration) {
-        self.patience = patience;
+    pub fn set_patience(&mut self, timeout: Duration) {
+        self.retry_timeout = timeout;
     }
 
     /// Its producer id and epoch.
@@ -159,8 +159,8 @@ impl Producer {
     /// Makes a call, and executes the state machine's effects until none remain.
     fn call(&mut self, call: Call) -> Result<(), Error> {
         let mut result = Ok(());
-        let last_try = Instant::now() + self.patience;
-        let mut refused = None;
+        let last_try = Instant::now() + self.retry_timeout;
+        let mut rejected = None;
         let mut effects: VecDeque<Effect> = self.manager.step(Input::Call(call)).into();
         while let Some(effect) = effects.pop_front() {
             let heard = match effect {
@@ -179,7 +179,7 @@ impl Producer {
                 Effect::BatchFinished { batch, outcome, .. } => {
                     self.values.remove(&batch);
                     if let Err(cause) = outcome {
-                        let why = refused.take().map(Error::Refused);
+                        let why = rejected.take().map(Error::Refused);
                         result = Err(why.unwrap_or_else(|| CallError::Abortable(cause).into()));
                     }
                     continue;
@@ -196,7 +196,7 @@ impl Producer {
                     }
                     // Reopens a closed connection. If that fails, the broker has stopped.
                     self.connection()?;
-                    match self.ask(&request) {
+                    match self.send_request(&request) {
                         Ok(response) => Input::Answered(response),
                         Err(_) => self.disconnected(Input::Disconnected),
                     }
@@ -217,7 +217,7 @@ impl Producer {
                     };
                     let (partition, batch) = (batch.partition, batch.batch);
                     if code != ErrorCode::None && Instant::now() > last_try {
-                        refused = Some(code);
+                        rejected = Some(code);
                         Input::BatchExpired { partition, batch }
                     } else {
                         Input::BatchAnswered {
@@ -247,7 +247,7 @@ impl Producer {
             .ok_or_else(|| io::Error::other("no connection").into())
     }
 
-    fn ask(&mut self, request: &Request) -> Result<Response, Error> {
+    fn send_request(&mut self, request: &Request) -> Result<Response, Error> {
         // There is one broker.
         if matches!(request, Request::FindCoordinator(_)) {
             return Ok(Response::Code(ErrorCode::None));
@@ -262,8 +262,8 @@ impl Producer {
         let records = self.values.get(&batch.batch).cloned().unwrap_or_default();
         let request = wire::produce(&self.transactional_id, batch, records)?;
         let version = wire::produce_version(batch.version);
-        let answer = self.connection()?.call(version, &request)?;
-        let mut lines = answer
+        let response = self.connection()?.call(version, &request)?;
+        let mut lines = response
             .responses
             .iter()
             .flat_map(|it| &it.partition_responses);

@@ -54,9 +54,9 @@ pub(super) fn records(
     let mut found = Vec::new();
     loop {
         let request = request((topic, partition), position, isolation);
-        let answer = connection.call(VERSION, &request)?;
-        check(answer.error_code)?;
-        let data = answer.responses.into_iter().flat_map(|it| it.partitions);
+        let response = connection.call(VERSION, &request)?;
+        check(response.error_code)?;
+        let data = response.responses.into_iter().flat_map(|it| it.partitions);
         let mut read_on = false;
         for data in data {
             check(data.error_code)?;

@@ -9,8 +9,8 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use super::TestBroker;
-use super::answers::topic;
 use super::connection::{Connection, Error};
+use super::responses::topic;
 
 fn fetch(session: (i32, i32), topics: Vec<FetchTopic>) -> FetchRequest {
     FetchRequest::default()
@@ -32,8 +32,8 @@ fn from(offset: i64, name: TopicName, id: Uuid) -> Vec<FetchTopic> {
 }
 
 /// The error code of each partition in a response, and whether it has records.
-fn told(answer: &FetchResponse) -> Vec<(i16, bool)> {
-    let partitions = answer.responses.iter().flat_map(|it| &it.partitions);
+fn partition_results(response: &FetchResponse) -> Vec<(i16, bool)> {
+    let partitions = response.responses.iter().flat_map(|it| &it.partitions);
     let line = partitions.map(|it| {
         let has_records = it.records.as_ref().is_some_and(|it| !it.is_empty());
         (it.error_code, has_records)
@@ -58,33 +58,42 @@ fn a_fetch_session_keeps_its_partitions_across_requests() -> Result<(), Error> {
     let first = call(13, fetch((0, 0), from(0, TopicName::default(), id)))?;
     let session = first.session_id;
     assert!(session > 0);
-    assert_eq!(told(&first), [(0, false)]);
-    assert_eq!(told(&call(13, fetch((session, 1), vec![]))?), []);
+    assert_eq!(partition_results(&first), [(0, false)]);
+    assert_eq!(
+        partition_results(&call(13, fetch((session, 1), vec![]))?),
+        []
+    );
     let mut producer = broker.producer("id")?;
     producer.begin()?;
     producer.send("t", 0, "one")?;
     producer.commit()?;
     let second = call(13, fetch((session, 2), vec![]))?;
     assert_eq!(second.responses[0].topic_id, id);
-    assert_eq!(told(&second), [(0, true)]);
+    assert_eq!(partition_results(&second), [(0, true)]);
 
-    for (version, asked, code) in [
+    for (version, requested, code) in [
         (13, (session, 2), INVALID_FETCH_SESSION_EPOCH),
         (13, (session ^ 1, 3), FETCH_SESSION_ID_NOT_FOUND),
         (12, (session, 3), FETCH_SESSION_TOPIC_ID_ERROR),
     ] {
-        let refused = call(version, fetch(asked, vec![]))?;
-        assert_eq!((refused.error_code, refused.session_id), (code, 0));
+        let rejected = call(version, fetch(requested, vec![]))?;
+        assert_eq!((rejected.error_code, rejected.session_id), (code, 0));
     }
 
     // The session still refers to the deleted topic.
     let gone = DeleteTopicState::default().with_name(Some(topic("t")));
     let delete = DeleteTopicsRequest::default().with_topics(vec![gone]);
     Connection::open(broker.address())?.call(6, &delete)?;
-    assert_eq!(told(&call(13, fetch((session, 3), vec![]))?), [(3, false)]);
+    assert_eq!(
+        partition_results(&call(13, fetch((session, 3), vec![]))?),
+        [(3, false)]
+    );
     broker.create_topic("t", 1)?;
     let namesake = call(13, fetch((session, 4), vec![]))?;
-    assert_eq!(told(&namesake), [(INCONSISTENT_TOPIC_ID, false)]);
+    assert_eq!(
+        partition_results(&namesake),
+        [(INCONSISTENT_TOPIC_ID, false)]
+    );
 
     // Forgetting the last partition closes the session.
     let forgotten = ForgottenTopic::default()

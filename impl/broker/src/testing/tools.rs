@@ -15,8 +15,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::answers::{on, topic};
 use super::connection::{Connection, Error};
+use super::responses::{on, topic};
 use super::{Producer, TestBroker};
 
 fn text(value: &'static str) -> StrBytes {
@@ -34,15 +34,15 @@ fn sasl_acl_reassignment_and_election_apis_respond_on_a_plain_single_node() -> R
     let mut connection = Connection::open(broker.address())?;
     let sasl = SaslHandshakeRequest::default().with_mechanism(text("PLAIN"));
     assert_eq!(connection.call(1, &sasl)?.error_code, ILLEGAL_SASL_STATE);
-    let rights = connection.call(3, &DescribeAclsRequest::default())?;
-    assert_eq!(rights.error_code, SECURITY_DISABLED);
+    let acls = connection.call(3, &DescribeAclsRequest::default())?;
+    assert_eq!(acls.error_code, SECURITY_DISABLED);
     let moves = connection.call(0, &ListPartitionReassignmentsRequest::default())?;
     assert_eq!((moves.error_code, moves.topics.len()), (0, 0));
 
-    let asked = TopicPartitions::default()
+    let requested = TopicPartitions::default()
         .with_topic(topic("t"))
         .with_partitions(vec![0, 1]);
-    let elect = ElectLeadersRequest::default().with_topic_partitions(Some(vec![asked]));
+    let elect = ElectLeadersRequest::default().with_topic_partitions(Some(vec![requested]));
     let elected = connection.call(2, &elect)?.replica_election_results;
     let codes = elected[0].partition_result.iter().map(|it| it.error_code);
     let codes: Vec<i16> = codes.collect();
@@ -79,8 +79,8 @@ fn describe_log_dirs_reports_the_partition_size_before_and_after_a_checkpoint() 
     let disk = SimDisk::new(1);
     let sizes = |address| -> Result<BTreeMap<String, i64>, Error> {
         let request = DescribeLogDirsRequest::default().with_topics(None);
-        let answer = Connection::open(address)?.call(4, &request)?;
-        let topics = answer.results.into_iter().flat_map(|it| it.topics);
+        let response = Connection::open(address)?.call(4, &request)?;
+        let topics = response.results.into_iter().flat_map(|it| it.topics);
         let lines = topics.flat_map(|topic| {
             let name = topic.name.to_string();
             let sizes = topic.partitions.into_iter();
@@ -89,9 +89,9 @@ fn describe_log_dirs_reports_the_partition_size_before_and_after_a_checkpoint() 
         Ok(lines.collect())
     };
     let broker = on(&disk)?;
-    let asked = MetadataRequestTopic::default().with_name(Some(topic("t")));
+    let requested = MetadataRequestTopic::default().with_name(Some(topic("t")));
     let create = MetadataRequest::default()
-        .with_topics(Some(vec![asked]))
+        .with_topics(Some(vec![requested]))
         .with_allow_auto_topic_creation(true);
     Connection::open(broker.address())?.call(12, &create)?;
     let features = TransactionVersion::V2;

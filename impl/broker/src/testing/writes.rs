@@ -24,8 +24,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::answers::topic;
 use super::connection::{Connection, Error};
+use super::responses::topic;
 use super::{Producer, TestBroker};
 
 /// A batch of one record, in a transaction of this producer.
@@ -60,8 +60,8 @@ fn write(connection: &mut Connection, acks: i16, batches: Vec<Bytes>) -> Result<
         .with_transactional_id(Some(TransactionalId(StrBytes::from_static_str("id"))))
         .with_acks(acks)
         .with_topic_data(vec![data]);
-    let answer = connection.call(12, &request)?;
-    let lines = answer.responses[0].partition_responses.iter();
+    let response = connection.call(12, &request)?;
+    let lines = response.responses[0].partition_responses.iter();
     Ok(lines.map(|it| it.error_code).collect())
 }
 
@@ -106,8 +106,8 @@ fn one_produce_adds_all_its_partitions_in_one_transaction_log_record() -> Result
         .with_name(topic("__transaction_state"))
         .with_partitions((0..50).map(latest).collect());
     let request = ListOffsetsRequest::default().with_topics(vec![log]);
-    let answer = connection.call(7, &request)?;
-    let ends = answer.topics[0].partitions.iter().map(|it| it.offset);
+    let response = connection.call(7, &request)?;
+    let ends = response.topics[0].partitions.iter().map(|it| it.offset);
     // Empty, Ongoing, PrepareCommit, CompleteCommit.
     assert_eq!(ends.sum::<i64>(), 4);
     assert_eq!(broker.read_committed("t", 8)?, ["v"]);
@@ -123,8 +123,8 @@ fn an_old_record_format_is_an_invalid_record() -> Result<(), Error> {
     let mut connection = Connection::open(broker.address())?;
     let mut old = batch(0)?.to_vec();
     old[MAGIC] = 1;
-    let refused = write(&mut connection, -1, vec![old.into()])?;
-    assert_eq!(refused, [ErrorCode::InvalidRecord.code()]);
+    let rejected = write(&mut connection, -1, vec![old.into()])?;
+    assert_eq!(rejected, [ErrorCode::InvalidRecord.code()]);
     Ok(())
 }
 
@@ -159,8 +159,8 @@ fn offset_commit_stores_the_leader_epoch_and_needs_a_group_for_a_generation() ->
             .with_group_id(group())
             .with_generation_id_or_member_epoch(generation)
             .with_topics(vec![offsets]);
-        let answer = connection.call(version, &request)?;
-        Ok(answer.topics[0].partitions[0].error_code)
+        let response = connection.call(version, &request)?;
+        Ok(response.topics[0].partitions[0].error_code)
     };
     assert_eq!(commit(8, 1)?, ErrorCode::IllegalGeneration.code());
     assert_eq!(commit(9, 1)?, 69, "GROUP_ID_NOT_FOUND");
@@ -172,8 +172,8 @@ fn offset_commit_stores_the_leader_epoch_and_needs_a_group_for_a_generation() ->
         .with_group_id(group())
         .with_topics(Some(vec![topics]));
     let request = OffsetFetchRequest::default().with_groups(vec![of_group]);
-    let answer = connection.call(9, &request)?;
-    let line = &answer.groups[0].topics[0].partitions[0];
+    let response = connection.call(9, &request)?;
+    let line = &response.groups[0].topics[0].partitions[0];
     assert_eq!((line.committed_offset, line.committed_leader_epoch), (7, 3));
     Ok(())
 }
@@ -183,15 +183,15 @@ fn add_partitions_to_txn_from_a_client_rejects_internal_topics() -> Result<(), E
     let broker = TestBroker::start()?;
     let producer = broker.producer("id")?;
     let own = producer.identity().map_or(0, |it| it.producer_id.get());
-    let asked = AddPartitionsToTxnTopic::default()
+    let requested = AddPartitionsToTxnTopic::default()
         .with_name(topic("__consumer_offsets"))
         .with_partitions(vec![0]);
     let request = AddPartitionsToTxnRequest::default()
         .with_v3_and_below_transactional_id(TransactionalId(StrBytes::from_static_str("id")))
         .with_v3_and_below_producer_id(WireProducerId(own))
-        .with_v3_and_below_topics(vec![asked]);
-    let answer = Connection::open(broker.address())?.call(3, &request)?;
-    let line = &answer.results_by_topic_v3_and_below[0].results_by_partition[0];
+        .with_v3_and_below_topics(vec![requested]);
+    let response = Connection::open(broker.address())?.call(3, &request)?;
+    let line = &response.results_by_topic_v3_and_below[0].results_by_partition[0];
     let denied = ErrorCode::TopicAuthorizationFailed.code();
     assert_eq!(line.partition_error_code, denied);
     Ok(())
@@ -206,9 +206,9 @@ fn api_versions_omits_features_that_old_clients_cannot_parse() -> Result<(), Err
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("test"))
             .with_client_software_version(StrBytes::from_static_str("0"));
-        let answer = connection.call(version, &request)?;
-        assert_eq!(answer.supported_features.len(), supported);
-        assert_eq!(answer.finalized_features.len(), 2);
+        let response = connection.call(version, &request)?;
+        assert_eq!(response.supported_features.len(), supported);
+        assert_eq!(response.finalized_features.len(), 2);
     }
     Ok(())
 }
@@ -231,8 +231,8 @@ fn write_txn_markers_with_coordinator_epoch_minus_1_works_until_a_coordinator_wr
             .with_coordinator_epoch(-1)
             .with_topics(vec![partitions]);
         let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-        let answer = Connection::open(broker.address())?.call(1, &request)?;
-        Ok(answer.markers[0].topics[0].partitions[0].error_code)
+        let response = Connection::open(broker.address())?.call(1, &request)?;
+        Ok(response.markers[0].topics[0].partitions[0].error_code)
     };
     producer.begin()?;
     producer.send("t", 0, "hanging")?;
@@ -254,12 +254,15 @@ fn a_rejected_batch_lists_its_record_errors() -> Result<(), Error> {
     let compacted = CreatableTopicConfig::default()
         .with_name(StrBytes::from_static_str("cleanup.policy"))
         .with_value(Some(StrBytes::from_static_str("compact")));
-    let asked = CreatableTopic::default()
+    let requested = CreatableTopic::default()
         .with_name(topic("t"))
         .with_num_partitions(1)
         .with_replication_factor(1)
         .with_configs(vec![compacted]);
-    connection.call(7, &CreateTopicsRequest::default().with_topics(vec![asked]))?;
+    connection.call(
+        7,
+        &CreateTopicsRequest::default().with_topics(vec![requested]),
+    )?;
     let record = |key: Option<&'static [u8]>| {
         let key = key.map(Bytes::from_static);
         NewRecord::new(Timestamp::from_millis(0), key, None)
@@ -280,8 +283,8 @@ fn a_rejected_batch_lists_its_record_errors() -> Result<(), Error> {
         .with_acks(-1)
         .with_topic_data(vec![data]);
     for (version, expected) in [(7, vec![]), (10, vec![1])] {
-        let answer = connection.call(version, &request)?;
-        let line = &answer.responses[0].partition_responses[0];
+        let response = connection.call(version, &request)?;
+        let line = &response.responses[0].partition_responses[0];
         assert_eq!(line.error_code, ErrorCode::InvalidRecord.code());
         let named = line.record_errors.iter().map(|it| it.batch_index);
         assert_eq!(named.collect::<Vec<i32>>(), expected);

@@ -77,12 +77,12 @@ fn settings(broker: &mut impl Client, topic: &TopicName) -> String {
 
 fn log_start(broker: &mut impl Client, (topic, partition): (&TopicName, i32)) -> i64 {
     const EARLIEST: i64 = -2;
-    let asked = ListOffsetsPartition::default()
+    let requested = ListOffsetsPartition::default()
         .with_partition_index(partition)
         .with_timestamp(EARLIEST);
     let topic = ListOffsetsTopic::default()
         .with_name(topic.clone())
-        .with_partitions(vec![asked]);
+        .with_partitions(vec![requested]);
     let request = ListOffsetsRequest::default().with_topics(vec![topic]);
     broker.call(7, &request).topics[0].partitions[0].offset
 }
@@ -93,13 +93,13 @@ fn fetch(
     from: i64,
     isolation: i8,
 ) -> PartitionData {
-    let asked = FetchPartition::default()
+    let requested = FetchPartition::default()
         .with_partition(partition)
         .with_fetch_offset(from)
         .with_partition_max_bytes(PIECE);
     let topic = FetchTopic::default()
         .with_topic(topic.clone())
-        .with_partitions(vec![asked]);
+        .with_partitions(vec![requested]);
     let request = FetchRequest::default()
         .with_isolation_level(isolation)
         .with_topics(vec![topic]);

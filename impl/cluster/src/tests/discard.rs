@@ -50,7 +50,7 @@ fn a_snapshot_replaces_data_that_fills_most_of_the_disk() {
 }
 
 #[test]
-fn a_follower_with_room_keeps_its_data_during_the_transfer() {
+fn a_follower_with_free_space_keeps_its_data_during_the_transfer() {
     let (mut cluster, _, follower) = with_outdated_follower(2, |_, _| ());
     cluster.members[follower].disk.set_capacity(u64::MAX);
     cluster.restart(follower);

@@ -18,21 +18,21 @@ fn b82_retries_keep_their_order_and_sequence_numbers() {
         [(2, 0, 1), (3, 0, 2), (4, 0, 3), (5, 0, 4), (6, 0, 5)],
         "five in flight"
     );
-    client.answered(0, 2, NotEnoughReplicas);
+    client.respond_to_batch(0, 2, NotEnoughReplicas);
     assert_eq!(client.sequences(), [(2, 0, 1)], "at once: it is the first");
-    client.answered(0, 3, OutOfOrderSequenceNumber);
+    client.respond_to_batch(0, 3, OutOfOrderSequenceNumber);
     assert_eq!(client.sequences(), [], "in its turn");
     client.acked(0, 2);
     assert_eq!(client.sequences(), [(3, 0, 2), (7, 0, 6)]);
-    client.answered(0, 3, DuplicateSequenceNumber);
+    client.respond_to_batch(0, 3, DuplicateSequenceNumber);
     assert_eq!(client.batches[&3], Ok(()));
     assert_eq!(client.sequences(), [(8, 0, 7)]);
     assert_eq!(client.state(), State::InTransaction);
     // The oldest in-flight batch is out of order, so an earlier one was lost.
-    client.answered(0, 4, OutOfOrderSequenceNumber);
+    client.respond_to_batch(0, 4, OutOfOrderSequenceNumber);
     assert_eq!(client.state(), State::AbortableError);
     // Batches after the lost one can never be in order.
-    client.answered(0, 5, OutOfOrderSequenceNumber);
+    client.respond_to_batch(0, 5, OutOfOrderSequenceNumber);
     assert!(client.batches[&5].is_err());
 }
 
@@ -42,9 +42,9 @@ fn acknowledgements_may_come_out_of_order() {
     let mut client = Client::started(V1);
     client.send(0, 2).unwrap();
     client.send(0, 3).unwrap();
-    client.answered(0, 2, ErrorCode::RequestTimedOut);
+    client.respond_to_batch(0, 2, ErrorCode::RequestTimedOut);
     client.acked(0, 3);
-    client.answered(0, 2, DuplicateSequenceNumber);
+    client.respond_to_batch(0, 2, DuplicateSequenceNumber);
     client.commit().unwrap();
     client.code(ErrorCode::None);
     client.sequences();
@@ -59,7 +59,7 @@ fn late_responses_are_ignored() {
     let mut client = Client::started(V1);
     let before = client.manager.clone();
     client.acked(0, 1);
-    client.answered(3, 77, MessageTooLarge);
+    client.respond_to_batch(3, 77, MessageTooLarge);
     client.expired(0, 1);
     client.code(ErrorCode::ProducerFenced);
     assert_eq!(client.manager, before);
@@ -97,15 +97,18 @@ fn an_oversized_batch_is_split_and_keeps_its_sequences() {
     };
     // The next part is sent once the previous one is acknowledged.
     assert_eq!(sequence_of(&sent), (10, 1));
-    let answered = |batch, code| Input::BatchAnswered {
+    let batch_response = |batch, code| Input::BatchAnswered {
         partition: partition(0),
         batch: BatchId(batch),
         code,
     };
-    assert_eq!(manager.step(answered(3, OutOfOrderSequenceNumber)), []);
-    let effects = manager.step(answered(10, ErrorCode::None));
+    assert_eq!(
+        manager.step(batch_response(3, OutOfOrderSequenceNumber)),
+        []
+    );
+    let effects = manager.step(batch_response(10, ErrorCode::None));
     assert_eq!(sequence_of(&effects[1..]), (11, 3));
-    let effects = manager.step(answered(11, ErrorCode::None));
+    let effects = manager.step(batch_response(11, ErrorCode::None));
     assert_eq!(sequence_of(&effects[1..]), (3, 6));
     assert!(manager.split_batch(&partition(0), large, &parts).is_err());
 }

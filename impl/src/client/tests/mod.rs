@@ -169,7 +169,7 @@ impl Client {
             .unwrap();
     }
 
-    pub(super) fn answered(&mut self, index: i32, batch: u64, code: ErrorCode) {
+    pub(super) fn respond_to_batch(&mut self, index: i32, batch: u64, code: ErrorCode) {
         self.step(Input::BatchAnswered {
             partition: partition(index),
             batch: BatchId(batch),
@@ -179,7 +179,7 @@ impl Client {
     }
 
     pub(super) fn acked(&mut self, index: i32, batch: u64) {
-        self.answered(index, batch, ErrorCode::None);
+        self.respond_to_batch(index, batch, ErrorCode::None);
     }
 
     pub(super) fn expired(&mut self, index: i32, batch: u64) {

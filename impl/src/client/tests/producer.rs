@@ -92,7 +92,7 @@ fn calls_in_the_wrong_state_are_rejected_and_change_nothing() {
     let abortable: Make = || {
         let mut client = Client::started(V1);
         client.send(0, 9).unwrap();
-        client.answered(0, 9, InvalidProducerEpoch);
+        client.respond_to_batch(0, 9, InvalidProducerEpoch);
         client
     };
     let fatal: Make = || {
@@ -135,7 +135,7 @@ fn calls_in_the_wrong_state_are_rejected_and_change_nothing() {
 fn errors_name_their_reason() {
     let mut client = Client::started(V1);
     client.send(0, 9).unwrap();
-    client.answered(0, 9, InvalidProducerEpoch);
+    client.respond_to_batch(0, 9, InvalidProducerEpoch);
     let cause = Cause::Answered {
         api: Api::Produce,
         code: InvalidProducerEpoch,

@@ -14,7 +14,7 @@ fn any_code() -> impl Strategy<Value = ErrorCode> {
 #[derive(Clone, Debug)]
 enum Step {
     Call(u8, i32),
-    Answer(ErrorCode),
+    Respond(ErrorCode),
     Lost,
     Batch(usize, ErrorCode),
     Expire(usize),
@@ -24,7 +24,7 @@ enum Step {
 fn any_step() -> impl Strategy<Value = Step> {
     prop_oneof![
         6 => (0_u8..8, 0_i32..3).prop_map(|(call, partition)| Step::Call(call, partition)),
-        8 => any_code().prop_map(Step::Answer),
+        8 => any_code().prop_map(Step::Respond),
         1 => Just(Step::Lost),
         6 => (0_usize..3, any_code()).prop_map(|(at, code)| Step::Batch(at, code)),
         1 => (0_usize..3).prop_map(Step::Expire),
@@ -33,7 +33,7 @@ fn any_step() -> impl Strategy<Value = Step> {
 }
 
 /// The coordinator: returns the matching response type for each request.
-fn answer(client: &mut Client, code: ErrorCode, epoch: &mut i16) {
+fn respond_to_in_flight(client: &mut Client, code: ErrorCode, epoch: &mut i16) {
     let Some(request) = client.manager.in_flight().cloned() else {
         return;
     };
@@ -99,14 +99,14 @@ proptest! {
                         failed_in_transaction = false;
                     }
                 }
-                Step::Answer(code) => answer(&mut client, code, &mut epoch),
+                Step::Respond(code) => respond_to_in_flight(&mut client, code, &mut epoch),
                 Step::Lost => client.step(Input::Disconnected).unwrap(),
                 Step::Batch(at, code) => {
                     let in_flight = client.manager.batches().iter().flat_map(|(partition, batches)| {
                         batches.queue().iter().map(|batch| (partition.partition, batch.id.0))
                     });
                     if let Some((partition, batch)) = in_flight.collect::<Vec<_>>().get(at).copied() {
-                        client.answered(partition, batch, code);
+                        client.respond_to_batch(partition, batch, code);
                     }
                 }
                 Step::Expire(at) => {

@@ -12,7 +12,7 @@ use TransactionVersion::{V0, V1, V2};
 fn tv1_recovery_bumps_the_epoch_after_the_abort() {
     let mut client = Client::started(V1);
     client.send(0, 2).unwrap();
-    client.answered(0, 2, MessageTooLarge);
+    client.respond_to_batch(0, 2, MessageTooLarge);
     client.apis();
     client.abort().unwrap();
     client.code(ErrorCode::None);
@@ -47,7 +47,7 @@ fn without_an_epoch_bump_sequences_resume_after_the_last_acknowledged_batch() {
     client.lines(&[(0, ErrorCode::None)]);
     client.acked(0, 1);
     client.send(0, 2).unwrap();
-    client.answered(0, 2, MessageTooLarge);
+    client.respond_to_batch(0, 2, MessageTooLarge);
     client.abort().unwrap();
     client.code(ErrorCode::None);
     assert_eq!(client.state(), State::Ready);
@@ -164,8 +164,8 @@ fn init_producer_id_can_be_retried_after_an_authorization_error() {
             api: Api::InitProducerId,
             code: denied,
         };
-        let refused = Err(CallError::Abortable(cause));
-        assert_eq!(client.finished, [(Operation::Init, refused)]);
+        let rejected = Err(CallError::Abortable(cause));
+        assert_eq!(client.finished, [(Operation::Init, rejected)]);
         assert_eq!(client.state(), State::Uninitialized);
         client.call(Call::InitTransactions).unwrap();
         client.identity(7, 0);
@@ -204,7 +204,7 @@ fn a_fatal_error_fails_all_pending_work() {
     let mut client = Client::started(V2);
     client.send(0, 2).unwrap();
     client.send(1, 3).unwrap();
-    client.answered(0, 2, ErrorCode::ProducerFenced);
+    client.respond_to_batch(0, 2, ErrorCode::ProducerFenced);
     assert_eq!(client.state(), State::FatalError);
     assert!(client.batches[&2].is_err() && client.batches[&3].is_err());
     assert!(
@@ -218,7 +218,7 @@ fn a_fatal_error_fails_all_pending_work() {
     let mut client = Client::started(V2);
     client.send(0, 2).unwrap();
     client.send_offsets().unwrap();
-    client.answered(0, 2, ErrorCode::ProducerFenced);
+    client.respond_to_batch(0, 2, ErrorCode::ProducerFenced);
     client.code(ErrorCode::None);
     assert_eq!(client.finished.len(), 1);
     assert!(client.finished[0].1.is_err());

@@ -24,9 +24,9 @@ fn b41_a_batch_with_an_unknown_outcome_keeps_its_sequence_and_epoch() {
     client.sequences();
     client.send(0, 2).unwrap();
     client.send(0, 3).unwrap();
-    client.answered(0, 3, MessageTooLarge);
+    client.respond_to_batch(0, 3, MessageTooLarge);
     client.abort().unwrap();
-    client.answered(0, 2, NotEnoughReplicas);
+    client.respond_to_batch(0, 2, NotEnoughReplicas);
     assert_eq!(client.sequences(), [(2, 0, 1), (3, 0, 2), (2, 0, 1)]);
     assert!(
         !client.apis().contains(&Api::EndTxn),
@@ -101,12 +101,12 @@ fn b44_a_transaction_with_a_failed_send_is_never_committed() {
         // The send fails before the commit is called, and while it is in progress.
         let mut early = Client::started(version);
         early.send(0, 2).unwrap();
-        early.answered(0, 2, MessageTooLarge);
+        early.respond_to_batch(0, 2, MessageTooLarge);
         assert!(early.commit().is_err());
         let mut late = Client::started(version);
         late.send(0, 2).unwrap();
         late.commit().unwrap();
-        late.answered(0, 2, MessageTooLarge);
+        late.respond_to_batch(0, 2, MessageTooLarge);
         assert!(matches!(
             late.finished[..],
             [(Operation::Commit, Err(CallError::Abortable(_)))]

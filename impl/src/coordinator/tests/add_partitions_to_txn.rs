@@ -21,15 +21,15 @@ fn add_and_verify_decision_tables() {
         (Ongoing, AddRow::AlreadyDone, AddRow::Begin, inside, outside),
         (
             PrepareCommit,
-            AddRow::Refuse(retry),
-            AddRow::Refuse(retry),
+            AddRow::Reject(retry),
+            AddRow::Reject(retry),
             Err(retry),
             Err(retry),
         ),
         (
             PrepareAbort,
-            AddRow::Refuse(retry),
-            AddRow::Refuse(retry),
+            AddRow::Reject(retry),
+            AddRow::Reject(retry),
             Err(retry),
             Err(retry),
         ),
@@ -43,15 +43,15 @@ fn add_and_verify_decision_tables() {
         (CompleteAbort, AddRow::Begin, AddRow::Begin, inside, outside),
         (
             Dead,
-            AddRow::Refuse(unreachable),
-            AddRow::Refuse(unreachable),
+            AddRow::Reject(unreachable),
+            AddRow::Reject(unreachable),
             inside,
             outside,
         ),
         (
             PrepareEpochFence,
-            AddRow::Refuse(unreachable),
-            AddRow::Refuse(unreachable),
+            AddRow::Reject(unreachable),
+            AddRow::Reject(unreachable),
             inside,
             outside,
         ),
@@ -184,16 +184,16 @@ fn adding_partitions_already_in_the_transaction_writes_nothing() {
 #[test]
 fn a_pending_transition_is_checked_before_the_producer_id_and_epoch() {
     for state in [PrepareCommit, PrepareAbort] {
-        for asked in [claim(7, 2), claim(8, 2), claim(7, 0)] {
+        for requested in [claim(7, 2), claim(8, 2), claim(7, 0)] {
             let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
             for form in [CLIENT, Broker] {
                 assert_eq!(
-                    fixture.add(add(form, asked, &[p0()])),
+                    fixture.add(add(form, requested, &[p0()])),
                     ErrorCode::ConcurrentTransactions
                 );
             }
             assert_eq!(
-                fixture.add_offsets(add_offsets(asked)),
+                fixture.add_offsets(add_offsets(requested)),
                 Err(ErrorCode::ConcurrentTransactions)
             );
         }
@@ -209,8 +209,8 @@ fn verification_checks_the_producer_id_and_epoch_before_a_prepared_state() {
             (claim(8, 2), ErrorCode::InvalidProducerIdMapping),
             (claim(7, 0), ErrorCode::ProducerFenced),
         ];
-        for (asked, error) in rows {
-            assert_eq!(fixture.add(add(VerifyOnly, asked, &[p0()])), error);
+        for (requested, error) in rows {
+            assert_eq!(fixture.add(add(VerifyOnly, requested, &[p0()])), error);
         }
     }
 }
@@ -218,12 +218,12 @@ fn verification_checks_the_producer_id_and_epoch_before_a_prepared_state() {
 #[test]
 fn verification_is_per_partition_writes_nothing_and_ignores_pending_transitions() {
     let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, 1));
-    fixture.ask(Request::AddPartitionsToTxn(add(
+    fixture.submit(Request::AddPartitionsToTxn(add(
         CLIENT,
         claim(7, 1),
         &[p1()],
     )));
-    let answer = fixture.answer(Request::AddPartitionsToTxn(add(
+    let response = fixture.call(Request::AddPartitionsToTxn(add(
         VerifyOnly,
         claim(7, 1),
         &[p0(), p1()],
@@ -232,7 +232,7 @@ fn verification_is_per_partition_writes_nothing_and_ignores_pending_transitions(
         (p0(), ErrorCode::None),
         (p1(), ErrorCode::TransactionAbortable),
     ];
-    assert_eq!(answer, Response::AddPartitionsToTxn(Ok(outcomes)));
+    assert_eq!(response, Response::AddPartitionsToTxn(Ok(outcomes)));
     assert_eq!(fixture.appends.len(), 1);
 }
 
@@ -260,7 +260,7 @@ fn one_failed_partition_gives_the_others_operation_not_attempted() {
         (long, ErrorCode::UnknownTopicOrPartition),
     ];
     assert_eq!(
-        fixture.answer(Request::AddPartitionsToTxn(request)),
+        fixture.call(Request::AddPartitionsToTxn(request)),
         Response::AddPartitionsToTxn(Ok(outcomes))
     );
     assert_eq!(fixture.brief(), (Empty, 7, 1));
@@ -278,9 +278,9 @@ fn authorization_is_checked_first() {
         ErrorCode::TransactionalIdAuthorizationFailed
     );
     for form in [Broker, VerifyOnly] {
-        let answer = fixture.answer(Request::AddPartitionsToTxn(denied(form)));
+        let response = fixture.call(Request::AddPartitionsToTxn(denied(form)));
         assert_eq!(
-            answer,
+            response,
             Response::AddPartitionsToTxn(Err(ErrorCode::ClusterAuthorizationFailed))
         );
     }
@@ -321,15 +321,15 @@ fn an_empty_transactional_id_returns_invalid_request() {
 #[test]
 fn an_empty_partition_list_still_opens_a_transaction() {
     let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
-    let answer = fixture.answer(Request::AddPartitionsToTxn(add(CLIENT, claim(7, 1), &[])));
-    assert_eq!(answer, Response::AddPartitionsToTxn(Ok(Vec::new())));
+    let response = fixture.call(Request::AddPartitionsToTxn(add(CLIENT, claim(7, 1), &[])));
+    assert_eq!(response, Response::AddPartitionsToTxn(Ok(Vec::new())));
     assert_eq!(fixture.brief(), (Ongoing, 7, 1));
 }
 
 #[test]
 fn a_producer_without_an_epoch_cannot_open_a_transaction() {
     let mut fixture = Fixture::new(TV2);
-    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.submit(Request::InitProducerId(init(None)));
     fixture.append(AppendOutcome::Failed(ErrorCode::NotEnoughReplicas));
     assert_eq!(fixture.brief(), (Empty, P, -1));
     assert_eq!(
@@ -391,8 +391,8 @@ fn transaction_version_0_returns_unsupported_version_for_tv2_requests() {
     assert_eq!(fixture.init(init(None)), Ok(producer(P, 0)));
     let whole = Response::AddPartitionsToTxn(Err(ErrorCode::UnsupportedVersion));
     for _ in 0..2 {
-        let asked = add(Broker, claim(P, 0), &[p0()]);
-        assert_eq!(fixture.answer(Request::AddPartitionsToTxn(asked)), whole);
+        let requested = add(Broker, claim(P, 0), &[p0()]);
+        assert_eq!(fixture.call(Request::AddPartitionsToTxn(requested)), whole);
         assert_eq!(fixture.brief(), (Empty, P, 0));
     }
     assert_eq!(

@@ -9,8 +9,8 @@ fn describe(fixture: &mut Fixture, id: &str) -> Result<TransactionDescription, E
         transactional_id: id.into(),
         authorization: Authorization::Allowed,
     };
-    match fixture.answer(Request::DescribeTransactions(request)) {
-        Response::DescribeTransactions(answer) => answer,
+    match fixture.call(Request::DescribeTransactions(request)) {
+        Response::DescribeTransactions(response) => response,
         other => panic!("{other:?}"),
     }
 }
@@ -22,8 +22,8 @@ const ALL: ListTransactions = ListTransactions {
 };
 
 fn list(fixture: &mut Fixture, request: ListTransactions) -> Result<Vec<String>, ErrorCode> {
-    match fixture.answer(Request::ListTransactions(request)) {
-        Response::ListTransactions(answer) => answer.map(|listed| {
+    match fixture.call(Request::ListTransactions(request)) {
+        Response::ListTransactions(response) => response.map(|listed| {
             listed
                 .iter()
                 .map(|listing| listing.transactional_id.to_string())
@@ -45,7 +45,7 @@ fn describe_transactions_returns_the_durable_state() {
         Some(Timestamp::from_millis(999_000))
     );
     assert_eq!(described.partitions.as_slice(), [p0()]);
-    fixture.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
+    fixture.submit(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
     assert_eq!(
         describe(&mut fixture, "txn").map(|described| described.state),
         Ok(Ongoing),
@@ -77,11 +77,11 @@ fn describe_transactions_errors() {
         transactional_id: id(),
         authorization: Authorization::Denied,
     };
-    let refused =
+    let rejected =
         Response::DescribeTransactions(Err(ErrorCode::TransactionalIdAuthorizationFailed));
     assert_eq!(
-        fixture.answer(Request::DescribeTransactions(denied)),
-        refused
+        fixture.call(Request::DescribeTransactions(denied)),
+        rejected
     );
     fixture.step(Input::Leadership(Leadership::Elected {
         partition: 0,
@@ -181,7 +181,7 @@ fn list_transactions_filters_by_state_producer_id_and_duration() {
         ..ALL
     };
     assert_eq!(
-        fixture.answer(Request::ListTransactions(request)),
+        fixture.call(Request::ListTransactions(request)),
         Response::ListTransactions(Ok(vec![listing]))
     );
 }

@@ -7,9 +7,9 @@ use TransactionState::{
 
 #[test]
 fn end_txn_tv1_decision_table() {
-    let wrong = Row::Refuse(ErrorCode::InvalidTxnState);
-    let retry = Row::Refuse(ErrorCode::ConcurrentTransactions);
-    let unreachable = Row::Refuse(ErrorCode::UnknownServerError);
+    let wrong = Row::Reject(ErrorCode::InvalidTxnState);
+    let retry = Row::Reject(ErrorCode::ConcurrentTransactions);
+    let unreachable = Row::Reject(ErrorCode::UnknownServerError);
     let rows = [
         (Empty, wrong, wrong),
         (Ongoing, Row::Begin(PrepareCommit), Row::Begin(PrepareAbort)),

@@ -7,10 +7,10 @@ use TransactionState::{
 
 #[test]
 fn end_txn_tv2_decision_table() {
-    let wrong = Row::Refuse(ErrorCode::InvalidTxnState);
-    let retry = Row::Refuse(ErrorCode::ConcurrentTransactions);
-    let fenced = Row::Refuse(ErrorCode::ProducerFenced);
-    let unreachable = Row::Refuse(ErrorCode::UnknownServerError);
+    let wrong = Row::Reject(ErrorCode::InvalidTxnState);
+    let retry = Row::Reject(ErrorCode::ConcurrentTransactions);
+    let fenced = Row::Reject(ErrorCode::ProducerFenced);
+    let unreachable = Row::Reject(ErrorCode::UnknownServerError);
     // State; abort again, abort; commit again, commit.
     let rows = [
         (
@@ -77,18 +77,18 @@ fn end_txn_response_by_state_result_and_epoch() {
         (CompleteAbort, COMMIT, [fenced, wrong, wrong, fenced]),
         (CompleteAbort, ABORT, [fenced, same, raised, fenced]),
     ];
-    for (state, result, answers) in rows {
-        for (epoch, answer) in (0..).zip(answers) {
+    for (state, result, responses) in rows {
+        for (epoch, response) in (0..).zip(responses) {
             let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
             assert_eq!(
                 fixture.end(end(5, claim(7, epoch), result)),
-                answer,
+                response,
                 "{state:?} {result:?} {epoch}"
             );
             let other = fixture.end(end(5, claim(8, epoch), result));
-            let refused = other == Err(ErrorCode::InvalidProducerIdMapping)
+            let rejected = other == Err(ErrorCode::InvalidProducerIdMapping)
                 || other == Err(ErrorCode::ConcurrentTransactions);
-            assert!(refused, "{other:?}");
+            assert!(rejected, "{other:?}");
         }
     }
 }
@@ -97,10 +97,10 @@ fn end_txn_response_by_state_result_and_epoch() {
 fn a_completing_transaction_returns_concurrent_transactions_for_any_request() {
     for state in [PrepareCommit, PrepareAbort] {
         let mut fixture = Fixture::given(TV2, &stored(state, 7, 2));
-        for asked in [claim(7, 1), claim(7, 2), claim(7, 0), claim(8, 1)] {
+        for claimed in [claim(7, 1), claim(7, 2), claim(7, 0), claim(8, 1)] {
             for result in [COMMIT, ABORT] {
                 assert_eq!(
-                    fixture.end(end(5, asked, result)),
+                    fixture.end(end(5, claimed, result)),
                     Err(ErrorCode::ConcurrentTransactions)
                 );
             }
@@ -346,7 +346,7 @@ fn the_request_version_selects_tv1_or_tv2_regardless_of_the_feature_level() {
 fn a_version_5_abort_before_any_epoch_is_known_gives_epoch_0() {
     // As in Kafka, -1 is the current epoch of a transactional ID whose first record could not be written.
     let mut fixture = Fixture::new(TV2);
-    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.submit(Request::InitProducerId(init(None)));
     fixture.append(AppendOutcome::Failed(ErrorCode::RequestTimedOut));
     assert_eq!(
         fixture.end(end(5, claim(P, -1), ABORT)),

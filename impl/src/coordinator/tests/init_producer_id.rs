@@ -7,8 +7,8 @@ use TransactionState::{
 
 #[test]
 fn init_producer_id_decision_table() {
-    let retry = InitRow::Refuse(ErrorCode::ConcurrentTransactions);
-    let unreachable = InitRow::Refuse(ErrorCode::UnknownServerError);
+    let retry = InitRow::Reject(ErrorCode::ConcurrentTransactions);
+    let unreachable = InitRow::Reject(ErrorCode::UnknownServerError);
     let rows = [
         (Empty, InitRow::NextIdentity, InitRow::NextIdentity),
         (Ongoing, InitRow::AbortOngoing, InitRow::KeepOngoing),
@@ -30,8 +30,8 @@ fn init_producer_id_decision_table() {
 
 #[test]
 fn the_next_epoch_by_current_last_and_expected_epoch() {
-    use NextIdentity::{Raised, Refuse, Repeated, Rotated};
-    let fenced = Refuse(ErrorCode::ProducerFenced);
+    use NextIdentity::{Raised, Reject, Repeated, Rotated};
+    let fenced = Reject(ErrorCode::ProducerFenced);
     let rows = [
         (-1, -1, None, Raised),
         (-1, -1, Some(5), Raised),
@@ -49,7 +49,7 @@ fn the_next_epoch_by_current_last_and_expected_epoch() {
             EXH,
             EXH - 1,
             Some(EXH - 1),
-            Refuse(ErrorCode::UnknownServerError),
+            Reject(ErrorCode::UnknownServerError),
         ),
         (MAX, EXH, None, Rotated),
         (MAX, EXH, Some(MAX), Rotated),
@@ -130,20 +130,20 @@ fn request_validation_errors_follow_their_precedence() {
         ..init(None)
     };
     let mut fixture = Fixture::new(TV1);
-    let mut ask = |request: &InitProducerId| fixture.init(request.clone()).expect_err("refused");
+    let mut send = |request: &InitProducerId| fixture.init(request.clone()).expect_err("refused");
     let unauthorized = ErrorCode::TransactionalIdAuthorizationFailed;
     let anonymous = InitProducerId {
         transactional_id: None,
         ..wrong.clone()
     };
-    assert_eq!(ask(&anonymous), ErrorCode::ClusterAuthorizationFailed);
-    assert_eq!(ask(&wrong), unauthorized);
+    assert_eq!(send(&anonymous), ErrorCode::ClusterAuthorizationFailed);
+    assert_eq!(send(&wrong), unauthorized);
     let request = InitProducerId {
         authorization: Authorization::Allowed,
         ..wrong
     };
     assert_eq!(
-        ask(&request),
+        send(&request),
         unauthorized,
         "two-phase commit needs its own ACL"
     );
@@ -152,7 +152,7 @@ fn request_validation_errors_follow_their_precedence() {
         ..request
     };
     assert_eq!(
-        ask(&request),
+        send(&request),
         ErrorCode::InvalidRequest,
         "only one of the expected producer ID and epoch"
     );
@@ -160,13 +160,13 @@ fn request_validation_errors_follow_their_precedence() {
         expected_producer_epoch: Some(ProducerEpoch::new(0)),
         ..request
     };
-    assert_eq!(ask(&request), ErrorCode::InvalidRequest, "an empty id");
+    assert_eq!(send(&request), ErrorCode::InvalidRequest, "an empty id");
     let request = InitProducerId {
         transactional_id: Some("x".repeat(32_768).as_str().into()),
         ..request
     };
     assert_eq!(
-        ask(&request),
+        send(&request),
         ErrorCode::InvalidRequest,
         "an id too long for a record"
     );
@@ -175,7 +175,7 @@ fn request_validation_errors_follow_their_precedence() {
         ..request
     };
     assert_eq!(
-        ask(&request),
+        send(&request),
         ErrorCode::InvalidRequest,
         "KeepPreparedTxn with an expected producer ID and epoch"
     );
@@ -185,7 +185,7 @@ fn request_validation_errors_follow_their_precedence() {
         ..request
     };
     assert_eq!(
-        ask(&request),
+        send(&request),
         ErrorCode::UnsupportedVersion,
         "KeepPreparedTxn in a TV1 cluster"
     );
@@ -194,14 +194,14 @@ fn request_validation_errors_follow_their_precedence() {
         enable_2pc: false,
         ..request
     };
-    assert_eq!(ask(&request), ErrorCode::InvalidTransactionTimeout);
+    assert_eq!(send(&request), ErrorCode::InvalidTransactionTimeout);
     for (timeout, valid) in [(-1, false), (1, true), (900_000, true), (900_001, false)] {
         let request = InitProducerId {
             transaction_timeout_ms: timeout,
             ..request.clone()
         };
-        let answer = fixture.init(request);
-        assert_eq!(answer.is_ok(), valid, "{timeout} {answer:?}");
+        let response = fixture.init(request);
+        assert_eq!(response.is_ok(), valid, "{timeout} {response:?}");
     }
 }
 
@@ -224,8 +224,8 @@ fn two_phase_commit_must_be_enabled_and_has_no_timeout() {
         Input::Request(Correlation(1), Request::InitProducerId(request)),
         fixture.now,
     );
-    let refused = Response::InitProducerId(Err(ErrorCode::TransactionalIdAuthorizationFailed));
-    assert_eq!(effects, [Effect::Reply(Correlation(1), refused)]);
+    let rejected = Response::InitProducerId(Err(ErrorCode::TransactionalIdAuthorizationFailed));
+    assert_eq!(effects, [Effect::Reply(Correlation(1), rejected)]);
 }
 
 #[test]
@@ -277,14 +277,14 @@ fn a_repeated_request_after_the_fence_is_a_retry_in_tv2_only() {
         (TV1, Err(ErrorCode::ProducerFenced)),
         (TV2, Ok(producer(7, 2))),
     ];
-    for (level, answer) in rows {
+    for (level, response) in rows {
         let mut fixture = Fixture::given(level, &stored(Ongoing, 7, 1));
         assert_eq!(
             fixture.init(init(Some((7, 1)))),
             Err(ErrorCode::ConcurrentTransactions)
         );
         fixture.settle();
-        assert_eq!(fixture.init(init(Some((7, 1)))), answer, "{level:?}");
+        assert_eq!(fixture.init(init(Some((7, 1)))), response, "{level:?}");
     }
 }
 

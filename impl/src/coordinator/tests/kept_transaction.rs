@@ -178,19 +178,19 @@ fn two_epoch_overflows_rotate_the_producer_id_twice_and_keep_the_transaction() {
     let mut session = producer(7, EXH - 2);
     let mut fresh = 0;
     while fresh < 2 {
-        let answer = fixture.init_kept(init_kept()).expect("kept");
-        assert_eq!(answer.ongoing, Some(producer(7, EXH - 2)));
+        let response = fixture.init_kept(init_kept()).expect("kept");
+        assert_eq!(response.ongoing, Some(producer(7, EXH - 2)));
         if session.producer_epoch.is_exhausted() {
-            assert_eq!(answer.producer, producer(P + fresh, 0));
+            assert_eq!(response.producer, producer(P + fresh, 0));
             fresh += 1;
         } else {
-            assert_eq!(answer.producer.producer_id, session.producer_id);
+            assert_eq!(response.producer.producer_id, session.producer_id);
             assert_eq!(
-                answer.producer.producer_epoch.get(),
+                response.producer.producer_epoch.get(),
                 session.producer_epoch.get() + 1
             );
         }
-        session = answer.producer;
+        session = response.producer;
         assert_eq!(fixture.brief(), (Ongoing, 7, EXH - 2));
     }
 }
@@ -206,11 +206,11 @@ fn adding_partitions_to_a_kept_transaction_needs_its_original_producer_id_and_ep
         (claim(7, 3), ErrorCode::ProducerFenced),
         (claim(8, 2), ErrorCode::InvalidProducerIdMapping),
     ];
-    for (asked, outcome) in rows {
+    for (claimed, outcome) in rows {
         assert_eq!(
-            fixture.add(add(AddPartitionsToTxnForm::Broker, asked, &[p1()])),
+            fixture.add(add(AddPartitionsToTxnForm::Broker, claimed, &[p1()])),
             outcome,
-            "{asked:?}"
+            "{claimed:?}"
         );
     }
     assert_eq!(

@@ -11,25 +11,25 @@ fn record(metadata: &TransactionMetadata) -> LogRecord {
     crate::coordinator::txn_log::record(&id(), metadata, TV2)
 }
 
-fn ask_all(fixture: &mut Fixture) -> [Response; 5] {
+fn send_all(fixture: &mut Fixture) -> [Response; 5] {
     [
-        fixture.answer(Request::InitProducerId(init(None))),
-        fixture.answer(Request::AddPartitionsToTxn(add(
+        fixture.call(Request::InitProducerId(init(None))),
+        fixture.call(Request::AddPartitionsToTxn(add(
             AddPartitionsToTxnForm::Broker,
             claim(7, 1),
             &[p0()],
         ))),
-        fixture.answer(Request::AddPartitionsToTxn(add(
+        fixture.call(Request::AddPartitionsToTxn(add(
             AddPartitionsToTxnForm::VerifyOnly,
             claim(7, 1),
             &[p0()],
         ))),
-        fixture.answer(Request::AddOffsetsToTxn(add_offsets(claim(7, 1)))),
-        fixture.answer(Request::EndTxn(end(5, claim(7, 1), COMMIT))),
+        fixture.call(Request::AddOffsetsToTxn(add_offsets(claim(7, 1)))),
+        fixture.call(Request::EndTxn(end(5, claim(7, 1), COMMIT))),
     ]
 }
 
-fn refused(error: ErrorCode) -> [Response; 5] {
+fn rejected(error: ErrorCode) -> [Response; 5] {
     let partitions = || Response::AddPartitionsToTxn(Ok(vec![(p0(), error)]));
     [
         Response::InitProducerId(Err(error)),
@@ -43,15 +43,15 @@ fn refused(error: ErrorCode) -> [Response; 5] {
 #[test]
 fn requests_are_rejected_while_loading_and_after_resignation() {
     let mut fixture = Fixture::idle(TV2);
-    assert_eq!(ask_all(&mut fixture), refused(ErrorCode::NotCoordinator));
+    assert_eq!(send_all(&mut fixture), rejected(ErrorCode::NotCoordinator));
     let (partition, coordinator_epoch) = (0, epoch(3));
     fixture.step(Input::Leadership(Leadership::Elected {
         partition,
         coordinator_epoch,
     }));
     assert_eq!(
-        ask_all(&mut fixture),
-        refused(ErrorCode::CoordinatorLoadInProgress)
+        send_all(&mut fixture),
+        rejected(ErrorCode::CoordinatorLoadInProgress)
     );
     fixture.load(4, &[record(&stored(Ongoing, 7, 1))]);
     assert_eq!(fixture.brief(), (Ongoing, 7, 1));
@@ -59,7 +59,7 @@ fn requests_are_rejected_while_loading_and_after_resignation() {
         partition,
         coordinator_epoch: epoch(5),
     }));
-    assert_eq!(ask_all(&mut fixture), refused(ErrorCode::NotCoordinator));
+    assert_eq!(send_all(&mut fixture), rejected(ErrorCode::NotCoordinator));
     assert!(fixture.coordinator.partitions().is_empty());
 }
 
@@ -139,14 +139,14 @@ fn a_corrupt_record_is_never_loaded_as_state() {
         (no_epoch, RecordError::InvalidField("producer epoch")),
         ([&value[..], &[0]].concat(), RecordError::TrailingBytes(1)),
     ];
-    for (damaged, error) in rows {
+    for (corrupt, error) in rows {
         let mut fixture = Fixture::idle(TV2);
         fixture.load(
             3,
             &[
                 good.clone(),
                 LogRecord {
-                    value: Some(damaged.into()),
+                    value: Some(corrupt.into()),
                     ..good.clone()
                 },
             ],
@@ -270,13 +270,13 @@ fn a_zombie_coordinator_completes_no_transaction() {
     ));
     old.step(Input::RetryCompletions);
     assert_eq!((old.appends.len(), old.markers.len()), (0, 0));
-    old.ask(Request::InitProducerId(InitProducerId {
+    old.submit(Request::InitProducerId(InitProducerId {
         transactional_id: Some("other".into()),
         ..init(None)
     }));
     old.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
     assert_eq!(
-        old.answers,
+        old.responses,
         [Response::InitProducerId(Err(ErrorCode::NotCoordinator))]
     );
 }

@@ -225,7 +225,7 @@ fn an_unexpected_marker_error_is_reported() {
 fn responses_for_another_transaction_or_coordinator_epoch_are_ignored() {
     let fixture = prepared(TV2);
     let (ticket, _) = fixture.markers[0].clone();
-    let strangers = [
+    let mismatches = [
         MarkerTicket {
             coordinator_epoch: epoch(2),
             ..ticket.clone()
@@ -247,11 +247,11 @@ fn responses_for_another_transaction_or_coordinator_epoch_are_ignored() {
             ..ticket
         },
     ];
-    for stranger in strangers {
+    for mismatch in mismatches {
         let mut fixture = fixture.clone();
         let before = fixture.coordinator.clone();
         fixture.step(Input::MarkersAnswered(
-            stranger,
+            mismatch,
             vec![(p0(), WRITTEN), (p1(), WRITTEN)],
         ));
         assert_eq!(fixture.coordinator, before);
@@ -261,7 +261,7 @@ fn responses_for_another_transaction_or_coordinator_epoch_are_ignored() {
 #[test]
 fn a_late_marker_response_during_the_first_init_producer_id_is_ignored() {
     let mut fixture = Fixture::new(TV2);
-    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.submit(Request::InitProducerId(init(None)));
     let ticket = MarkerTicket {
         transactional_id: id(),
         partition: 0,

@@ -142,7 +142,7 @@ struct Fixture {
     log: Vec<LogRecord>,
     unwritten: Vec<Vec<LogRecord>>,
     /// Responses in the order of arrival.
-    answers: Vec<Response>,
+    responses: Vec<Response>,
     /// Everything else.
     others: Vec<Effect>,
 }
@@ -162,7 +162,7 @@ impl Fixture {
             markers: Vec::new(),
             log: Vec::new(),
             unwritten: Vec::new(),
-            answers: Vec::new(),
+            responses: Vec::new(),
             others: Vec::new(),
         };
         fixture.step(Input::ProducerIdBlockArrived(Some(ProducerIdBlock {
@@ -228,7 +228,7 @@ impl Fixture {
                             .map(|partition| (ticket.clone(), partition)),
                     );
                 }
-                Effect::Reply(_, answer) => self.answers.push(answer),
+                Effect::Reply(_, response) => self.responses.push(response),
                 Effect::AllocateProducerIds
                 | Effect::Loaded { .. }
                 | Effect::LoadFailed { .. }
@@ -237,7 +237,7 @@ impl Fixture {
         }
     }
 
-    fn ask(&mut self, request: Request) {
+    fn submit(&mut self, request: Request) {
         self.step(Input::Request(Correlation(7), request));
     }
 
@@ -268,32 +268,32 @@ impl Fixture {
     }
 
     /// Sends a request, and lets appends succeed until it has a response. Markers stay in flight.
-    fn answer(&mut self, request: Request) -> Response {
-        self.answers.clear();
-        self.ask(request);
-        while self.answers.is_empty() {
+    fn call(&mut self, request: Request) -> Response {
+        self.responses.clear();
+        self.submit(request);
+        while self.responses.is_empty() {
             self.append(AppendOutcome::Written);
         }
-        self.answers.remove(0)
+        self.responses.remove(0)
     }
 
     fn init(&mut self, request: InitProducerId) -> Result<ProducerIdAndEpoch, ErrorCode> {
-        self.init_kept(request).map(|answer| {
-            assert_eq!(answer.ongoing, None);
-            answer.producer
+        self.init_kept(request).map(|response| {
+            assert_eq!(response.ongoing, None);
+            response.producer
         })
     }
 
     fn init_kept(&mut self, request: InitProducerId) -> Result<InitializedProducer, ErrorCode> {
-        match self.answer(Request::InitProducerId(request)) {
-            Response::InitProducerId(answer) => answer,
+        match self.call(Request::InitProducerId(request)) {
+            Response::InitProducerId(response) => response,
             other => panic!("{other:?}"),
         }
     }
 
     /// The results of the requested partitions, which must all be equal.
     fn add(&mut self, request: AddPartitionsToTxn) -> ErrorCode {
-        match self.answer(Request::AddPartitionsToTxn(request)) {
+        match self.call(Request::AddPartitionsToTxn(request)) {
             Response::AddPartitionsToTxn(Ok(outcomes)) => {
                 let first = outcomes[0].1;
                 assert!(
@@ -307,15 +307,15 @@ impl Fixture {
     }
 
     fn add_offsets(&mut self, request: AddOffsetsToTxn) -> Result<(), ErrorCode> {
-        match self.answer(Request::AddOffsetsToTxn(request)) {
-            Response::AddOffsetsToTxn(answer) => answer,
+        match self.call(Request::AddOffsetsToTxn(request)) {
+            Response::AddOffsetsToTxn(response) => response,
             other => panic!("{other:?}"),
         }
     }
 
     fn end(&mut self, request: EndTxn) -> Result<Option<ProducerIdAndEpoch>, ErrorCode> {
-        match self.answer(Request::EndTxn(request)) {
-            Response::EndTxn(answer) => answer,
+        match self.call(Request::EndTxn(request)) {
+            Response::EndTxn(response) => response,
             other => panic!("{other:?}"),
         }
     }

@@ -106,7 +106,7 @@ impl Fixture {
 
     /// Whether the last record of a transactional ID matches the in-memory state. Exempt are pending transitions and
     /// unlogged state: an epoch whose append failed, or written markers whose completion append failed.
-    fn log_tells(&self, id: &TransactionalId, slot: &Slot) -> bool {
+    fn is_fully_logged(&self, id: &TransactionalId, slot: &Slot) -> bool {
         let known = slot.current();
         let prepared = matches!(
             known.state,
@@ -152,7 +152,7 @@ impl Run {
                     keep_prepared_txn: keep,
                     ..init(expected)
                 };
-                fixture.ask(Request::InitProducerId(request));
+                fixture.submit(Request::InitProducerId(request));
             }
             Move::Add {
                 name: number,
@@ -165,13 +165,13 @@ impl Run {
                     AddPartitionsToTxnForm::Broker,
                     AddPartitionsToTxnForm::VerifyOnly,
                 ];
-                let asked = named(fixture, &name(number), back);
+                let claimed = named(fixture, &name(number), back);
                 let partitions = [TopicPartition::new("t", partition)];
                 let request = AddPartitionsToTxn {
                     transactional_id: name(number),
-                    ..add(forms[usize::from(form)], asked, &partitions)
+                    ..add(forms[usize::from(form)], claimed, &partitions)
                 };
-                fixture.ask(Request::AddPartitionsToTxn(request));
+                fixture.submit(Request::AddPartitionsToTxn(request));
             }
             Move::End {
                 name: number,
@@ -179,11 +179,11 @@ impl Run {
                 back,
                 commit,
             } => {
-                let asked = named(fixture, &name(number), back);
+                let claimed = named(fixture, &name(number), back);
                 let result = if commit { COMMIT } else { ABORT };
-                fixture.ask(Request::EndTxn(EndTxn {
+                fixture.submit(Request::EndTxn(EndTxn {
                     transactional_id: name(number),
-                    ..end(version, asked, result)
+                    ..end(version, claimed, result)
                 }));
             }
             Move::Append { at, error } => {
@@ -236,8 +236,8 @@ proptest! {
         let mut run = Run { fixture: Fixture::new(TV2), leader_epoch: 3 };
         for step in steps {
             run.make(step);
-            let answered = run.fixture.answers.iter().all(|answer| match answer {
-                Response::InitProducerId(Ok(answer)) => answer.producer.producer_epoch < ProducerEpoch::MAX,
+            let answered = run.fixture.responses.iter().all(|call| match call {
+                Response::InitProducerId(Ok(call)) => call.producer.producer_epoch < ProducerEpoch::MAX,
                 Response::EndTxn(Ok(Some(producer))) => producer.producer_epoch < ProducerEpoch::MAX,
                 Response::InitProducerId(Err(_))
                 | Response::EndTxn(_)
@@ -250,7 +250,7 @@ proptest! {
             if let Ok(led) = run.fixture.coordinator.owner(&id()) {
                 prop_assert!(led.orders_follow_the_ids());
                 for (id, slot) in led.transactions() {
-                    prop_assert!(run.fixture.log_tells(id, slot), "{id} {slot:?}");
+                    prop_assert!(run.fixture.is_fully_logged(id, slot), "{id} {slot:?}");
                 }
             }
         }

@@ -97,9 +97,9 @@ fn b1_no_changed_byte_of_a_record_passes_its_checksum() {
     // The base offset and the leader epoch precede the checksummed range; offset ordering validates the first.
     for at in (8..12).chain(16..bytes.len()) {
         for bit in 0..8 {
-            let mut damaged = bytes.clone();
-            damaged[at] ^= 1 << bit;
-            let (records, end) = read(&damaged);
+            let mut corrupt = bytes.clone();
+            corrupt[at] ^= 1 << bit;
+            let (records, end) = read(&corrupt);
             assert_eq!(records, [], "byte {at} bit {bit}");
             assert_ne!(end, ScanEnd::Clean, "byte {at} bit {bit}");
         }
@@ -135,9 +135,9 @@ fn b2_corruption_in_the_middle_is_reported_and_never_loaded_as_state() {
         .collect();
     for (record, bounds) in ends.windows(2).enumerate().take(history.len() - 1) {
         for at in (bounds[0] + 16..bounds[1]).step_by(3) {
-            let mut damaged = bytes.clone();
-            damaged[at] ^= 0x10;
-            let (records, end) = read(&damaged);
+            let mut corrupt = bytes.clone();
+            corrupt[at] ^= 0x10;
+            let (records, end) = read(&corrupt);
             assert!(matches!(end, ScanEnd::Damaged(_)), "byte {at}: {end:?}");
             assert_eq!(records, history[..record], "byte {at}");
         }
@@ -166,7 +166,7 @@ impl Scenario {
     /// Ready for the five steps: the added partition, the decision, two markers, the completion.
     fn new(level: TransactionVersion, result: TransactionResult) -> Self {
         let mut fixture = Fixture::ongoing(level);
-        fixture.ask(Request::AddPartitionsToTxn(add(
+        fixture.submit(Request::AddPartitionsToTxn(add(
             AddPartitionsToTxnForm::Broker,
             claim(P, 0),
             &[p1()],
@@ -201,7 +201,7 @@ impl Scenario {
                 4
             };
             self.fixture
-                .ask(Request::EndTxn(end(version, claim(P, 0), self.result)));
+                .submit(Request::EndTxn(end(version, claim(P, 0), self.result)));
         }
     }
 }
@@ -317,8 +317,8 @@ fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later
     for _ in 0..3 {
         fixture.marker(MarkerOutcome::Answered(ErrorCode::NotEnoughReplicas));
         assert_eq!(fixture.brief().0, PrepareCommit);
-        let refused = fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 1), &[p0()]));
-        assert_eq!(refused, ErrorCode::ConcurrentTransactions);
+        let rejected = fixture.add(add(AddPartitionsToTxnForm::Broker, claim(P, 1), &[p0()]));
+        assert_eq!(rejected, ErrorCode::ConcurrentTransactions);
         fixture.step(Input::RetryCompletions);
         assert_eq!(fixture.markers.len(), 1);
     }

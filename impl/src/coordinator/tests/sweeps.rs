@@ -37,12 +37,12 @@ fn only_open_transactions_time_out() {
         CompleteAbort,
     ] {
         let mut fixture = Fixture::given(TV2, &stored(state, 7, 1));
-        let under_way = fixture.markers.len();
+        let in_flight = fixture.markers.len();
         fixture.now = at(DEADLINE + 1);
         fixture.step(Input::AbortTimedOutTransactions);
         assert_eq!(
             (fixture.appends.len(), fixture.markers.len()),
-            (0, under_way),
+            (0, in_flight),
             "{state:?}"
         );
     }
@@ -68,7 +68,7 @@ fn the_slow_producer_is_fenced_by_the_abort() {
         fixture.step(Input::AbortTimedOutTransactions);
         assert_eq!(fixture.appends.len(), 1, "one abort is enough");
         fixture.settle();
-        assert_eq!(fixture.answers, []);
+        assert_eq!(fixture.responses, []);
         assert_eq!(fixture.brief(), (CompleteAbort, 7, 2));
         assert_eq!(
             fixture.add(add(AddPartitionsToTxnForm::Broker, claim(7, 1), &[p0()])),
@@ -120,7 +120,7 @@ fn an_abort_that_cannot_be_logged_is_tried_again_by_the_next_sweep() {
 #[test]
 fn a_pending_transition_defers_the_timeout_abort() {
     let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
-    fixture.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
+    fixture.submit(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
     fixture.now = at(DEADLINE + 1);
     fixture.step(Input::AbortTimedOutTransactions);
     assert_eq!(fixture.appends.len(), 1);
@@ -161,10 +161,10 @@ fn many_ids_time_out_in_the_order_of_their_deadlines() {
             ..init(None)
         };
         let producer = fixture.init(request).expect("a producer");
-        let asked = claim(producer.producer_id.get(), 0);
+        let claimed = claim(producer.producer_id.get(), 0);
         let request = AddPartitionsToTxn {
             transactional_id: id,
-            ..add(AddPartitionsToTxnForm::Broker, asked, &[p0()])
+            ..add(AddPartitionsToTxnForm::Broker, claimed, &[p0()])
         };
         assert_eq!(fixture.add(request), ErrorCode::None);
     }
@@ -233,7 +233,7 @@ fn a_transactional_id_with_an_incomplete_transaction_never_expires() {
 fn a_transactional_id_that_was_never_logged_also_expires() {
     // KAFKA-14880.
     let mut fixture = Fixture::new(TV2);
-    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.submit(Request::InitProducerId(init(None)));
     fixture.append(AppendOutcome::Failed(ErrorCode::NotEnoughReplicas));
     fixture.now = fixture.now.plus_millis(WEEK);
     fixture.step(Input::RemoveExpiredTransactionalIds);
@@ -271,7 +271,7 @@ fn a_duplicate_tombstone_result_does_not_undo_later_changes() {
     fixture.step(Input::RemoveExpiredTransactionalIds);
     let ticket = fixture.appends[0].clone();
     fixture.append(AppendOutcome::Failed(ErrorCode::RequestTimedOut));
-    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.submit(Request::InitProducerId(init(None)));
     for outcome in [
         AppendOutcome::Written,
         AppendOutcome::Failed(ErrorCode::RequestTimedOut),

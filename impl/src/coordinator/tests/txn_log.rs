@@ -50,13 +50,13 @@ fn a_failed_append_changes_nothing_and_frees_the_id() {
     for (metadata, request) in requests {
         let mut fixture = Fixture::given(TV2, &metadata);
         let before = fixture.coordinator.owner(&id()).cloned();
-        fixture.ask(request.clone());
+        fixture.submit(request.clone());
         assert_ne!(fixture.coordinator.owner(&id()).cloned(), before);
         fixture.append(TIMED_OUT);
         assert_eq!(fixture.coordinator.owner(&id()).cloned(), before);
-        let told = format!("{:?}", fixture.answers);
-        assert!(told.contains("CoordinatorNotAvailable"), "{told}");
-        fixture.answer(request);
+        let responses = format!("{:?}", fixture.responses);
+        assert!(responses.contains("CoordinatorNotAvailable"), "{responses}");
+        fixture.call(request);
     }
 }
 
@@ -64,15 +64,18 @@ fn a_failed_append_changes_nothing_and_frees_the_id() {
 fn no_response_or_state_change_before_the_record_is_durable() {
     // A response sent before its record is durable would be contradicted by a failover.
     let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
-    fixture.ask(Request::AddPartitionsToTxn(add(
+    fixture.submit(Request::AddPartitionsToTxn(add(
         AddPartitionsToTxnForm::Broker,
         claim(7, 1),
         &[p0()],
     )));
-    assert_eq!((fixture.answers.len(), fixture.brief()), (0, (Empty, 7, 1)));
+    assert_eq!(
+        (fixture.responses.len(), fixture.brief()),
+        (0, (Empty, 7, 1))
+    );
     fixture.append(AppendOutcome::Written);
     assert_eq!(
-        (fixture.answers.len(), fixture.brief()),
+        (fixture.responses.len(), fixture.brief()),
         (1, (Ongoing, 7, 1))
     );
 }
@@ -80,8 +83,8 @@ fn no_response_or_state_change_before_the_record_is_durable() {
 #[test]
 fn a_pending_append_gives_every_request_concurrent_transactions() {
     let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
-    fixture.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
-    fixture.answers.clear();
+    fixture.submit(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
+    fixture.responses.clear();
     let busy = ErrorCode::ConcurrentTransactions;
     assert_eq!(fixture.init(init(None)), Err(busy));
     assert_eq!(
@@ -99,11 +102,11 @@ fn a_failed_tv1_fence_append_keeps_its_epoch_and_does_not_bump_again() {
     // KAFKA-9666.
     let mut fixture = Fixture::given(TV1, &stored(Ongoing, 7, 1));
     for _ in 0..5 {
-        fixture.answers.clear();
-        fixture.ask(Request::InitProducerId(init(None)));
+        fixture.responses.clear();
+        fixture.submit(Request::InitProducerId(init(None)));
         fixture.append(TIMED_OUT);
         assert_eq!(
-            fixture.answers,
+            fixture.responses,
             [Response::InitProducerId(Err(
                 ErrorCode::CoordinatorNotAvailable
             ))]
@@ -132,7 +135,7 @@ fn a_failed_tv2_fence_append_has_no_effect() {
     let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
     let before = fixture.coordinator.owner(&id()).cloned();
     for _ in 0..5 {
-        fixture.ask(Request::InitProducerId(init(None)));
+        fixture.submit(Request::InitProducerId(init(None)));
         fixture.append(TIMED_OUT);
         assert_eq!(fixture.coordinator.owner(&id()).cloned(), before);
     }
@@ -145,10 +148,10 @@ fn a_failed_tv2_fence_append_has_no_effect() {
 #[test]
 fn a_failed_fence_append_returns_the_append_error() {
     let mut fixture = Fixture::given(TV2, &stored(Ongoing, 7, 1));
-    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.submit(Request::InitProducerId(init(None)));
     fixture.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
     assert_eq!(
-        fixture.answers,
+        fixture.responses,
         [Response::InitProducerId(Err(ErrorCode::NotCoordinator))]
     );
 }
@@ -157,7 +160,7 @@ fn a_failed_fence_append_returns_the_append_error() {
 fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     let open = stored(Ongoing, 7, 1);
     let mut ended = Fixture::given(TV2, &open);
-    ended.ask(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
+    ended.submit(Request::EndTxn(end(5, claim(7, 1), COMMIT)));
     let resigned = Leadership::Resigned {
         partition: 0,
         coordinator_epoch: epoch(4),
@@ -171,7 +174,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     away.step(Input::Leadership(resigned.clone()));
     away.append(AppendOutcome::Written);
     assert_eq!(
-        away.answers,
+        away.responses,
         [Response::EndTxn(Err(ErrorCode::NotCoordinator))]
     );
 
@@ -179,7 +182,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     loading.step(Input::Leadership(elected));
     loading.append(AppendOutcome::Written);
     assert_eq!(
-        loading.answers,
+        loading.responses,
         [Response::EndTxn(Err(ErrorCode::CoordinatorLoadInProgress))]
     );
 
@@ -190,7 +193,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     let before = again.coordinator.clone();
     again.append(AppendOutcome::Written);
     assert_eq!(
-        again.answers,
+        again.responses,
         [Response::EndTxn(Err(ErrorCode::NotCoordinator))]
     );
     assert_eq!((again.coordinator, again.markers.len()), (before, 0));
@@ -202,7 +205,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
     }));
     failed.append(TIMED_OUT);
     assert_eq!(
-        failed.answers,
+        failed.responses,
         [Response::EndTxn(Err(ErrorCode::CoordinatorNotAvailable))]
     );
 }
@@ -210,7 +213,7 @@ fn an_append_that_completes_in_another_coordinator_epoch_changes_nothing() {
 #[test]
 fn a_duplicate_append_result_is_ignored() {
     let mut fixture = Fixture::given(TV2, &stored(Empty, 7, 1));
-    fixture.ask(Request::InitProducerId(init(None)));
+    fixture.submit(Request::InitProducerId(init(None)));
     let ticket = fixture.appends[0].clone();
     fixture.append(AppendOutcome::Written);
     let before = fixture.coordinator.clone();

@@ -64,7 +64,10 @@ impl GroupCoordinator {
         };
         match self.call(event, now) {
             (effects, Some(Response::ConsumerHeartbeat(result))) => {
-                result.map(|answer| HeartbeatTurn { effects, answer })
+                result.map(|response| HeartbeatTurn {
+                    effects,
+                    answer: response,
+                })
             }
             (_, other) => unreachable!("response to ConsumerGroupHeartbeat: {other:?}"),
         }
@@ -143,10 +146,10 @@ impl GroupCoordinator {
     pub fn waiting(&self) -> impl Iterator<Item = (Offset, RequestId, &Answer)> {
         self.pending_responses()
             .filter_map(|(reached, request, response)| {
-                let Response::Classic(answer) = response else {
+                let Response::Classic(reply) = response else {
                     return None;
                 };
-                Some((reached, request, answer))
+                Some((reached, request, reply))
             })
     }
 

@@ -232,8 +232,11 @@ impl TryFrom<Output> for Effect {
             },
             Output::Reply {
                 request,
-                response: Response::Classic(answer),
-            } => Self::Reply { request, answer },
+                response: Response::Classic(response),
+            } => Self::Reply {
+                request,
+                answer: response,
+            },
             newer @ Output::Reply { .. } => return Err(newer),
         })
     }

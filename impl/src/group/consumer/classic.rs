@@ -37,9 +37,9 @@ impl GroupCoordinator {
         };
         match joined {
             Ok((mut effects, joined)) => {
-                let answer = Answer::JoinGroup(Ok(joined));
+                let response = Answer::JoinGroup(Ok(joined));
                 let written = self.partition.log().end_offset();
-                self.reply_at(written, join.request, answer, &mut effects);
+                self.reply_at(written, join.request, response, &mut effects);
                 effects
             }
             Err(code) => {
@@ -138,10 +138,10 @@ impl GroupCoordinator {
         sync: &SyncGroup,
         now: Timestamp,
     ) -> Vec<Output> {
-        let answer = self.assigned_to_classic(sync, now);
+        let response = self.assigned_to_classic(sync, now);
         let (mut effects, written) = (Vec::new(), self.partition.log().end_offset());
-        let answer = Answer::SyncGroup(answer);
-        self.reply_at(written, sync.request, answer, &mut effects);
+        let response = Answer::SyncGroup(response);
+        self.reply_at(written, sync.request, response, &mut effects);
         effects
     }
 
@@ -172,7 +172,7 @@ impl GroupCoordinator {
         beat: &Heartbeat,
         now: Timestamp,
     ) -> Vec<Output> {
-        let (mut effects, answer) = match self.called(beat, now) {
+        let (mut effects, response) = match self.called(beat, now) {
             Ok((effects, false)) => (effects, Ok(())),
             Ok((effects, true)) => (effects, Err(ErrorCode::RebalanceInProgress)),
             Err(code) => (Vec::new(), Err(code)),
@@ -181,7 +181,7 @@ impl GroupCoordinator {
         self.reply_at(
             written,
             beat.request,
-            Answer::Heartbeat(answer),
+            Answer::Heartbeat(response),
             &mut effects,
         );
         effects

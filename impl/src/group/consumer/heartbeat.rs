@@ -39,13 +39,13 @@ impl GroupCoordinator {
             None => self.new_consumers(&beat.group, joins, now)?,
         };
         let topics = self.topics.clone().unwrap_or_default();
-        let answer = group.beat(beat, &config, (&topics, regexes), now)?;
+        let response = group.beat(beat, &config, (&topics, regexes), now)?;
         let effects = if self.groups.contains_key(&beat.group) {
             self.upgrade(&beat.group, group, now)?
         } else {
             self.write_consumer_group(&beat.group, Some(group), now)?
         };
-        Ok((effects, answer))
+        Ok((effects, response))
     }
 
     fn leave(
@@ -70,13 +70,13 @@ impl GroupCoordinator {
             }
             _ => self.drop_consumers(&beat.group, std::slice::from_ref(&id), now)?,
         };
-        let answer = HeartbeatAnswer {
+        let response = HeartbeatAnswer {
             member_id: id,
             epoch: beat.epoch,
             heartbeat_interval_ms: 0,
             assignment: None,
         };
-        Ok((effects, answer))
+        Ok((effects, response))
     }
 }
 
@@ -107,12 +107,12 @@ impl ConsumerGroup {
         let current = &member.current;
         let is_reassigned =
             !Arc::ptr_eq(current, &before.current) && current.assigned != before.current.assigned;
-        let is_told = beat.epoch == JOINS || is_full || is_reassigned;
+        let sends_assignment = beat.epoch == JOINS || is_full || is_reassigned;
         Ok(HeartbeatAnswer {
             member_id: id,
             epoch: current.epoch,
             heartbeat_interval_ms: config.heartbeat_interval_ms,
-            assignment: is_told.then(|| without_epochs(&current.assigned)),
+            assignment: sends_assignment.then(|| without_epochs(&current.assigned)),
         })
     }
 
@@ -277,9 +277,9 @@ impl ConsumerMember {
         }
         let before = self.value.clone();
         let value = Arc::make_mut(&mut self.value);
-        fn take<T: Clone>(known: &mut T, said: Option<&T>) {
-            if let Some(said) = said {
-                known.clone_from(said);
+        fn take<T: Clone>(known: &mut T, sent: Option<&T>) {
+            if let Some(sent) = sent {
+                known.clone_from(sent);
             }
         }
         take(

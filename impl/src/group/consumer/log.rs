@@ -67,9 +67,9 @@ impl ConsumerGroups {
     /// Rolls back later appends, and returns the affected groups.
     pub(in crate::group) fn truncate(&mut self, log_end: Offset) -> BTreeSet<GroupId> {
         let mut all = BTreeSet::new();
-        while let Some(undone) = self.earlier.pop_back_if(|it| it.end > log_end) {
-            self.set(&undone.id, undone.group);
-            all.insert(undone.id);
+        while let Some(rolled_back) = self.earlier.pop_back_if(|it| it.end > log_end) {
+            self.set(&rolled_back.id, rolled_back.group);
+            all.insert(rolled_back.id);
         }
         all
     }

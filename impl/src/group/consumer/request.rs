@@ -119,9 +119,9 @@ impl ConsumerHeartbeat {
         } else if self.epoch < AWAY {
             "the member epoch is below -2"
         } else {
-            let asked = self.assignor.as_deref();
+            let requested = self.assignor.as_deref();
             let known = |name| Assignor::of(name).is_some_and(|it| config.assignors.contains(&it));
-            return if asked.is_none_or(known) {
+            return if requested.is_none_or(known) {
                 Ok(())
             } else {
                 Err(ConsumerGroupError::UnsupportedAssignor)

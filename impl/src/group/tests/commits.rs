@@ -225,13 +225,17 @@ fn only_the_first_txn_offset_commit_of_a_transaction_is_verified() {
             }]
         );
         assert!(matches!(
-            host.answer(request, Ok(()))[..],
+            host.complete_verification(request, Ok(()))[..],
             [Effect::Append(_)]
         ));
-        assert_eq!(answers(&host.replicate_all()).len(), 1);
+        assert_eq!(responses_in(&host.replicate_all()).len(), 1);
         let (_, effects) = host.send_staged(7, 3, MemberIdentity::anonymous(), &[(1, 1)]);
         assert!(matches!(effects[..], [Effect::Append(_)]));
-        assert_eq!(host.answer(request, Ok(())), [], "already completed");
+        assert_eq!(
+            host.complete_verification(request, Ok(())),
+            [],
+            "already completed"
+        );
     }
 }
 
@@ -257,15 +261,15 @@ fn verification_errors_are_translated_by_version() {
         (CoordinatorNotAvailable, [gone; 4]),
         (ConcurrentTransactions, [ConcurrentTransactions; 4]),
     ];
-    for (said, heard) in table {
-        for (version, heard) in [1, 3, 4, 5].into_iter().zip(heard) {
+    for (from_coordinator, to_client) in table {
+        for (version, to_client) in [1, 3, 4, 5].into_iter().zip(to_client) {
             let mut host = Host::new();
             host.version = version;
             let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 1)]);
             assert_eq!(
-                first_line(&host.answer(request, Err(said))),
-                Err(heard),
-                "{said:?} {version}"
+                first_line(&host.complete_verification(request, Err(from_coordinator))),
+                Err(to_client),
+                "{from_coordinator:?} {version}"
             );
             assert_eq!(host.group.offsets().staged().count(), 0);
         }
@@ -286,7 +290,7 @@ fn offset_metadata_too_large_is_returned_per_partition() {
         offsets,
     };
     host.step(Input::OffsetCommit(commit(offsets.clone())));
-    let Some(Answer::OffsetCommit(lines)) = answers(&host.replicate_all()).pop() else {
+    let Some(Answer::OffsetCommit(lines)) = responses_in(&host.replicate_all()).pop() else {
         panic!("no response");
     };
     assert_eq!(
@@ -333,7 +337,7 @@ fn offset_fetch_without_partitions_returns_all_offsets() {
             partitions: None,
             require_stable,
         }));
-        match answers(&effects).pop() {
+        match responses_in(&effects).pop() {
             Some(Answer::OffsetFetch(Ok(lines))) => lines
                 .into_iter()
                 .map(|(partition, line)| (partition.partition, line.is_ok()))
@@ -393,7 +397,7 @@ fn offset_fetch_returns_replicated_offsets_and_require_stable_waits() {
     }));
     let mut fetch = |require_stable| {
         let request = host.request();
-        answers(&host.step(Input::OffsetFetch(OffsetFetch {
+        responses_in(&host.step(Input::OffsetFetch(OffsetFetch {
             request,
             group: GroupId::new(G),
             partitions: Some(vec![TopicPartition::new("in", 0)]),
@@ -408,7 +412,7 @@ fn offset_fetch_returns_replicated_offsets_and_require_stable_waits() {
         Offset::new(1)
     );
     assert_eq!(fetch(true), []);
-    assert_eq!(answers(&host.replicate_all()).len(), 2);
+    assert_eq!(responses_in(&host.replicate_all()).len(), 2);
 }
 
 #[test]
@@ -421,7 +425,7 @@ fn requests_are_rejected_while_loading_and_after_losing_leadership() {
         leader_epoch: LeaderEpoch::new(2),
     });
     assert_eq!(first_line(&effects), Err(NotCoordinator));
-    assert_eq!(host.answer(parked, Ok(())), []);
+    assert_eq!(host.complete_verification(parked, Ok(())), []);
     assert_eq!(host.fetch(0, true), Err(NotCoordinator));
     assert_eq!(host.mark(1, 0, Commit), Err(NotLeaderOrFollower));
     let leader_epoch = LeaderEpoch::new(3);
@@ -469,10 +473,14 @@ fn a_topic_that_is_recreated_during_verification_gets_no_offset() {
     let outputs = host.group.handle(commit, now);
     assert!(matches!(outputs[..], [Output::AskCoordinator { .. }]));
     host.group.handle(topics([2; 16]), now);
-    let answer = Ok(());
-    let outputs = host
-        .group
-        .handle(Event::CoordinatorAnswered { request, answer }, now);
+    let result = Ok(());
+    let outputs = host.group.handle(
+        Event::CoordinatorAnswered {
+            request,
+            answer: result,
+        },
+        now,
+    );
     let rejected = vec![(partition, Err(TxnOffsetCommitError::UnknownTopicId))];
     let response = Response::TxnOffsetCommitById(rejected);
     assert_eq!(outputs, [Output::Reply { request, response }]);

@@ -131,7 +131,7 @@ fn records_of_an_unknown_type_are_skipped_and_counted() {
 fn a_corrupt_record_is_reported_and_nothing_is_served() {
     let offset_key = || key(0).encode().ok();
     let group_key = || Some(Bytes::from_static(&[0, 2, 0, 1, b'g']));
-    let damaged = [
+    let corrupt = [
         (None, RecordError::InvalidField("key")),
         (offset_key(), RecordError::UnknownVersion(9)),
         (group_key(), RecordError::UnknownVersion(9)),
@@ -140,7 +140,7 @@ fn a_corrupt_record_is_reported_and_nothing_is_served() {
             RecordError::InvalidLength,
         ),
     ];
-    for (key, error) in damaged {
+    for (key, error) in corrupt {
         let batch = one_record(key, Some(Bytes::from_static(&[0, 9])));
         let expected = LoadError::Record {
             offset: Offset::ZERO,

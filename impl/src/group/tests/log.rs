@@ -81,7 +81,7 @@ impl Naive {
     }
 }
 
-fn play(host: &mut Host, steps: &[Step]) {
+fn run_steps(host: &mut Host, steps: &[Step]) {
     let mut naive = Naive::default();
     for step in steps {
         match *step {
@@ -109,7 +109,7 @@ proptest! {
         part: u8,
     ) {
         let mut host = Host::new();
-        play(&mut host, &steps);
+        run_steps(&mut host, &steps);
         let log = host.group.partition().log();
         let high_watermark = host.group.partition().high_watermark();
         let loaded = read(log, high_watermark).unwrap();
@@ -128,7 +128,7 @@ proptest! {
         kept in proptest::collection::vec(any::<bool>(), 60),
     ) {
         let mut host = Host::new();
-        play(&mut host, &steps);
+        run_steps(&mut host, &steps);
         let mut offsets = Offsets::default();
         let batches = host.group.partition().log().batches_from(Offset::ZERO);
         for (batch, keep) in batches.zip(kept) {

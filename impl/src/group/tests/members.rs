@@ -6,8 +6,8 @@ use crate::error_code::ErrorCode::{
     InvalidSessionTimeout, MemberIdRequired, NotCoordinator, RebalanceInProgress, UnknownMemberId,
 };
 
-fn joined(answer: &Answer) -> (i32, String, String, usize) {
-    match answer {
+fn joined(response: &Answer) -> (i32, String, String, usize) {
+    match response {
         Answer::JoinGroup(Ok(it)) => (
             it.generation.get(),
             it.member_id.as_str().to_owned(),
@@ -18,8 +18,8 @@ fn joined(answer: &Answer) -> (i32, String, String, usize) {
     }
 }
 
-fn refused(answers: &[Answer]) -> ErrorCode {
-    match answers {
+fn rejected(responses: &[Answer]) -> ErrorCode {
+    match responses {
         [Answer::JoinGroup(Err(it))] => it.code,
         other => panic!("{other:?}"),
     }
@@ -38,9 +38,9 @@ fn two() -> Host {
     assert_eq!(joined(&both[0]), (2, "a".to_owned(), "a".to_owned(), 2));
     assert_eq!(joined(&both[1]), (2, "b".to_owned(), "a".to_owned(), 0));
     assert_eq!(host.sync("b", 2, &[]), []);
-    let told = host.sync("a", 2, &[("a", "0"), ("b", "1")]);
+    let replies = host.sync("a", 2, &[("a", "0"), ("b", "1")]);
     // In request order: `b` was first.
-    assert_eq!(told, [assignment("1"), assignment("0")]);
+    assert_eq!(replies, [assignment("1"), assignment("0")]);
     host
 }
 
@@ -79,7 +79,10 @@ fn join_group_validation_errors() {
         let request = host.request();
         let mut it = join(request, "", "a");
         edit(&mut it);
-        assert_eq!(refused(&answers(&host.step(Input::JoinGroup(it)))), code);
+        assert_eq!(
+            rejected(&responses_in(&host.step(Input::JoinGroup(it)))),
+            code
+        );
         assert!(
             host.group
                 .groups()
@@ -91,7 +94,7 @@ fn join_group_validation_errors() {
     let mut it = join(request, "", "b");
     it.protocols[0].0 = "sticky".to_owned();
     assert_eq!(
-        refused(&answers(&host.step(Input::JoinGroup(it)))),
+        rejected(&responses_in(&host.step(Input::JoinGroup(it)))),
         InconsistentGroupProtocol
     );
 }
@@ -103,7 +106,7 @@ fn member_id_required_creates_a_pending_member_that_expires() {
     let mut it = join(request, "", "b");
     it.require_known_member_id = true;
     assert_eq!(
-        refused(&answers(&host.step(Input::JoinGroup(it)))),
+        rejected(&responses_in(&host.step(Input::JoinGroup(it)))),
         MemberIdRequired
     );
     assert_eq!(host.phase(), GroupPhase::Stable);
@@ -133,13 +136,14 @@ fn the_initial_rebalance_delay_is_extended_when_members_join() {
     quiet(&mut host, 3000);
     quiet(&mut host, 5999);
     host.now = 6000;
-    let told = answers(&host.step(Input::Tick));
-    let told: Vec<_> = told.iter().map(joined).collect();
+    let replies = responses_in(&host.step(Input::Tick));
+    let replies: Vec<_> = replies.iter().map(joined).collect();
     // The first to join leads.
-    let [b, a] = [("b", 2), ("a", 0)].map(|(id, told)| (1, id.to_owned(), "b".to_owned(), told));
+    let [b, a] =
+        [("b", 2), ("a", 0)].map(|(id, replies)| (1, id.to_owned(), "b".to_owned(), replies));
     assert!(
-        told.len() == 2 && told.contains(&a) && told.contains(&b),
-        "{told:?}"
+        replies.len() == 2 && replies.contains(&a) && replies.contains(&b),
+        "{replies:?}"
     );
 }
 
@@ -154,7 +158,7 @@ fn the_initial_rebalance_delay_is_capped_by_the_rebalance_timeout() {
         assert_eq!(host.join("", &format!("b{number}")), []);
     }
     host.now = 60_000;
-    assert_eq!(answers(&host.step(Input::Tick)).len(), 21);
+    assert_eq!(responses_in(&host.step(Input::Tick)).len(), 21);
 }
 
 #[test]
@@ -163,17 +167,17 @@ fn the_initial_rebalance_does_not_wait_for_pending_members() {
     let request = host.request();
     let mut it = join(request, "", "a");
     it.require_known_member_id = true;
-    let told = answers(&host.step(Input::JoinGroup(it)));
-    assert_eq!(refused(&told), MemberIdRequired);
+    let replies = responses_in(&host.step(Input::JoinGroup(it)));
+    assert_eq!(rejected(&replies), MemberIdRequired);
     assert_eq!(
         joined(&host.join("", "b")[0]),
         (1, "b".to_owned(), "b".to_owned(), 1)
     );
     // The id is good all the same.
     assert_eq!(host.join("a", "-"), []);
-    let told = host.join("b", "-");
-    let told: Vec<_> = told.iter().map(|it| joined(it).0).collect();
-    assert_eq!(told, [2, 2]);
+    let replies = host.join("b", "-");
+    let replies: Vec<_> = replies.iter().map(|it| joined(it).0).collect();
+    assert_eq!(replies, [2, 2]);
 }
 
 #[test]
@@ -181,8 +185,8 @@ fn leave_group_during_the_initial_delay_completes_the_join() {
     let mut host = Host::with(GroupConfig::default());
     host.join("", "a");
     assert_eq!(host.join("", "b"), []);
-    let told = host.leave("b");
-    let generations: Vec<_> = told
+    let replies = host.leave("b");
+    let generations: Vec<_> = replies
         .iter()
         .filter(|it| matches!(it, Answer::JoinGroup(Ok(_))))
         .map(joined)
@@ -196,7 +200,7 @@ fn join_static(host: &mut Host, session_timeout_ms: i32) {
     let mut it = join(request, "", "s");
     it.instance_id = Some(GroupInstanceId::new("i"));
     it.session_timeout_ms = session_timeout_ms;
-    assert_eq!(answers(&host.step(Input::JoinGroup(it))).len(), 1);
+    assert_eq!(responses_in(&host.step(Input::JoinGroup(it))).len(), 1);
 }
 
 /// `s` has not joined the second generation, in which `b` has its assignment.
@@ -206,9 +210,9 @@ fn static_member_is_away(session_timeout_ms: i32) -> Host {
     host.sync("s", 1, &[("s", "all")]);
     assert_eq!(host.join("", "b"), []);
     host.now = 60_000;
-    let told = answers(&host.step(Input::Tick));
-    assert_eq!(told.len(), 1);
-    assert_eq!(joined(&told[0]), (2, "b".to_owned(), "b".to_owned(), 2));
+    let replies = responses_in(&host.step(Input::Tick));
+    assert_eq!(replies.len(), 1);
+    assert_eq!(joined(&replies[0]), (2, "b".to_owned(), "b".to_owned(), 2));
     host.sync("b", 2, &[("b", "0"), ("s", "1")]);
     host
 }
@@ -254,8 +258,8 @@ fn a_group_of_absent_static_members_starts_no_new_generation() {
     }
     assert_eq!(host.join("", "c"), []);
     host.now = 180_000;
-    let told = answers(&host.step(Input::Tick));
-    assert_eq!(joined(&told[0]), (2, "c".to_owned(), "c".to_owned(), 2));
+    let replies = responses_in(&host.step(Input::Tick));
+    assert_eq!(joined(&replies[0]), (2, "c".to_owned(), "c".to_owned(), 2));
 }
 
 #[test]
@@ -276,9 +280,9 @@ fn requests_during_a_rebalance_return_rebalance_in_progress() {
         assert_eq!(host.step(Input::Tick), []);
     }
     host.now = 60_000;
-    let told = answers(&host.step(Input::Tick));
+    let replies = responses_in(&host.step(Input::Tick));
     assert_eq!(
-        told.iter().map(|it| joined(it).0).collect::<Vec<_>>(),
+        replies.iter().map(|it| joined(it).0).collect::<Vec<_>>(),
         [3, 3]
     );
     assert_eq!(host.beat("b", 3), Err(UnknownMemberId));
@@ -290,8 +294,8 @@ fn join_group_during_completing_rebalance_restarts_the_rebalance() {
     host.join("", "b");
     host.join("a", "-");
     assert_eq!(host.sync("b", 2, &[]), []);
-    let told = host.join("", "c");
-    assert_eq!(told, [Answer::SyncGroup(Err(RebalanceInProgress))]);
+    let replies = host.join("", "c");
+    assert_eq!(replies, [Answer::SyncGroup(Err(RebalanceInProgress))]);
     assert_eq!(host.phase(), GroupPhase::PreparingRebalance);
 }
 
@@ -302,8 +306,8 @@ fn a_leader_that_never_sends_sync_group_is_removed() {
     host.join("a", "-");
     host.sync("b", 2, &[]);
     host.now = 60_000;
-    let told = answers(&host.step(Input::Tick));
-    assert_eq!(told, [Answer::SyncGroup(Err(RebalanceInProgress))]);
+    let replies = responses_in(&host.step(Input::Tick));
+    assert_eq!(replies, [Answer::SyncGroup(Err(RebalanceInProgress))]);
     assert_eq!(
         joined(&host.join("b", "-")[0]),
         (3, "b".to_owned(), "b".to_owned(), 1)
@@ -359,18 +363,18 @@ fn leave_group_removes_a_static_member_by_instance_id_alone() {
     join_static(&mut host, 10_000);
     let mut leave = |member: &str, instance: &str| {
         let request = host.request();
-        answers(&host.step(Input::LeaveGroup(LeaveGroup {
+        responses_in(&host.step(Input::LeaveGroup(LeaveGroup {
             request,
             group: GroupId::new(G),
             member_id: MemberId::new(member),
             instance_id: Some(GroupInstanceId::new(instance)),
         })))
     };
-    let refused = |code| [Answer::LeaveGroup(Err(code))];
-    assert_eq!(leave("", "j"), refused(UnknownMemberId));
-    assert_eq!(leave("t", "i"), refused(FencedInstanceId));
+    let rejected = |code| [Answer::LeaveGroup(Err(code))];
+    assert_eq!(leave("", "j"), rejected(UnknownMemberId));
+    assert_eq!(leave("t", "i"), rejected(FencedInstanceId));
     assert_eq!(leave("", "i"), [Answer::LeaveGroup(Ok(()))]);
-    assert_eq!(leave("", "i"), refused(UnknownMemberId));
+    assert_eq!(leave("", "i"), rejected(UnknownMemberId));
 }
 
 #[test]
@@ -380,7 +384,7 @@ fn a_static_member_that_restarts_fences_its_predecessor() {
         let request = host.request();
         let mut it = join(request, "", fresh);
         it.instance_id = Some(GroupInstanceId::new("i"));
-        answers(&host.step(Input::JoinGroup(it)))
+        responses_in(&host.step(Input::JoinGroup(it)))
     };
     assert_eq!(joined(&static_join(&mut host, "a")[0]).1, "a");
     assert_eq!(joined(&static_join(&mut host, "b")[0]).1, "b");
@@ -401,7 +405,7 @@ fn a_static_member_that_restarts_in_a_stable_group_keeps_generation_and_assignme
         it.instance_id = Some(GroupInstanceId::new("i"));
         let mut effects = host.step(Input::JoinGroup(it));
         effects.extend(host.replicate_all());
-        answers(&effects)
+        responses_in(&effects)
     };
     assert_eq!(joined(&static_join(&mut host, "a")[0]).0, 1);
     host.sync("a", 1, &[("a", "1")]);
@@ -429,9 +433,9 @@ fn the_selected_protocol_is_supported_by_all_and_preferred_by_most() {
         host.step(Input::JoinGroup(it));
     }
     host.now = 6000;
-    let told = answers(&host.step(Input::Tick));
-    let Answer::JoinGroup(Ok(it)) = &told[0] else {
-        panic!("{told:?}")
+    let replies = responses_in(&host.step(Input::Tick));
+    let Answer::JoinGroup(Ok(it)) = &replies[0] else {
+        panic!("{replies:?}")
     };
     assert_eq!(it.protocol, "y");
 }
@@ -472,7 +476,10 @@ fn sync_group_fails_if_the_assignment_cannot_be_written() {
     }));
     assert!(matches!(effects[..], [Effect::Append(_)]));
     let effects = host.step(Input::AppendFailed { from: Offset::ZERO });
-    assert_eq!(answers(&effects), [Answer::SyncGroup(Err(NotCoordinator))]);
+    assert_eq!(
+        responses_in(&effects),
+        [Answer::SyncGroup(Err(NotCoordinator))]
+    );
     assert_eq!(host.phase(), GroupPhase::PreparingRebalance);
     assert_eq!(joined(&host.join("a", "-")[0]).0, 2);
 }

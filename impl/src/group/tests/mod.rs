@@ -101,7 +101,7 @@ impl Host {
             .iter()
             .any(|it| matches!(it, Effect::AskCoordinator { .. }))
         {
-            effects = self.answer(request, Ok(()));
+            effects = self.complete_verification(request, Ok(()));
         }
         effects.extend(self.replicate_all());
         first_line(&effects)
@@ -112,12 +112,15 @@ impl Host {
         assert_eq!(result, Ok(()));
     }
 
-    pub(super) fn answer(
+    pub(super) fn complete_verification(
         &mut self,
         request: RequestId,
-        answer: Result<(), ErrorCode>,
+        response: Result<(), ErrorCode>,
     ) -> Vec<Effect> {
-        self.step(Input::CoordinatorAnswered { request, answer })
+        self.step(Input::CoordinatorAnswered {
+            request,
+            answer: response,
+        })
     }
 
     pub(super) fn commit_as(
@@ -156,7 +159,7 @@ impl Host {
             transaction_version: TransactionVersion::V0,
         }));
         effects.extend(self.replicate_all());
-        match answers(&effects).pop() {
+        match responses_in(&effects).pop() {
             Some(Answer::WriteTxnMarker(result)) => result,
             other => panic!("{other:?}"),
         }
@@ -176,7 +179,7 @@ impl Host {
             require_stable,
         }));
         effects.extend(self.replicate_all());
-        match answers(&effects).pop() {
+        match responses_in(&effects).pop() {
             Some(Answer::OffsetFetch(Ok(lines))) => lines[0]
                 .1
                 .clone()
@@ -225,17 +228,19 @@ pub(super) fn key(partition: i32) -> OffsetCommitKey {
     }
 }
 
-pub(super) fn answers(effects: &[Effect]) -> Vec<Answer> {
-    let answer = |effect: &Effect| match effect {
-        Effect::Reply { answer, .. } => Some(answer.clone()),
+pub(super) fn responses_in(effects: &[Effect]) -> Vec<Answer> {
+    let response = |effect: &Effect| match effect {
+        Effect::Reply {
+            answer: response, ..
+        } => Some(response.clone()),
         Effect::Append(_) | Effect::Truncate { .. } | Effect::AskCoordinator { .. } => None,
     };
-    effects.iter().filter_map(answer).collect()
+    effects.iter().filter_map(response).collect()
 }
 
 /// The first partition's result in the last commit response.
 pub(super) fn first_line(effects: &[Effect]) -> Result<(), ErrorCode> {
-    match answers(effects).pop() {
+    match responses_in(effects).pop() {
         Some(Answer::TxnOffsetCommit(lines) | Answer::OffsetCommit(lines)) => lines[0].1,
         other => panic!("{other:?}"),
     }
@@ -269,7 +274,7 @@ pub(super) fn join(request: RequestId, id: &str, fresh: &str) -> JoinGroup {
 impl Host {
     pub(super) fn join(&mut self, id: &str, fresh: &str) -> Vec<Answer> {
         let request = self.request();
-        answers(&self.step(Input::JoinGroup(join(request, id, fresh))))
+        responses_in(&self.step(Input::JoinGroup(join(request, id, fresh))))
     }
 
     pub(super) fn sync(
@@ -291,7 +296,7 @@ impl Host {
             assignments: assignments.iter().map(given).collect(),
         }));
         effects.extend(self.replicate_all());
-        answers(&effects)
+        responses_in(&effects)
     }
 
     pub(super) fn beat(&mut self, id: &str, generation: i32) -> Result<(), ErrorCode> {
@@ -303,7 +308,7 @@ impl Host {
             instance_id: None,
             generation: GenerationId::new(generation),
         }));
-        match answers(&effects).pop() {
+        match responses_in(&effects).pop() {
             Some(Answer::Heartbeat(result)) => result,
             other => panic!("{other:?}"),
         }
@@ -311,7 +316,7 @@ impl Host {
 
     pub(super) fn leave(&mut self, id: &str) -> Vec<Answer> {
         let request = self.request();
-        answers(&self.step(Input::LeaveGroup(LeaveGroup {
+        responses_in(&self.step(Input::LeaveGroup(LeaveGroup {
             request,
             group: GroupId::new(G),
             member_id: MemberId::new(id),

@@ -89,7 +89,7 @@ fn a_recreated_topic_does_not_inherit_offsets() {
         partitions: None,
         require_stable: false,
     }));
-    let Some(Answer::OffsetFetch(Ok(lines))) = answers(&everything).pop() else {
+    let Some(Answer::OffsetFetch(Ok(lines))) = responses_in(&everything).pop() else {
         panic!("{everything:?}");
     };
     assert_eq!(lines.len(), 1);
@@ -117,11 +117,11 @@ fn an_offset_of_an_unknown_partition_is_rejected_and_opens_no_transaction() {
     assert_eq!(unknown.len(), 1, "no verification request");
     assert_eq!(first_line(&unknown), Err(UnknownTopicOrPartition));
     // Offsets of existing partitions become pending, and the response keeps the order of the request.
-    let (request, asked) = commit(&mut host, &[1, 0]);
-    assert!(matches!(asked[..], [Effect::AskCoordinator { .. }]));
-    let mut effects = host.answer(request, Ok(()));
+    let (request, requested) = commit(&mut host, &[1, 0]);
+    assert!(matches!(requested[..], [Effect::AskCoordinator { .. }]));
+    let mut effects = host.complete_verification(request, Ok(()));
     effects.extend(host.replicate_all());
-    let Some(Answer::TxnOffsetCommit(lines)) = answers(&effects).pop() else {
+    let Some(Answer::TxnOffsetCommit(lines)) = responses_in(&effects).pop() else {
         panic!("{effects:?}");
     };
     let results: Vec<_> = lines.iter().map(|(_, result)| *result).collect();
@@ -256,9 +256,9 @@ fn groups_are_listed_and_described() {
     let described = host.group.describe_group(&id).unwrap();
     assert_eq!(described.phase.name(), "Stable");
     assert_eq!(described.protocol, "range");
-    let told = &described.members[0];
+    let member = &described.members[0];
     assert_eq!(
-        (&told.subscription[..], &told.assignment[..]),
+        (&member.subscription[..], &member.assignment[..]),
         (&b"s"[..], &b"0"[..])
     );
     // During a rebalance only the previous assignment is reported.
@@ -304,15 +304,15 @@ fn groups_are_listed_and_described() {
 #[test]
 fn a_full_group_admits_only_existing_members() {
     let mut host = Host::stable();
-    let ask = |host: &Host, id: &str, max_size| {
+    let send = |host: &Host, id: &str, max_size| {
         let join = join(RequestId(99), id, "x");
         host.group.has_room(&join, max_size)
     };
-    assert_eq!((ask(&host, "", 1), ask(&host, "", 2)), (false, true));
-    assert!(ask(&host, "a", 1));
+    assert_eq!((send(&host, "", 1), send(&host, "", 2)), (false, true));
+    assert!(send(&host, "a", 1));
     // It rebalances, and only b has joined.
     host.join("", "b");
-    assert_eq!((ask(&host, "b", 1), ask(&host, "a", 1)), (true, false));
+    assert_eq!((send(&host, "b", 1), send(&host, "a", 1)), (true, false));
     assert!(host.group.has_group(&GroupId::new(G)));
     assert!(!host.group.has_group(&GroupId::new("x")));
 }

@@ -23,7 +23,7 @@ fn b23_a_marker_takes_effect_before_its_response() {
         coordinator_epoch: CoordinatorEpoch::new(0),
         transaction_version: TransactionVersion::V0,
     }));
-    assert_eq!(answers(&effects), []);
+    assert_eq!(responses_in(&effects), []);
     assert_eq!(host.committed(), [(0, 10)]);
     host.stage(1, 0, &[(0, 20)]);
     assert_eq!(host.committed(), [(0, 10)]);
@@ -37,7 +37,7 @@ fn b24_a_verification_from_before_the_marker_adds_no_pending_offsets() {
     let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 10)]);
     host.mark(1, 0, Abort).unwrap();
     assert_eq!(
-        first_line(&host.answer(request, Ok(()))),
+        first_line(&host.complete_verification(request, Ok(()))),
         Err(InvalidTxnState)
     );
     assert_eq!(host.fetch(0, true), Ok(None));
@@ -47,8 +47,8 @@ fn b24_a_verification_from_before_the_marker_adds_no_pending_offsets() {
 fn b24_a_commit_outside_any_transaction_adds_no_pending_offsets() {
     let mut host = Host::new();
     let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 10)]);
-    let answer = host.answer(request, Err(TransactionAbortable));
-    assert_eq!(first_line(&answer), Err(TransactionAbortable));
+    let response = host.complete_verification(request, Err(TransactionAbortable));
+    assert_eq!(first_line(&response), Err(TransactionAbortable));
     assert_eq!(host.fetch(0, true), Ok(None));
 }
 
@@ -68,7 +68,7 @@ fn b24_the_generation_is_checked_after_verification() {
     host.join("", "b");
     host.join("a", "-");
     assert_eq!(
-        first_line(&host.answer(request, Ok(()))),
+        first_line(&host.complete_verification(request, Ok(()))),
         Err(IllegalGeneration)
     );
 }
@@ -212,7 +212,7 @@ fn a_failed_append_leaves_no_pending_or_committed_offsets() {
     host.commit(&[(0, 1)]);
     let before = host.group.clone();
     let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 10)]);
-    host.answer(request, Ok(()));
+    host.complete_verification(request, Ok(()));
     let from = before.partition().log().end_offset();
     let effects = host.step(Input::AppendFailed { from });
     assert_eq!(first_line(&effects), Err(ErrorCode::NotCoordinator));

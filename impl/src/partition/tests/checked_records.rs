@@ -34,7 +34,7 @@ fn check(batch: &RecordBatch, rules: &RecordRules) -> Result<CheckedRecords, Rec
     plain
 }
 
-fn refused(code: ErrorCode) -> Result<(), RecordsRefused> {
+fn rejected(code: ErrorCode) -> Result<(), RecordsRefused> {
     Err(RecordsRefused::With(code))
 }
 
@@ -49,8 +49,11 @@ fn out_of_range_timestamps_return_invalid_timestamp() {
         check(&at(&times), &rules).map(drop)
     };
     assert_eq!(offsets_from_now(&[-500, 3_600_000]), Ok(()));
-    assert_eq!(offsets_from_now(&[0, -501]), refused(InvalidTimestamp));
-    assert_eq!(offsets_from_now(&[3_600_001, 0]), refused(InvalidTimestamp));
+    assert_eq!(offsets_from_now(&[0, -501]), rejected(InvalidTimestamp));
+    assert_eq!(
+        offsets_from_now(&[3_600_001, 0]),
+        rejected(InvalidTimestamp)
+    );
     assert_eq!(check(&at(&[-1]), &rules).map(drop), Ok(()), "none given");
 }
 
@@ -67,7 +70,7 @@ fn the_topic_config_determines_the_timestamp_type() {
     assert!(times.eq([NOW, NOW]));
     // A producer may not set LogAppendTime itself.
     let again = check(&read, &RecordRules::default());
-    assert_eq!(again.map(drop), refused(InvalidTimestamp));
+    assert_eq!(again.map(drop), rejected(InvalidTimestamp));
     // Nor is its maximum timestamp trusted.
     let lies = at(&[5, 7]).with_max_timestamp(Timestamp::from_millis(i64::MAX), false);
     let checked = check(&lies, &RecordRules::default()).unwrap();
@@ -81,7 +84,7 @@ fn a_compacted_topic_needs_keys() {
         ..RecordRules::default()
     };
     let keyless = Data::plain(1, 0, 0).batch().write().unwrap();
-    assert_eq!(check(&keyless, &rules).map(drop), refused(InvalidRecord));
+    assert_eq!(check(&keyless, &rules).map(drop), rejected(InvalidRecord));
     assert!(check(&keyless, &RecordRules::default()).is_ok());
     assert!(check(&at(&[NOW.as_millis()]), &rules).is_ok());
 }
@@ -96,7 +99,7 @@ fn an_oversized_batch_returns_message_too_large() {
     let size = batch.bytes().len();
     assert!(check(&batch, &rules(size)).is_ok());
     let larger = check(&batch, &rules(size - 1)).map(drop);
-    assert_eq!(larger, refused(MessageTooLarge));
+    assert_eq!(larger, rejected(MessageTooLarge));
 }
 
 #[test]
@@ -105,20 +108,20 @@ fn malformed_client_batches_are_rejected() {
         let rules = RecordRules::default();
         CheckedRecords::check(bytes, version, &rules, &no_codecs, NOW).map(drop)
     };
-    assert_eq!(check(Bytes::new(), 9), refused(InvalidRecord));
+    assert_eq!(check(Bytes::new(), 9), rejected(InvalidRecord));
     let good = at(&[0]).bytes().to_vec();
     let patched = |at: usize, byte: u8| {
         let mut bytes = good.clone();
         bytes[at] = byte;
         bytes
     };
-    assert_eq!(check(patched(60, 9).into(), 9), refused(CorruptMessage));
+    assert_eq!(check(patched(60, 9).into(), 9), rejected(CorruptMessage));
     // An older format, whose messages may be shorter than this one's header.
     let old = patched(16, 1);
-    assert_eq!(check(old.clone().into(), 9), refused(InvalidRecord));
-    assert_eq!(check(old[..30].to_vec().into(), 9), refused(InvalidRecord));
+    assert_eq!(check(old.clone().into(), 9), rejected(InvalidRecord));
+    assert_eq!(check(old[..30].to_vec().into(), 9), rejected(InvalidRecord));
     let twice = [&good[..], &good[..]].concat();
-    assert_eq!(check(twice.into(), 9), refused(InvalidRecord));
+    assert_eq!(check(twice.into(), 9), rejected(InvalidRecord));
     let with_crc = |mut bytes: Vec<u8>| {
         let crc = crc32c::crc32c(&bytes[21..]);
         bytes[17..21].copy_from_slice(&crc.to_be_bytes());
@@ -126,11 +129,11 @@ fn malformed_client_batches_are_rejected() {
     };
     let mut without_epoch = good.clone();
     without_epoch[51..53].copy_from_slice(&[0xff, 0xff]);
-    let answer = check(with_crc(without_epoch), 12);
-    assert_eq!(answer, refused(InvalidProducerEpoch));
+    let response = check(with_crc(without_epoch), 12);
+    assert_eq!(response, rejected(InvalidProducerEpoch));
     let zstd = with_crc(patched(22, 4));
     assert_eq!(check(zstd.clone(), 6), Err(RecordsRefused::CompressionType));
-    assert_eq!(check(zstd, 7), refused(InvalidRecord), "no codec");
+    assert_eq!(check(zstd, 7), rejected(InvalidRecord), "no codec");
 }
 
 #[test]

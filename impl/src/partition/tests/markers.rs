@@ -9,21 +9,21 @@ const MAX: i16 = i16::MAX;
 #[test]
 fn markers_validate_the_producer_epoch() {
     // (the partition's state: epoch, whether a transaction is open), marker epoch, TV1 result, TV2 result.
-    let refused = Err(InvalidProducerEpoch);
+    let rejected = Err(InvalidProducerEpoch);
     let table = [
         (None, 0, Ok(()), Ok(())),
-        (Some((5, true)), 4, refused, refused),
-        (Some((5, true)), 5, Ok(()), refused),
+        (Some((5, true)), 4, rejected, rejected),
+        (Some((5, true)), 5, Ok(()), rejected),
         (Some((5, true)), 6, Ok(()), Ok(())),
         (Some((5, true)), 9, Ok(()), Ok(())),
-        (Some((5, false)), 4, refused, refused),
+        (Some((5, false)), 4, rejected, rejected),
         // KAFKA-19999: a retry of a marker that was already written.
         (Some((5, false)), 5, Ok(()), Ok(())),
         (Some((5, false)), 6, Ok(()), Ok(())),
         // KAFKA-20090: nothing is above 32767.
         (Some((MAX, true)), MAX, Ok(()), Ok(())),
         (Some((MAX - 1, true)), MAX, Ok(()), Ok(())),
-        (Some((MAX - 1, true)), MAX - 1, Ok(()), refused),
+        (Some((MAX - 1, true)), MAX - 1, Ok(()), rejected),
     ];
     for (known, epoch, tv1, tv2) in table {
         let mut leader = Leader::unverified();
@@ -51,14 +51,14 @@ fn markers_validate_the_producer_epoch() {
 
 #[test]
 fn markers_validate_the_coordinator_epoch() {
-    for (first, second, answer) in [
+    for (first, second, response) in [
         (3, 3, Ok(())),
         (3, 4, Ok(())),
         (3, 2, Err(TransactionCoordinatorFenced)),
     ] {
         let mut leader = Leader::tv1();
         leader.mark(Marker::tv1(1, 0, Commit).by(first)).unwrap();
-        assert_eq!(leader.mark(Marker::tv1(1, 0, Commit).by(second)), answer);
+        assert_eq!(leader.mark(Marker::tv1(1, 0, Commit).by(second)), response);
     }
     // The producer epoch is checked first.
     let mut leader = Leader::tv1();

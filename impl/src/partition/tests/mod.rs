@@ -174,20 +174,23 @@ impl Leader {
         (request, effects)
     }
 
-    pub(super) fn answer(
+    pub(super) fn complete_verification(
         &mut self,
         request: RequestId,
-        answer: Result<(), ErrorCode>,
+        result: Result<(), ErrorCode>,
     ) -> Vec<Effect> {
-        self.step(Input::CoordinatorAnswered { request, answer })
+        self.step(Input::CoordinatorAnswered {
+            request,
+            answer: result,
+        })
     }
 
     /// Sends a batch, whose verification succeeds.
     pub(super) fn produce(&mut self, data: Data) -> Result<Produced, ErrorCode> {
         let (request, effects) = self.send(data);
         match produced(&effects) {
-            Some(answer) => answer,
-            None => produced(&self.answer(request, Ok(()))).expect("a response"),
+            Some(result) => result,
+            None => produced(&self.complete_verification(request, Ok(()))).expect("a response"),
         }
     }
 

@@ -130,7 +130,7 @@ fn only_the_first_batch_of_a_transaction_is_verified() {
         );
         assert_eq!(leader.end(), 0);
         assert!(matches!(
-            leader.answer(request, Ok(()))[..],
+            leader.complete_verification(request, Ok(()))[..],
             [Effect::Append(_), Effect::Reply { .. }]
         ));
         let (_, effects) = leader.send(Data::txn(7, 3, 1));
@@ -168,12 +168,16 @@ fn verification_errors_are_translated() {
         (CoordinatorNotAvailable, [NotEnoughReplicas; 3]),
         (NotCoordinator, [NotEnoughReplicas; 3]),
     ];
-    for (said, heard) in table {
-        for (support, heard) in [Verify, VerifyOrAbortable, Add].into_iter().zip(heard) {
+    for (from_coordinator, to_client) in table {
+        for (support, to_client) in [Verify, VerifyOrAbortable, Add].into_iter().zip(to_client) {
             let mut leader = Leader::with(PartitionConfig::default(), support);
             let (request, _) = leader.send(Data::txn(1, 0, 0));
-            let effects = leader.answer(request, Err(said));
-            assert_eq!(produced(&effects), Some(Err(heard)), "{said:?} {support:?}");
+            let effects = leader.complete_verification(request, Err(from_coordinator));
+            assert_eq!(
+                produced(&effects),
+                Some(Err(to_client)),
+                "{from_coordinator:?} {support:?}"
+            );
             assert_eq!(leader.end(), 0);
             assert_eq!(leader.partition.parked().count(), 0);
         }
@@ -184,8 +188,8 @@ fn verification_errors_are_translated() {
 fn a_duplicate_verification_response_is_ignored() {
     let mut leader = Leader::tv1();
     let (request, _) = leader.send(Data::txn(1, 0, 0));
-    leader.answer(request, Ok(()));
-    assert_eq!(leader.answer(request, Ok(())), []);
+    leader.complete_verification(request, Ok(()));
+    assert_eq!(leader.complete_verification(request, Ok(())), []);
     assert_eq!(leader.end(), 1);
 }
 
@@ -340,10 +344,10 @@ fn produce_errors_follow_their_precedence() {
     let (unverified, _) = leader.send(Data::txn(1, 5, 7));
     let (old, _) = leader.send(Data::txn(1, 4, 7));
     leader.mark(Marker::tv1(1, 5, Abort)).unwrap();
-    let answer = produced(&leader.answer(old, Ok(())));
-    assert_eq!(answer, Some(Err(InvalidProducerEpoch)));
-    let answer = produced(&leader.answer(unverified, Ok(())));
-    assert_eq!(answer, Some(Err(InvalidTxnState)));
+    let response = produced(&leader.complete_verification(old, Ok(())));
+    assert_eq!(response, Some(Err(InvalidProducerEpoch)));
+    let response = produced(&leader.complete_verification(unverified, Ok(())));
+    assert_eq!(response, Some(Err(InvalidTxnState)));
     leader.produce(Data::txn(1, 5, 0)).unwrap();
     leader.produce(Data::txn(1, 5, 1)).unwrap();
     assert_eq!(
@@ -367,9 +371,10 @@ fn a_failed_verification_keeps_its_lowest_sequence_unless_its_epoch_is_stale() {
         let mut leader = Leader::tv2();
         leader.produce(Data::txn(1, 3, 0)).unwrap();
         let (request, effects) = leader.send(Data::txn(1, epoch, 0));
-        let refused = produced(&effects)
-            .unwrap_or_else(|| produced(&leader.answer(request, Err(ProducerFenced))).unwrap());
-        assert_eq!(refused, Err(InvalidProducerEpoch));
+        let rejected = produced(&effects).unwrap_or_else(|| {
+            produced(&leader.complete_verification(request, Err(ProducerFenced))).unwrap()
+        });
+        assert_eq!(rejected, Err(InvalidProducerEpoch));
         assert_eq!(leader.produce_at(Data::txn(1, 3, 1)), then, "{epoch}");
         leader.mark(Marker::tv2(1, 4, Abort)).unwrap();
         assert!(leader.produce(Data::txn(1, 4, 0)).is_ok());

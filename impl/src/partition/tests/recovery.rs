@@ -79,7 +79,7 @@ fn losing_leadership_fails_all_waiting_requests() {
     let effects = leader.step(Input::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
-    let answers: Vec<Answer> = effects
+    let responses: Vec<Answer> = effects
         .into_iter()
         .map(|effect| match effect {
             Effect::Reply { answer, .. } => answer,
@@ -87,13 +87,13 @@ fn losing_leadership_fails_all_waiting_requests() {
         })
         .collect();
     assert_eq!(
-        answers,
+        responses,
         [
             Answer::Produce(Err(NotLeaderOrFollower)),
             Answer::WriteTxnMarker(Err(NotLeaderOrFollower))
         ]
     );
-    assert_eq!(leader.answer(parked, Ok(())), []);
+    assert_eq!(leader.complete_verification(parked, Ok(())), []);
     assert_eq!(leader.partition.verifications().iter().count(), 0);
 }
 
@@ -284,10 +284,10 @@ fn recovery_rejects_a_log_with_decreasing_offsets() {
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
     leader.produce(Data::plain(1, 0, 1)).unwrap();
-    let mut damaged = stored(&leader.partition, None);
-    damaged.batches.swap(0, 1);
+    let mut corrupt = stored(&leader.partition, None);
+    corrupt.batches.swap(0, 1);
     assert_eq!(
-        Partition::recover(PartitionConfig::default(), damaged),
+        Partition::recover(PartitionConfig::default(), corrupt),
         Err(RecoveryError::Batch(Offset::ZERO))
     );
 }
@@ -328,9 +328,9 @@ fn every_corrupt_snapshot_is_rejected() {
     }
     for at in 0..good.len() {
         for bit in 0..8 {
-            let mut damaged = good.to_vec();
-            damaged[at] ^= 1 << bit;
-            assert!(read(&damaged).is_err(), "byte {at} bit {bit}");
+            let mut corrupt = good.to_vec();
+            corrupt[at] ^= 1 << bit;
+            assert!(read(&corrupt).is_err(), "byte {at} bit {bit}");
         }
     }
 }

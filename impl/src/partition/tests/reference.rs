@@ -10,12 +10,16 @@ use crate::batch::ControlRecord;
 /// The records that a client keeps from one response. The response lists each aborted producer and its first offset;
 /// the client must read the marker to find where the transaction ends.
 pub(super) fn filtered(batches: &[RecordBatch], aborted: &[AbortedTxn]) -> Vec<String> {
-    let told = aborted.iter().map(|it| (it.first_offset, it.producer_id));
-    let mut told = told.collect::<BTreeSet<_>>().into_iter().peekable();
+    let aborted_starts = aborted.iter().map(|it| (it.first_offset, it.producer_id));
+    let mut aborted_starts = aborted_starts
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .peekable();
     let mut passed_over = BTreeSet::new();
     let mut kept = Vec::new();
     for batch in batches {
-        while let Some((_, id)) = told.next_if(|(first, _)| *first <= batch.last_offset()) {
+        while let Some((_, id)) = aborted_starts.next_if(|(first, _)| *first <= batch.last_offset())
+        {
             passed_over.insert(id);
         }
         let id = batch.producer().map(|it| it.producer_id);
@@ -141,7 +145,7 @@ pub(super) fn any_step() -> impl Strategy<Value = Step> {
 }
 
 /// Plays a history in which every request is legal, in TV1 or TV2.
-pub(super) fn play(leader: &mut Leader, steps: &[Step], tv2: bool) {
+pub(super) fn run_steps(leader: &mut Leader, steps: &[Step], tv2: bool) {
     let mut at: BTreeMap<i64, (i16, i32)> = BTreeMap::new();
     for step in steps {
         match step {
@@ -188,7 +192,7 @@ proptest! {
         starts in proptest::collection::vec((any::<u8>(), 0_usize..600), 4),
     ) {
         let mut leader = if tv2 { Leader::tv2() } else { Leader::tv1() };
-        play(&mut leader, &steps, tv2);
+        run_steps(&mut leader, &steps, tv2);
         let partition = &leader.partition;
         let stable = partition.last_stable_offset();
         for (part, max_bytes) in starts {
@@ -210,9 +214,9 @@ proptest! {
         let mut leader = if tv2 { Leader::tv2() } else { Leader::tv1() };
         let early = steps.len() * usize::from(snapshot_after) / 255;
         let (before, after) = steps.split_at(early);
-        play(&mut leader, before, tv2);
+        run_steps(&mut leader, before, tv2);
         let snapshot = leader.partition.snapshot();
-        play_on(&mut leader, after, tv2);
+        continue_steps(&mut leader, after, tv2);
         let live = leader.partition.clone();
         let stored = |snapshot| Stored {
             batches: live.log().batches_from(Offset::ZERO).cloned().collect(),
@@ -275,7 +279,7 @@ proptest! {
 }
 
 /// Continues a history: epochs and sequences are read back from the partition.
-pub(super) fn play_on(leader: &mut Leader, steps: &[Step], tv2: bool) {
+pub(super) fn continue_steps(leader: &mut Leader, steps: &[Step], tv2: bool) {
     for step in steps {
         match step {
             Step::Write { id, plain, count } => {

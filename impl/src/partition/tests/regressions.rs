@@ -9,7 +9,7 @@ use crate::error_code::ErrorCode::{
 use crate::types::TransactionResult::{Abort, Commit};
 
 /// Whether the effects include a verification request.
-fn asked(effects: &[Effect]) -> bool {
+fn requests_verification(effects: &[Effect]) -> bool {
     effects
         .iter()
         .any(|effect| matches!(effect, Effect::AskCoordinator { .. }))
@@ -21,9 +21,9 @@ fn b02_a_late_produce_after_the_abort_opens_no_transaction() {
     let mut leader = Leader::tv1();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
     let (late, effects) = leader.send(Data::txn(1, 0, 0));
-    assert!(asked(&effects));
-    let answer = produced(&leader.answer(late, Err(TransactionAbortable)));
-    assert_eq!(answer, Some(Err(TransactionAbortable)));
+    assert!(requests_verification(&effects));
+    let response = produced(&leader.complete_verification(late, Err(TransactionAbortable)));
+    assert_eq!(response, Some(Err(TransactionAbortable)));
     leader.replicate_all();
     assert_eq!(leader.stable(), leader.end());
 }
@@ -35,7 +35,7 @@ fn b03_a_marker_invalidates_an_earlier_verification() {
     // "Ongoing, and this partition is in": but before the append the transaction is aborted here.
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
     assert_eq!(
-        produced(&leader.answer(request, Ok(()))),
+        produced(&leader.complete_verification(request, Ok(()))),
         Some(Err(InvalidTxnState))
     );
     leader.replicate_all();
@@ -49,11 +49,11 @@ fn b03_a_second_verification_does_not_revalidate_the_first() {
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
     let (second, _) = leader.send(Data::txn(1, 0, 0));
     assert_eq!(
-        produced(&leader.answer(first, Ok(()))),
+        produced(&leader.complete_verification(first, Ok(()))),
         Some(Err(InvalidTxnState))
     );
     assert!(matches!(
-        produced(&leader.answer(second, Ok(()))),
+        produced(&leader.complete_verification(second, Ok(()))),
         Some(Ok(_))
     ));
 }
@@ -65,9 +65,9 @@ fn b04_an_open_transaction_of_an_older_epoch_does_not_skip_verification() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     let (request, effects) = leader.send(Data::txn(1, 1, 0));
-    assert!(asked(&effects));
-    let answer = produced(&leader.answer(request, Err(ConcurrentTransactions)));
-    assert_eq!(answer, Some(Err(ConcurrentTransactions)));
+    assert!(requests_verification(&effects));
+    let response = produced(&leader.complete_verification(request, Err(ConcurrentTransactions)));
+    assert_eq!(response, Some(Err(ConcurrentTransactions)));
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
     assert_eq!(leader.produce_at(Data::txn(1, 1, 0)), Ok(2));
     leader.mark(Marker::tv2(1, 2, Abort)).unwrap();
@@ -81,17 +81,17 @@ fn b04_the_previous_marker_does_not_clear_the_verification_of_the_next_transacti
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     let (next, effects) = leader.send(Data::txn(1, 1, 0));
-    assert!(asked(&effects));
+    assert!(requests_verification(&effects));
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
     assert!(matches!(
-        produced(&leader.answer(next, Ok(()))),
+        produced(&leader.complete_verification(next, Ok(()))),
         Some(Ok(_))
     ));
     // A later marker still clears the verification state.
     let (late, _) = leader.send(Data::txn(2, 1, 0));
     leader.mark(Marker::tv2(2, 2, Abort)).unwrap();
     assert_eq!(
-        produced(&leader.answer(late, Ok(()))),
+        produced(&leader.complete_verification(late, Ok(()))),
         Some(Err(InvalidProducerEpoch))
     );
 }
@@ -99,9 +99,9 @@ fn b04_the_previous_marker_does_not_clear_the_verification_of_the_next_transacti
 #[test]
 fn with_verification_disabled_tv2_still_adds_the_partition() {
     let mut leader = Leader::unverified();
-    assert!(!asked(&leader.send(Data::txn(1, 0, 0)).1));
+    assert!(!requests_verification(&leader.send(Data::txn(1, 0, 0)).1));
     leader.support = TransactionSupport::Add;
-    assert!(asked(&leader.send(Data::txn(2, 0, 0)).1));
+    assert!(requests_verification(&leader.send(Data::txn(2, 0, 0)).1));
 }
 
 #[test]
@@ -216,9 +216,9 @@ fn b40_a_later_batch_does_not_overtake_one_awaiting_verification() {
     for mut leader in [Leader::tv1(), Leader::tv2()] {
         let (first, _) = leader.send(Data::txn(1, 0, 0));
         let (second, _) = leader.send(Data::txn(1, 0, 1));
-        let refused = produced(&leader.answer(first, Err(NetworkException)));
-        assert_eq!(refused, Some(Err(NotEnoughReplicas)));
-        let early = produced(&leader.answer(second, Ok(())));
+        let rejected = produced(&leader.complete_verification(first, Err(NetworkException)));
+        assert_eq!(rejected, Some(Err(NotEnoughReplicas)));
+        let early = produced(&leader.complete_verification(second, Ok(())));
         assert_eq!(early, Some(Err(OutOfOrderSequenceNumber)));
         assert_eq!(leader.produce_at(Data::txn(1, 0, 0)), Ok(0));
         assert_eq!(leader.produce_at(Data::txn(1, 0, 1)), Ok(1));

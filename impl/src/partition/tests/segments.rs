@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use super::reference::{any_step, filtered, play, play_on};
+use super::reference::{any_step, continue_steps, filtered, run_steps};
 use super::*;
 use crate::error_code::ErrorCode::{NotLeaderOrFollower, OffsetOutOfRange};
 use crate::types::TransactionResult::{Abort, Commit};
@@ -118,7 +118,7 @@ proptest! {
         part: u8,
     ) {
         let mut leader = Leader::unverified();
-        play(&mut leader, &steps, tv2);
+        run_steps(&mut leader, &steps, tv2);
         let whole = leader.partition.clone();
         let all = segments(&whole);
         let below = Offset::new(leader.end() * i64::from(part) / 255);
@@ -138,7 +138,7 @@ proptest! {
         part: u8,
     ) {
         let mut leader = Leader::unverified();
-        play(&mut leader, &steps, tv2);
+        run_steps(&mut leader, &steps, tv2);
         let whole = leader.partition.clone();
         let all = segments(&whole);
         let below = Offset::new(leader.stable() * i64::from(part) / 255);
@@ -164,9 +164,9 @@ proptest! {
         start: u8,
     ) {
         let mut leader = Leader::unverified();
-        play(&mut leader, &before, tv2);
+        run_steps(&mut leader, &before, tv2);
         let mut stored = leader.partition.checkpoint();
-        play_on(&mut leader, &after, tv2);
+        continue_steps(&mut leader, &after, tv2);
         leader.replicate_all();
         let all = segments(&leader.partition);
         let log_start = Offset::new(leader.end() * i64::from(start) / 255);
@@ -186,8 +186,8 @@ proptest! {
         lead(&mut again, 2);
         let mut other = leader.clone();
         other.partition = again;
-        play_on(&mut leader, &next, tv2);
-        play_on(&mut other, &next, tv2);
+        continue_steps(&mut leader, &next, tv2);
+        continue_steps(&mut other, &next, tv2);
         prop_assert_eq!(other.end(), leader.end());
         prop_assert_eq!(other.stable(), leader.stable());
         prop_assert_eq!(other.partition.aborted(), leader.partition.aborted());
@@ -312,17 +312,17 @@ fn a_fetch_of_evicted_offsets_never_skips_to_the_batches_in_memory() {
 fn a_segment_read_sees_log_start_and_leadership_changes() {
     let (mut leader, all) = half_stored();
     let range = stored_range(&leader.partition, 0);
-    let answer = |leader: &Leader| leader.partition.read_stored(&range, vec![all[0].clone()]);
+    let response = |leader: &Leader| leader.partition.read_stored(&range, vec![all[0].clone()]);
     let mut deleted = leader.clone();
     // Deleting the records also deletes their entries in the aborted transaction index.
     deleted.partition.advance_log_start(Offset::new(3)).unwrap();
-    assert_eq!(answer(&deleted), Err(OffsetOutOfRange));
+    assert_eq!(response(&deleted), Err(OffsetOutOfRange));
     leader.step(Input::BecomeFollower {
         leader_epoch: LeaderEpoch::new(2),
     });
-    assert_eq!(answer(&leader), Err(NotLeaderOrFollower));
+    assert_eq!(response(&leader), Err(NotLeaderOrFollower));
     lead(&mut leader.partition, 3);
-    assert_eq!(answer(&leader), Err(NotLeaderOrFollower));
+    assert_eq!(response(&leader), Err(NotLeaderOrFollower));
 }
 
 #[test]

@@ -103,9 +103,9 @@ impl Appender {
         }
         let end = self.offset + length;
         if end > self.filled {
-            let room = self.disk.available()?;
+            let available = self.disk.available()?;
             // The remaining space of a full disk must last for many restarts.
-            let full = match room < 2 * FILL_BYTES {
+            let full = match available < 2 * FILL_BYTES {
                 true => end,
                 false => end.next_multiple_of(FILL_BYTES),
             };

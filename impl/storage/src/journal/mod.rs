@@ -116,8 +116,8 @@ impl Journal {
             return None;
         }
         // The next group is about as large as this one: growing into it would copy each entry several times.
-        let room = Vec::with_capacity(self.entries.len());
-        let entries = std::mem::replace(&mut self.entries, room);
+        let buffer = Vec::with_capacity(self.entries.len());
+        let entries = std::mem::replace(&mut self.entries, buffer);
         let first = Position(self.last.0 + 1 - entries.len() as u64);
         Some(Group { first, entries })
     }

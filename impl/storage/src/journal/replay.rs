@@ -352,18 +352,18 @@ impl Reader<'_> {
     /// term treats the data as durable, because it may already have been read or acknowledged.
     fn look_behind(&self, at: usize, offset: u64) -> Result<Behind, OpenError> {
         let file = &self.files[at];
-        let damaged = || OpenError::damaged(self.disk, &file.path, offset);
+        let corrupt = || OpenError::corrupt(self.disk, &file.path, offset);
         let (mut is_end, mut unreadable) = (true, None);
         for (index, further) in self.files.iter().enumerate().skip(at) {
             if further.name.term > file.name.term {
-                return Err(damaged());
+                return Err(corrupt());
             }
             let from = if index == at { offset } else { 0 };
             let survey = further
                 .survey(from, self.next)
                 .map_err(|source| OpenError::io(self.disk, &further.path, source))?;
             if survey.synced >= self.next {
-                return Err(damaged());
+                return Err(corrupt());
             }
             if let Some(offset) = survey.goes_on_at.filter(|_| index == at) {
                 return Ok(Behind::GoesOn(offset));

@@ -66,7 +66,7 @@ pub fn convert(
     first_record: impl FnOnce(Inherited) -> io::Result<Bytes>,
 ) -> Result<(), OpenError> {
     let failed = |error| OpenError::io(disk.as_ref(), "", error);
-    if !directory::is_ours(disk.as_ref())? {
+    if !directory::is_broker_owned(disk.as_ref())? {
         let marked = disk
             .create(UNFINISHED_MEMBER)
             .and_then(|_| disk.sync_dir(""));

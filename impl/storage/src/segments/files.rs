@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::io;
 use std::sync::Arc;
 
-use super::layout::{DELETED, Kind, dir, is_ours};
+use super::layout::{DELETED, Kind, dir, is_broker_owned};
 use super::stored_log::StoredLog;
 use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile};
@@ -103,7 +103,7 @@ impl<'a> LogFiles<'a> {
         let referenced: HashSet<String> = log.names().into_iter().collect();
         names
             .iter()
-            .filter(move |it| is_ours(it) && !referenced.contains(*it))
+            .filter(move |it| is_broker_owned(it) && !referenced.contains(*it))
     }
 
     /// Removes the unreferenced files, except those to `keep`.
@@ -125,7 +125,7 @@ impl<'a> LogFiles<'a> {
         let names = self.names().unwrap_or_default();
         let deleted = names
             .iter()
-            .filter(|it| is_ours(it) && it.ends_with(".log") && !live.contains(*it));
+            .filter(|it| is_broker_owned(it) && it.ends_with(".log") && !live.contains(*it));
         let renamed = deleted.filter_map(|name| {
             let marked = format!("{name}{DELETED}");
             self.rename(name, &marked).ok().map(|()| self.path(&marked))

@@ -51,7 +51,7 @@ impl Kind {
 }
 
 /// Whether the broker created this file, temporary or not.
-pub(super) fn is_ours(name: &str) -> bool {
+pub(super) fn is_broker_owned(name: &str) -> bool {
     let unfinished = [SWAP, ".tmp"].iter().find_map(|it| name.strip_suffix(it));
     let name = unfinished.unwrap_or(name);
     let of_kind = || {

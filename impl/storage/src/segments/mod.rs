@@ -6,20 +6,20 @@
 mod append;
 mod check;
 mod compact;
-mod cut;
-mod damage;
+mod corruption;
 mod files;
 mod filter;
 mod index;
 mod layout;
 mod limits;
-mod mend;
 mod placement;
 mod producers;
 mod read;
+mod rebuild;
 mod segment;
 mod stored_log;
 mod tools;
+mod truncate;
 mod txn_index;
 mod writer;
 

@@ -7,7 +7,7 @@ use fencepost::batch::{BatchError, HEADER_LEN, RecordBatch};
 use fencepost::types::Offset;
 use rustix::io::Errno;
 
-use super::damage::{Damage, LOOK_BYTES};
+use super::corruption::{Corruption, LOOK_BYTES};
 use super::files::LogFiles;
 use super::layout::Kind;
 use super::segment::Segment;
@@ -174,11 +174,11 @@ impl LogFiles<'_> {
                     }
                 }
                 Err(why) => {
-                    let damage = self.damage(segment, position, why);
-                    if damage.next_offset > start {
-                        return Err(damage.into());
+                    let corruption = self.corruption_at(segment, position, why);
+                    if corruption.next_offset > start {
+                        return Err(corruption.into());
                     }
-                    position = damage.end;
+                    position = corruption.end;
                 }
             }
         }
@@ -192,7 +192,7 @@ impl LogFiles<'_> {
         segment: &Segment,
         mut position: u64,
         is_before: impl Fn(&RecordBatch) -> bool,
-        may_pass: impl Fn(&Damage) -> bool,
+        may_pass: impl Fn(&Corruption) -> bool,
     ) -> io::Result<u64> {
         let mut previous_end = None;
         while position < segment.log_bytes {
@@ -207,11 +207,11 @@ impl LogFiles<'_> {
                     }
                 }
                 Err(why) => {
-                    let damage = self.damage(segment, position, why);
-                    if !may_pass(&damage) {
-                        return Err(damage.into());
+                    let corruption = self.corruption_at(segment, position, why);
+                    if !may_pass(&corruption) {
+                        return Err(corruption.into());
                     }
-                    position = damage.end;
+                    position = corruption.end;
                 }
             }
         }
@@ -242,7 +242,7 @@ impl LogFiles<'_> {
     ) -> io::Result<Vec<RecordBatch>> {
         let segment = &log.segments[from.segment];
         let batches = self.batches(segment, from.position, max_bytes)?;
-        let batches = batches.map_err(|why| self.damage(segment, from.position, why))?;
+        let batches = batches.map_err(|why| self.corruption_at(segment, from.position, why))?;
         let restored = batches.into_iter().map(|it| self.restore_epoch(log, it));
         restored.collect()
     }

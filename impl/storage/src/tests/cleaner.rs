@@ -87,10 +87,10 @@ fn an_unreadable_log_is_reported_once_and_blocks_no_other() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, 3);
     let before = log_files(&disk, at(2)).len();
-    let damaged = log_files(&disk, at(1)).swap_remove(0);
-    disk.corrupt(&damaged, 100);
+    let corrupt = log_files(&disk, at(1)).swap_remove(0);
+    disk.corrupt(&corrupt, 100);
     let error = storage.background.compact(LATE).unwrap_err();
-    assert!(error.to_string().contains(&damaged), "{error}");
+    assert!(error.to_string().contains(&corrupt), "{error}");
     for at in [at(0), at(2)] {
         let left = log_files(&disk, at).len();
         assert!(left < before, "{at:?}: {left} files of {before}");

@@ -9,7 +9,7 @@ use fencepost::partition::{
 };
 use fencepost::types::{IsolationLevel, LeaderEpoch, Offset, Timestamp};
 
-use super::account::{Account, passed_on};
+use super::reference_log::{ReferenceLog, passed_on};
 use super::support::COMPACTED;
 use crate::{Entry, Metadata, PartitionId, Reader, Recovered, Stored};
 
@@ -77,7 +77,7 @@ impl Consumer {
     }
 
     /// The fetch result for batches from a current or an earlier segment read.
-    fn told(
+    fn fetch_result(
         &mut self,
         reader: &Reader,
         (range, batches): (StoredRange, Vec<RecordBatch>),
@@ -105,7 +105,7 @@ impl Consumer {
             else {
                 return Ok(None);
             };
-            read = self.told(reader, (range, batches))?;
+            read = self.fetch_result(reader, (range, batches))?;
         }
     }
 
@@ -132,13 +132,17 @@ impl Consumer {
 
     /// Checks that a consumer gets exactly the committed records that remain in the log, also from an earlier, slow
     /// segment read.
-    pub(super) fn judge(&mut self, reader: &Reader, account: &Account) -> Result<(), String> {
-        let committed = account.committed();
+    pub(super) fn check(
+        &mut self,
+        reader: &Reader,
+        reference: &ReferenceLog,
+    ) -> Result<(), String> {
+        let committed = reference.committed();
         let committed: BTreeSet<Offset> = committed.iter().map(|it| it.base_offset()).collect();
         let is_committed = |it: &&RecordBatch| committed.contains(&it.base_offset());
         let mut got = Vec::new();
         if let Some(late) = self.late.take()
-            && let Ok(Read::Held(fetched)) = self.told(reader, late)
+            && let Ok(Read::Held(fetched)) = self.fetch_result(reader, late)
         {
             got = given(fetched);
         }

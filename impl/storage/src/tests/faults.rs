@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use super::simulation::Life;
+use super::simulation::Simulation;
 use crate::{BulkSync, Disk, DiskFile, Fsync, Lock, SimDisk};
 
 macro_rules! faults {
@@ -230,7 +230,7 @@ impl DiskFile for FaultyFile {
 /// How many seeds it takes.
 fn seeds_until_found(fault: Fault) -> Option<(u64, String)> {
     (0..20_000).find_map(|seed| {
-        let mut life = Life::new(seed, Fsync::Group);
+        let mut life = Simulation::new(seed, Fsync::Group);
         life.disk.fault = Some(fault);
         life.with_power_cuts().err().map(|what| (seed + 1, what))
     })

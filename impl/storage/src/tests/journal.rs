@@ -12,7 +12,7 @@ use crate::{Entry, Fsync, Metadata, OpenError, PartitionId, Random, RealDisk, Si
 struct History {
     /// Entries by position, from 1.
     entries: Vec<Entry>,
-    answered: usize,
+    acknowledged: usize,
     ends: BTreeMap<PartitionId, i64>,
 }
 
@@ -40,9 +40,9 @@ impl History {
     fn check(&mut self, storage: &Storage, recovered: &crate::Recovered) {
         let last = storage.journal.last().0 as usize;
         assert!(
-            last >= self.answered,
+            last >= self.acknowledged,
             "{last} recovered, {} acknowledged",
-            self.answered
+            self.acknowledged
         );
         assert!(last <= self.entries.len());
         self.entries.truncate(last);
@@ -52,7 +52,7 @@ impl History {
             .map(|(at, log)| (*at, log[log.len() - 1].next_offset().get()))
             .collect();
         assert_eq!(read_all(storage, recovered).unwrap(), batches);
-        self.answered = last;
+        self.acknowledged = last;
     }
 }
 
@@ -91,7 +91,7 @@ fn run(disk: &SimDisk, history: &mut History, fsync: Fsync, random: &mut Random)
             return;
         };
         groups.clear();
-        history.answered = durable.0 as usize;
+        history.acknowledged = durable.0 as usize;
         if random.chance(30) && storage.writer.rest().is_err() {
             return;
         }
@@ -211,7 +211,7 @@ fn real_files_keep_what_was_written() {
                 recovered.leader_epoch.get(),
                 &mut random,
             );
-            history.answered = write(&mut storage).unwrap().0 as usize;
+            history.acknowledged = write(&mut storage).unwrap().0 as usize;
         }
         let second = open(&disk, small(Fsync::Group)).unwrap_err();
         assert!(matches!(second, OpenError::Locked { .. }), "{second}");

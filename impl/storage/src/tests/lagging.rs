@@ -2,7 +2,7 @@
 
 use fencepost::types::{Offset, Timestamp};
 
-use super::missing::{append, files, produced, told};
+use super::missing::{append, files, finding_texts, produced};
 use super::support::{at, create_topic, open, read_all, records, small, write};
 use crate::{Entry, Fsync, SimDisk, Storage};
 
@@ -48,9 +48,12 @@ fn an_unwritable_log_does_not_block_segment_writes_of_others() {
     assert_eq!(storage.background.waiting_bytes(), left);
     assert!(storage.background.is_waiting());
     assert!(storage.reader.is_stuck(at(0)) && !storage.reader.is_stuck(at(1)));
-    let told = told(&storage);
-    assert_eq!(told.len(), 1, "{told:?}");
-    assert!(told[0].contains("-0 cannot be written: "), "{told:?}");
+    let findings = finding_texts(&storage);
+    assert_eq!(findings.len(), 1, "{findings:?}");
+    assert!(
+        findings[0].contains("-0 cannot be written: "),
+        "{findings:?}"
+    );
     assert!(
         journal_bytes(&disk) > 100_000,
         "the journal retains the unwritten entries"

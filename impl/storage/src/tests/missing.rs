@@ -61,7 +61,7 @@ pub(super) fn files(disk: &SimDisk, ending: &str) -> Vec<String> {
     paths.filter(|path| path.ends_with(ending)).collect()
 }
 
-pub(super) fn told(storage: &Storage) -> Vec<String> {
+pub(super) fn finding_texts(storage: &Storage) -> Vec<String> {
     let findings = storage.reader.take_findings();
     findings.iter().map(ToString::to_string).collect()
 }
@@ -109,12 +109,12 @@ fn foreign_files_beside_the_logs_are_kept() {
 fn a_log_with_missing_records_fails_recovery_with_its_partition_name() {
     let removed: fn(&SimDisk, &str) = |disk, path| disk.remove(path).unwrap();
     let cut: fn(&SimDisk, &str) = |disk, path| disk.open(path).unwrap().set_len(900).unwrap();
-    for damage in [removed, cut] {
+    for corruption in [removed, cut] {
         for which in 0..3 {
             let disk = SimDisk::new(1);
             stored(&disk);
             let path = files(&disk, ".log")[which].clone();
-            damage(&disk, &path);
+            corruption(&disk, &path);
             let error = open(&disk, small(Fsync::Group)).unwrap_err().to_string();
             let dir = format!("topics/{}-0", at(0).topic);
             for says in [
@@ -168,11 +168,11 @@ fn a_partition_whose_directory_was_removed_resumes_at_its_log_end_offset() {
             read_all(&storage, &recovered).unwrap(),
             BTreeMap::from([(at(0), left.clone())])
         );
-        let told = told(&storage);
-        assert_eq!(told.len(), 1);
+        let findings = finding_texts(&storage);
+        assert_eq!(findings.len(), 1);
         assert!(
-            told[0].contains("the records from offset 0 to 239"),
-            "{told:?}"
+            findings[0].contains("the records from offset 0 to 239"),
+            "{findings:?}"
         );
         disk.kill();
     }
@@ -182,7 +182,7 @@ fn a_partition_whose_directory_was_removed_resumes_at_its_log_end_offset() {
     disk.lose_power();
     let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     assert_eq!(read_all(&storage, &recovered).unwrap()[&at(0)], left);
-    assert_eq!(told(&storage), [""; 0]);
+    assert_eq!(finding_texts(&storage), [""; 0]);
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn offsets_are_not_reused_if_that_recovery_is_interrupted() {
             let disk = SimDisk::new(operation);
             let mut expected = taken_away(&disk);
             disk.cut_power_at(disk.operations() + operation);
-            let worked = begin_anew(&disk);
+            let worked = open_and_append(&disk);
             let is_through = !disk.is_off();
             if kills {
                 disk.kill_instead();
@@ -221,7 +221,7 @@ fn offsets_are_not_reused_if_that_recovery_is_interrupted() {
 }
 
 /// Opens the directory, appends a batch and makes checkpoints. An error where the batch may not be durable.
-fn begin_anew(disk: &SimDisk) -> Result<(), String> {
+fn open_and_append(disk: &SimDisk) -> Result<(), String> {
     let (mut storage, _) = open(disk, small(Fsync::Group)).map_err(|it| it.to_string())?;
     let _ = storage.background.checkpoint(NOW);
     let (at, batch) = (at(0), produced(130));

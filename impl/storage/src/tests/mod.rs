@@ -1,23 +1,23 @@
 //! Storage as a whole, on the simulated disk and on the real one.
 
-mod account;
+mod bit_flips;
 mod checkpoints;
 mod cleaner;
 mod compaction;
 mod compressed;
 mod consumer;
-mod damage;
+mod corruption;
 mod faults;
-mod flipped;
 mod formats;
 mod full_disk;
 mod gaps;
 mod journal;
 mod lagging;
-mod made_anew;
 mod migrations;
 mod missing;
 mod producer_expiry;
+mod rebuilt_files;
+mod reference_log;
 mod retention;
 mod scale;
 mod simulation;

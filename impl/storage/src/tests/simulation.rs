@@ -8,9 +8,9 @@ use fencepost::types::{
     TransactionResult,
 };
 
-use super::account::{Accounts, account};
 use super::consumer::Consumer;
 use super::faults::{Fault, FaultyDisk};
+use super::reference_log::{ReferenceLogs, reference_logs};
 use super::support::{COMPACTED, TOPIC, at, create_topic, open, read_all, write};
 use crate::background::StepLimits;
 use crate::compression::tests::{CODECS, recompressed};
@@ -21,15 +21,15 @@ use crate::{
 };
 
 /// One seed's directory, and all that was ever appended to it.
-pub(super) struct Life {
+pub(super) struct Simulation {
     random: Random,
     pub(super) disk: FaultyDisk,
     options: Options,
     /// How much memory compaction may take for keys.
     key_bytes: usize,
     entries: Vec<Entry>,
-    answered: usize,
-    accounts: Accounts,
+    acknowledged: usize,
+    references: ReferenceLogs,
     /// Of the directory that is open.
     consumer: Option<Consumer>,
     /// The first wrong result that a consumer received.
@@ -39,12 +39,12 @@ pub(super) struct Life {
     /// How often a checkpoint step has deferred one.
     deferred: usize,
     /// Whether the test has deleted or corrupted a transaction index. Otherwise none may need a repair.
-    has_damaged_txn_index: bool,
+    has_corrupt_txn_index: bool,
     /// The trace of actions, for diagnosing a failure.
-    story: Vec<String>,
+    trace: Vec<String>,
 }
 
-impl Life {
+impl Simulation {
     pub(super) fn new(seed: u64, fsync: Fsync) -> Self {
         let options = Options {
             fsync,
@@ -63,24 +63,24 @@ impl Life {
             // One key, two of the five that there are, or all.
             key_bytes: [1, 300, usize::MAX][seed as usize % 3],
             entries: Vec::new(),
-            answered: 0,
-            accounts: Accounts::new(),
+            acknowledged: 0,
+            references: ReferenceLogs::new(),
             consumer: None,
             misled: Ok(()),
             left_behind: 0,
             deferred: 0,
-            has_damaged_txn_index: false,
-            story: Vec::new(),
+            has_corrupt_txn_index: false,
+            trace: Vec::new(),
         }
     }
 
     /// The recovered entries must be a prefix of the appended ones that includes every acknowledged entry.
     fn check(&mut self, storage: &Storage, recovered: &Recovered) -> Result<(), String> {
         let last = storage.journal.last().0 as usize;
-        if last < self.answered || last > self.entries.len() {
-            let (answered, all) = (self.answered, self.entries.len());
+        if last < self.acknowledged || last > self.entries.len() {
+            let (acknowledged, all) = (self.acknowledged, self.entries.len());
             return Err(format!(
-                "{last} of {all} entries were recovered, {answered} were acknowledged"
+                "{last} of {all} entries were recovered, {acknowledged} were acknowledged"
             ));
         }
         let mut findings = storage
@@ -89,21 +89,21 @@ impl Life {
             .into_iter()
             .map(|it| it.to_string());
         if let Some(repair) =
-            findings.find(|it| it.contains(".txnindex") && !self.has_damaged_txn_index)
+            findings.find(|it| it.contains(".txnindex") && !self.has_corrupt_txn_index)
         {
             return Err(repair);
         }
         self.entries.truncate(last);
-        self.answered = last;
-        self.accounts = account(&self.entries);
+        self.acknowledged = last;
+        self.references = reference_logs(&self.entries);
         let read = read_all(storage, recovered).map_err(|error| error.to_string())?;
-        if !recovered.partitions.keys().eq(self.accounts.keys()) {
+        if !recovered.partitions.keys().eq(self.references.keys()) {
             return Err(format!("partitions {:?}", recovered.partitions.keys()));
         }
-        for (at, account) in &self.accounts {
+        for (at, reference) in &self.references {
             let found = read.get(at).map_or(&[][..], |it| it);
-            let judged = account.judge(*at, &recovered.partitions[at], found);
-            judged.map_err(|what| format!("{:?}-{}: {what}", at.topic, at.partition))?;
+            let checked = reference.check(*at, &recovered.partitions[at], found);
+            checked.map_err(|what| format!("{:?}-{}: {what}", at.topic, at.partition))?;
         }
         Ok(())
     }
@@ -122,8 +122,8 @@ impl Life {
             },
             partition => at(partition as i32),
         };
-        let account = self.accounts.entry(at).or_default();
-        let (start, end) = (account.start, account.end);
+        let reference = self.references.entry(at).or_default();
+        let (start, end) = (reference.start, reference.end);
         let may_shrink = end > start && (at.topic == TOPIC || random.chance(30));
         match random.below(100) {
             0..4 if may_shrink => {
@@ -131,15 +131,15 @@ impl Life {
                 let offset = Offset::new(offset);
                 Entry::Metadata(Metadata::LogStart { at, offset })
             }
-            4..7 if may_shrink && at.topic == TOPIC && !account.batches.is_empty() => {
-                let cut = random.below(account.batches.len() as u64) as usize;
-                let to = account.batches[cut].base_offset().get().max(start);
+            4..7 if may_shrink && at.topic == TOPIC && !reference.batches.is_empty() => {
+                let cut = random.below(reference.batches.len() as u64) as usize;
+                let to = reference.batches[cut].base_offset().get().max(start);
                 let to = Offset::new(to);
                 Entry::Metadata(Metadata::Truncated { at, to })
             }
             7 => Entry::Metadata(Metadata::NextProducerId(self.entries.len() as i64)),
             _ => {
-                let (producers, _) = account.follow();
+                let (producers, _) = reference.follow();
                 let batch = next_batch(random, &producers, end, epoch);
                 Entry::Batch { at, batch }
             }
@@ -179,7 +179,7 @@ impl Life {
             }
             // A failure here is not fatal: the next round retries.
             let done = self.work_behind(&mut storage, epoch);
-            self.tell(done);
+            self.record_step(done);
             self.consume(&storage.reader);
             std::mem::replace(&mut self.misled, Ok(()))?;
             self.left_behind += storage.background.lagging.stuck.len();
@@ -201,20 +201,20 @@ impl Life {
         for _ in 0..self.random.below(5) {
             let entry = self.next_entry(epoch);
             self.entries.push(entry.clone());
-            self.accounts = account(&self.entries);
+            self.references = reference_logs(&self.entries);
             self.consumer.iter_mut().for_each(|it| it.follow(&entry));
             journal.append(entry);
         }
         let groups: Vec<_> = journal.take_group().into_iter().collect();
-        self.answered = writer.write(&groups)?.0 as usize;
+        self.acknowledged = writer.write(&groups)?.0 as usize;
         Ok(())
     }
 
     fn consume(&mut self, reader: &Reader) {
-        let compacted = self.accounts.iter().find(|(at, _)| at.topic == COMPACTED);
-        if let Some(((_, account), consumer)) = compacted.zip(self.consumer.as_mut()) {
-            let judged = consumer.judge(reader, account);
-            self.misled = std::mem::replace(&mut self.misled, Ok(())).and(judged);
+        let compacted = self.references.iter().find(|(at, _)| at.topic == COMPACTED);
+        if let Some(((_, reference), consumer)) = compacted.zip(self.consumer.as_mut()) {
+            let checked = consumer.check(reader, reference);
+            self.misled = std::mem::replace(&mut self.misled, Ok(())).and(checked);
         }
     }
 
@@ -224,13 +224,13 @@ impl Life {
         Ok(())
     }
 
-    fn tell(&mut self, what: impl std::fmt::Debug) {
+    fn record_step(&mut self, what: impl std::fmt::Debug) {
         let operation = self.disk.disk.operations();
-        self.story.push(format!("{operation}: {what:?}"));
+        self.trace.push(format!("{operation}: {what:?}"));
     }
 
     fn work_behind(&mut self, storage: &mut Storage, epoch: i32) -> std::io::Result<&'static str> {
-        let newest = self.accounts.values().map(|it| it.end).max();
+        let newest = self.references.values().map(|it| it.end).max();
         let now = Timestamp::from_millis(newest.unwrap_or(0) / 3);
         match self.random.below(100) {
             0..25 => self
@@ -260,11 +260,11 @@ impl Life {
             if self.random.chance(30) {
                 // After a failure, the next write ends the run.
                 let written = self.write(journal, writer, epoch);
-                self.tell(("written while a log is compacted", written.is_ok()));
+                self.record_step(("written while a log is compacted", written.is_ok()));
             }
             if self.random.chance(30) {
                 let done = self.checkpoint(disk, now);
-                self.tell(done.map(|()| "checkpoint in between"));
+                self.record_step(done.map(|()| "checkpoint in between"));
             }
             self.consume(reader);
             self.random.chance(95)
@@ -282,11 +282,11 @@ impl Life {
             }
             self.run(12)?;
             if self.random.chance(40) {
-                self.tell("kill");
+                self.record_step("kill");
                 disk.kill();
                 self.run(self.random.clone().below(6))?;
             }
-            self.tell("power cut");
+            self.record_step("power cut");
             disk.lose_power();
             if self.random.chance(30) {
                 self.lose_what_follows_from_records();
@@ -296,7 +296,7 @@ impl Life {
     }
 }
 
-impl Life {
+impl Simulation {
     /// Makes one log's producer snapshot unreadable, so its segments cannot be written until the next startup.
     fn break_snapshot(&mut self) {
         let disk = self.disk.disk.clone();
@@ -304,7 +304,7 @@ impl Life {
         let snapshots: Vec<String> = files.filter(|it| it.ends_with(".snapshot")).collect();
         if !snapshots.is_empty() {
             let path = &snapshots[self.random.below(snapshots.len() as u64) as usize];
-            self.tell(("cannot be read", path));
+            self.record_step(("cannot be read", path));
             disk.break_sector(path, 0);
         }
     }
@@ -315,7 +315,7 @@ impl Life {
         let files: Vec<String> = disk.files().into_iter().map(|(path, _)| path).collect();
         // Producer state cannot be rebuilt from records deleted from the start of the log.
         let is_last = |path: &&String| {
-            let mut whole = self.accounts.iter().filter(|(_, log)| log.start == 0);
+            let mut whole = self.references.iter().filter(|(_, log)| log.start == 0);
             whole.any(|(at, _)| {
                 let mut beside = files.iter().filter(|it| it.starts_with(&dir(*at)));
                 beside.rfind(|it| it.ends_with(".snapshot")) == Some(*path)
@@ -327,13 +327,13 @@ impl Life {
             return;
         };
         let path = found[self.random.below(last as u64 + 1) as usize];
-        self.has_damaged_txn_index |= path.ends_with(".txnindex");
+        self.has_corrupt_txn_index |= path.ends_with(".txnindex");
         // Corruption of a snapshot is detected only when it is read.
         if path.ends_with(".snapshot") || self.random.chance(50) {
-            self.tell(("lost", path));
+            self.record_step(("lost", path));
             disk.remove(path).expect("the power is on");
         } else {
-            self.tell(("damaged", path));
+            self.record_step(("damaged", path));
             disk.corrupt(path, self.random.below(40));
         }
     }
@@ -417,9 +417,9 @@ fn next_batch(
 fn acknowledged_writes_survive_any_crash() {
     let (mut left_behind, mut deferred) = (0, 0);
     for seed in 0..1500 {
-        let mut life = Life::new(seed, Fsync::Group);
+        let mut life = Simulation::new(seed, Fsync::Group);
         if let Err(what) = life.with_power_cuts() {
-            panic!("seed {seed}: {what}\n{}", life.story.join("\n"));
+            panic!("seed {seed}: {what}\n{}", life.trace.join("\n"));
         }
         left_behind += life.left_behind;
         deferred += life.deferred;
@@ -432,16 +432,16 @@ fn acknowledged_writes_survive_any_crash() {
 #[test]
 fn consumers_miss_nothing_across_repeated_compactions() {
     for seed in 0..100 {
-        let mut life = Life::new(seed, Fsync::Group);
+        let mut life = Simulation::new(seed, Fsync::Group);
         if let Err(what) = life.run(80) {
-            panic!("seed {seed}: {what}\n{}", life.story.join("\n"));
+            panic!("seed {seed}: {what}\n{}", life.trace.join("\n"));
         }
     }
 }
 
 #[test]
 fn a_deleted_topic_leaves_nothing() {
-    let mut life = Life::new(1, Fsync::Group);
+    let mut life = Simulation::new(1, Fsync::Group);
     life.run(20).unwrap();
     let disk = life.disk.disk.clone();
     disk.kill();

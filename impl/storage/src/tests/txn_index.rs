@@ -8,7 +8,7 @@ use fencepost::types::{
     CoordinatorEpoch, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TransactionResult,
 };
 
-use super::missing::{NOW, files, told};
+use super::missing::{NOW, files, finding_texts};
 use super::support::{at, create_topic, open, small, write};
 use crate::checkpoint::Checkpoint;
 use crate::disk::read_file;
@@ -125,7 +125,7 @@ fn every_corrupt_byte_of_an_index_is_reported_and_repaired() {
             disk.corrupt(&path, byte);
             let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
             assert_eq!(aborted(&recovered), expected, "{path} at {byte}");
-            assert_eq!(told(&storage).len(), 1, "{path} at {byte}");
+            assert_eq!(finding_texts(&storage).len(), 1, "{path} at {byte}");
             assert_eq!(read_file(&disk, &path).unwrap(), intact);
             storage.background.checkpoint(NOW).unwrap();
         }

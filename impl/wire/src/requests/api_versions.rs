@@ -61,7 +61,7 @@ impl Connection {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(text("fencepost"))
             .with_client_software_version(text("0"));
-        let newer = self.ask(3, &request)?;
+        let newer = self.round_trip(3, &request)?;
         let response = if newer.starts_with(&UNSUPPORTED_VERSION.to_be_bytes()) {
             self.call(0, &ApiVersionsRequest::default())?
         } else {

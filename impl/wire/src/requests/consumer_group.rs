@@ -123,7 +123,7 @@ impl Connection {
             .with_subscribed_topic_regex(some_text(&beat.topic_regex))
             .with_server_assignor(some_text(&beat.assignor))
             .with_topic_partitions(owned);
-        read_answer(self.ask(version, &request)?)
+        read_response(self.round_trip(version, &request)?)
     }
 
     /// ConsumerGroupDescribe v1 of one group.
@@ -168,7 +168,7 @@ fn line(member: Member) -> ConsumerMemberDescription {
 }
 
 /// Decoded manually, because the length check does not support nullable structs.
-fn read_answer(bytes: Bytes) -> Result<ConsumerHeartbeatResponse, WireError> {
+fn read_response(bytes: Bytes) -> Result<ConsumerHeartbeatResponse, WireError> {
     let mut from = Reader::new(bytes);
     from.i32()?;
     let error = ErrorCode(from.i16()?);

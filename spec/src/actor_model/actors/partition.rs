@@ -109,7 +109,7 @@ impl Behaviour for PartitionLeader {
             }
             Content::Delivery(Action::LoseMarkerAnswer(marker)) if self.group.is_none() => {
                 let step = self.receive(world, &Message::WriteTxnMarkers(marker), out);
-                self.partition.discard_marker_answer(&marker, out);
+                self.partition.discard_marker_response(&marker, out);
                 outbox.send(
                     Address::Coordinator(marker.broker),
                     Content::Disconnected(marker),

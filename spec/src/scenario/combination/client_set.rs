@@ -58,7 +58,7 @@ impl ClientSet {
     }
 
     /// Whether these faults apply to it.
-    pub(crate) fn is_struck(self, faults: Faults) -> bool {
+    pub(crate) fn is_affected_by(self, faults: Faults) -> bool {
         let of_group = faults.iter().any(|fault| OF_GROUP.contains(&fault));
         let anybody = faults.contains(Fault::Stranger);
         match self {

@@ -28,7 +28,7 @@ impl FaultCombination {
         if self.cast == ClientSet::Group && self.faults.contains(Fault::ProducerCrash) {
             scenario = client_set::with(scenario, Fault::Timer);
         }
-        match self.has_late_answers() {
+        match self.has_late_responses() {
             true => scenario,
             false => scenario.eager(),
         }
@@ -36,7 +36,7 @@ impl FaultCombination {
 
     /// Whether every delivery is a step, so that other steps can interleave before a response arrives. True wherever
     /// the state space stays small enough.
-    fn has_late_answers(self) -> bool {
+    fn has_late_responses(self) -> bool {
         let by_cast = match self.cast {
             ClientSet::Alone => !self.faults.contains(Fault::Stranger),
             ClientSet::Gone => true,

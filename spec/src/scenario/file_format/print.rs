@@ -84,7 +84,7 @@ fn body(text: &mut String, scenario: &Scenario) -> fmt::Result {
     if let Some(only) = scenario.resend_only {
         writeln!(text, "resend: {}", request_word(only))?;
     }
-    let said = [
+    let clauses = [
         (scenario.granularity == Granularity::E2, "answers: at once"),
         (!scenario.blocking, "retriable: sent"),
         (scenario.pace.replica_behind, "replication: in steps"),
@@ -92,8 +92,9 @@ fn body(text: &mut String, scenario: &Scenario) -> fmt::Result {
         (scenario.follower, "follower: yes"),
         (scenario.stale_routing, "routing: stale"),
     ];
-    let said = said.iter().filter(|(is_so, _)| *is_so);
-    said.clone()
+    let clauses = clauses.iter().filter(|(is_so, _)| *is_so);
+    clauses
+        .clone()
         .try_for_each(|(_, line)| writeln!(text, "{line}"))
 }
 

@@ -32,16 +32,16 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
 });
 
 /// The recorded result of a run; `None` for more than two faults.
-pub fn of(strike: FaultCombination, rules: RuleSet) -> Option<&'static Found> {
-    TABLE.get(&(strike, rules))
+pub fn of(combination: FaultCombination, rules: RuleSet) -> Option<&'static Found> {
+    TABLE.get(&(combination, rules))
 }
 
 /// A run's known violations. For more than two faults, the union of those of its pairs.
-pub fn breaks(strike: FaultCombination, rules: RuleSet) -> Vec<Id> {
-    if let Some(known) = of(strike, rules) {
+pub fn breaks(combination: FaultCombination, rules: RuleSet) -> Vec<Id> {
+    if let Some(known) = of(combination, rules) {
         return known.breaks.clone();
     }
-    let FaultCombination { cast, faults } = strike;
+    let FaultCombination { cast, faults } = combination;
     // If one fault is an upgrade, a pair of the others may occur before or after it.
     let is_under = |set: RuleSet| set == rules || rules == RuleSet::Upgrade;
     let of_two = TABLE.iter().filter(|((pair, set), _)| {
@@ -93,19 +93,19 @@ pub fn write(table: &Table) -> String {
     let mut text = String::new();
     // By faults first: a pair has one line.
     let mut rows: Vec<_> = table.iter().collect();
-    rows.sort_by_key(|((strike, rules), _)| (strike.faults, strike.cast, *rules));
+    rows.sort_by_key(|((combination, rules), _)| (combination.faults, combination.cast, *rules));
     let (mut faults, mut cast) = (None, None);
-    for ((strike, rules), found) in rows {
-        if faults != Some(strike.faults) {
+    for ((combination, rules), found) in rows {
+        if faults != Some(combination.faults) {
             let end = if faults.is_some() { "\n" } else { "" };
-            let names = strike.faults.to_string().replace('.', " ");
+            let names = combination.faults.to_string().replace('.', " ");
             // Writing to a `String` cannot fail.
             let _ = write!(text, "{end}{names}");
-            (faults, cast) = (Some(strike.faults), None);
+            (faults, cast) = (Some(combination.faults), None);
         }
-        if cast != Some(strike.cast) {
-            let _ = write!(text, " | {}", strike.cast.name());
-            cast = Some(strike.cast);
+        if cast != Some(combination.cast) {
+            let _ = write!(text, " | {}", combination.cast.name());
+            cast = Some(combination.cast);
         }
         let ids: Vec<_> = found.breaks.iter().map(|id| id.name()).collect();
         let colon = if ids.is_empty() { "" } else { ":" };

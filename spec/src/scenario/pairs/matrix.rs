@@ -41,16 +41,16 @@ impl Square {
     pub fn of(faults: Faults) -> Self {
         let (mut meets, mut all) = (Vec::new(), Vec::new());
         let rows = ClientSet::ALL.into_iter().flat_map(|cast| {
-            let strike = FaultCombination { cast, faults };
-            let known = move |rules| Some((strike, rules, found::of(strike, rules)?));
+            let combination = FaultCombination { cast, faults };
+            let known = move |rules| Some((combination, rules, found::of(combination, rules)?));
             RuleSet::ALL.into_iter().filter_map(known)
         });
-        for (strike, rules, found) in rows {
-            let cast = strike.cast;
+        for (combination, rules, found) in rows {
+            let cast = combination.cast;
             if found.meet {
                 meets.push((cast, rules));
             }
-            let alone = breaks_alone(strike, rules);
+            let alone = breaks_alone(combination, rules);
             let news = found.breaks.iter().filter(|id| !alone.contains(id));
             let breaks: Vec<_> = news.copied().collect();
             if !breaks.is_empty() {
@@ -96,11 +96,11 @@ impl Square {
 }
 
 /// The violations that each fault of a pair causes alone in the same run.
-fn breaks_alone(strike: FaultCombination, rules: RuleSet) -> Vec<Id> {
-    if strike.faults.count() == 1 {
+fn breaks_alone(combination: FaultCombination, rules: RuleSet) -> Vec<Id> {
+    if combination.faults.count() == 1 {
         return Vec::new();
     }
-    let alone = strike.faults.iter().flat_map(|fault| {
+    let alone = combination.faults.iter().flat_map(|fault| {
         // The upgrade is both a fault and a rule set, so the other fault's baseline is its violations under TV1 and
         // TV2.
         let sets = match (rules, fault) {
@@ -109,7 +109,15 @@ fn breaks_alone(strike: FaultCombination, rules: RuleSet) -> Vec<Id> {
             (rules, _) => vec![rules],
         };
         let faults = Faults::of([fault]);
-        let known = move |set| found::of(FaultCombination { faults, ..strike }, set);
+        let known = move |set| {
+            found::of(
+                FaultCombination {
+                    faults,
+                    ..combination
+                },
+                set,
+            )
+        };
         sets.into_iter()
             .filter_map(known)
             .flat_map(|it| it.breaks.clone())

@@ -49,8 +49,11 @@ impl FaultCombination {
 static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     let mut sets = [Faults::sets(1), Faults::sets(2)].concat();
     sets.sort();
-    let strikes = sets.into_iter().flat_map(strikes);
-    strikes.map(FaultCombination::entry).copied().collect()
+    let combinations_of = sets.into_iter().flat_map(combinations_of);
+    combinations_of
+        .map(FaultCombination::entry)
+        .copied()
+        .collect()
 });
 
 /// The scenarios of every pair, and of each fault alone.
@@ -62,16 +65,16 @@ pub fn all() -> &'static [Entry] {
 pub fn sets(size: usize) -> Vec<&'static Entry> {
     let apart = |faults: &Faults| APART.iter().any(|it| it.separates(*faults));
     let sets = Faults::sets(size).into_iter().filter(|it| !apart(it));
-    sets.flat_map(strikes)
+    sets.flat_map(combinations_of)
         .map(FaultCombination::entry)
         .collect()
 }
 
 /// These faults with every cast that they apply to.
-fn strikes(faults: Faults) -> impl Iterator<Item = FaultCombination> {
-    let struck = ClientSet::ALL.into_iter();
-    let struck = struck.filter(move |cast| cast.is_struck(faults));
-    struck.map(move |cast| FaultCombination { cast, faults })
+fn combinations_of(faults: Faults) -> impl Iterator<Item = FaultCombination> {
+    let client_sets = ClientSet::ALL.into_iter();
+    let client_sets = client_sets.filter(move |cast| cast.is_affected_by(faults));
+    client_sets.map(move |cast| FaultCombination { cast, faults })
 }
 
 /// The scenarios with this name: `two.timer.election` for one cast, or `timer.election` for all. The faults may be in
@@ -84,7 +87,7 @@ pub fn named(name: &str) -> Vec<&'static Entry> {
     let Some(faults) = Faults::parse(if cast.is_some() { rest } else { name }) else {
         return Vec::new();
     };
-    let wanted = strikes(faults).filter(|it| cast.is_none_or(|cast| cast == it.cast));
+    let wanted = combinations_of(faults).filter(|it| cast.is_none_or(|cast| cast == it.cast));
     wanted.map(FaultCombination::entry).collect()
 }
 

@@ -225,21 +225,21 @@ pub const CROWDED: &[Reason] = &[
 
 impl Reason {
     /// Whether it explains this run's violation of this property.
-    pub fn explains(&self, strike: FaultCombination, rules: RuleSet, id: Id) -> bool {
+    pub fn explains(&self, combination: FaultCombination, rules: RuleSet, id: Id) -> bool {
         self.faults
             .iter()
-            .all(|fault| strike.faults.contains(*fault))
-            && (self.casts.is_empty() || self.casts.contains(&strike.cast))
+            .all(|fault| combination.faults.contains(*fault))
+            && (self.casts.is_empty() || self.casts.contains(&combination.cast))
             && self.rules.contains(&rules)
             && self.breaks.contains(&id)
     }
 }
 
 /// Why this run violates this property.
-pub fn of(strike: FaultCombination, rules: RuleSet, id: Id) -> Option<&'static Reason> {
+pub fn of(combination: FaultCombination, rules: RuleSet, id: Id) -> Option<&'static Reason> {
     REASONS
         .iter()
-        .find(|reason| reason.explains(strike, rules, id))
+        .find(|reason| reason.explains(combination, rules, id))
 }
 
 /// The known violations of these faults under this rule set, over all casts.
@@ -250,13 +250,14 @@ pub fn breaks(faults: Faults, rules: RuleSet) -> Vec<Id> {
         .filter(|set| *set == rules || rules == Upgrade)
         .collect();
     let of_any = |id: &Id| {
-        let strikes = ClientSet::ALL
+        let combinations = ClientSet::ALL
             .into_iter()
             .map(|cast| FaultCombination { cast, faults });
-        let mut runs = strikes.flat_map(|strike| sets.iter().map(move |set| (strike, *set)));
-        runs.any(|(strike, set)| {
+        let mut runs =
+            combinations.flat_map(|combination| sets.iter().map(move |set| (combination, *set)));
+        runs.any(|(combination, set)| {
             let mut reasons = REASONS.iter().chain(CROWDED);
-            reasons.any(|reason| reason.explains(strike, set, *id))
+            reasons.any(|reason| reason.explains(combination, set, *id))
         })
     };
     let ids = PROPERTIES.iter().map(|row| row.id);

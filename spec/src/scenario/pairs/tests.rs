@@ -27,13 +27,13 @@ fn larger_fault_combinations_are_built_on_demand() {
 /// Every run that has been searched.
 fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found)> {
     all().iter().flat_map(|entry| {
-        let strike = entry.strike().expect("the scenario is a fault combination");
+        let combination = entry.strike().expect("the scenario is a fault combination");
         entry.runs.iter().map(move |(rules, _)| {
-            let found = found::of(strike, *rules);
+            let found = found::of(combination, *rules);
             (
-                strike,
+                combination,
                 *rules,
-                found.unwrap_or_else(|| panic!("{strike} {rules:?}")),
+                found.unwrap_or_else(|| panic!("{combination} {rules:?}")),
             )
         })
     })
@@ -43,10 +43,10 @@ fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found
 fn every_pair_has_a_recorded_result_and_every_violation_a_reason() {
     let place = |reason| reasons::REASONS.iter().position(|it| it == reason);
     let mut needed = BTreeSet::new();
-    for (strike, rules, found) in searched() {
+    for (combination, rules, found) in searched() {
         for id in &found.breaks {
-            let reason = reasons::of(strike, rules, *id);
-            let reason = reason.unwrap_or_else(|| panic!("{strike} {rules:?} {}", id.name()));
+            let reason = reasons::of(combination, rules, *id);
+            let reason = reason.unwrap_or_else(|| panic!("{combination} {rules:?} {}", id.name()));
             needed.insert((place(reason), *id));
         }
     }

@@ -67,16 +67,16 @@ impl World {
                 self.deliver_to_partition(ctx, state, at, message, out)
             }
             Message::CoordinatorAnswer(m) => {
-                self.deliver_answer(state, m.correlation.producer, message, out)
+                self.deliver_response(state, m.correlation.producer, message, out)
             }
 
             Message::ProduceAnswer { correlation, .. }
             | Message::TxnOffsetCommitAnswer { correlation, .. } => {
                 self.share_routing(state, message);
-                self.deliver_answer(state, correlation.producer, message, out)
+                self.deliver_response(state, correlation.producer, message, out)
             }
             Message::OffsetFetchAnswer { correlation, .. } => {
-                self.deliver_answer(state, correlation.producer, message, out)
+                self.deliver_response(state, correlation.producer, message, out)
             }
             Message::InitProducerId(_)
             | Message::AddPartitionsToTxn(_)
@@ -161,7 +161,7 @@ impl World {
         }
     }
 
-    fn deliver_answer(
+    fn deliver_response(
         &self,
         state: &mut State,
         producer: ProducerIndex,

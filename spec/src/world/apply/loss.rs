@@ -56,21 +56,21 @@ impl World {
     pub(super) fn skip_test(
         &self,
         state: &mut State,
-        answer: &MarkerAnswer,
+        response: &MarkerAnswer,
         out: &mut Out,
     ) -> Step {
         let ctx = self.context(state.version);
         spending(state, Fault::SkippedTest, |state| {
-            if !take_message(state, &Message::WriteTxnMarkersAnswer(*answer)) {
+            if !take_message(state, &Message::WriteTxnMarkersAnswer(*response)) {
                 return Step::NotEnabled;
             }
-            state.coordinators[usize::from(answer.broker.0)]
-                .marker_answered(&ctx, answer, false, out)
+            state.coordinators[usize::from(response.broker.0)]
+                .marker_answered(&ctx, response, false, out)
         })
     }
 
     /// Handles a request from an arbitrary client outside the scenario.
-    pub(super) fn stranger(
+    pub(super) fn arbitrary_request(
         &self,
         state: &mut State,
         message: &Message,
@@ -83,7 +83,7 @@ impl World {
     }
 
     /// A marker is written and its response is lost.
-    pub(super) fn lose_marker_answer(
+    pub(super) fn lose_marker_response(
         &self,
         state: &mut State,
         marker: &WriteTxnMarkers,
@@ -99,7 +99,7 @@ impl World {
             return Step::NotEnabled;
         }
         let step = self.deliver_marker(&ctx, state, marker, out);
-        state.partitions[usize::from(marker.partition.0)].discard_marker_answer(marker, out);
+        state.partitions[usize::from(marker.partition.0)].discard_marker_response(marker, out);
         state.coordinators[usize::from(marker.broker.0)].marker_lost(&ctx, marker);
         step
     }

@@ -32,10 +32,12 @@ impl World {
             Action::FailAppend(record) => self.fail_append(state, &record, out),
             Action::FailVerification(message) => self.fail_verification(state, &message, out),
             Action::LoseMarker(marker) => self.lose_marker(state, &marker),
-            Action::LoseMarkerAnswer(marker) => self.lose_marker_answer(state, &marker, out),
-            Action::Stranger { message, broker } => self.stranger(state, &message, broker, out),
+            Action::LoseMarkerAnswer(marker) => self.lose_marker_response(state, &marker, out),
+            Action::Stranger { message, broker } => {
+                self.arbitrary_request(state, &message, broker, out)
+            }
             Action::FindNoLeader(marker) => self.find_no_leader(state, &marker, out),
-            Action::SkipTest(answer) => self.skip_test(state, &answer, out),
+            Action::SkipTest(response) => self.skip_test(state, &response, out),
             Action::CommitRecord => state.log.commit(out),
             Action::Start(p) => self.start(state, p, out),
             Action::End(p, result) => self.end(state, p, result, out),

@@ -172,8 +172,8 @@ impl Renaming {
     pub fn says(&self) -> String {
         let renamed = |names: &[u8], name: fn(u8) -> String| {
             let changed = (0..).zip(names).filter(|(old, new)| old != *new);
-            let said = changed.map(|(old, new)| format!("{} to {}", name(old), name(*new)));
-            said.collect_vec()
+            let renames = changed.map(|(old, new)| format!("{} to {}", name(old), name(*new)));
+            renames.collect_vec()
         };
         let mut parts = renamed(&self.producers, |p| ProducerIndex(p).to_string());
         parts.extend(renamed(&self.ids, |id| format!("id {id}")));

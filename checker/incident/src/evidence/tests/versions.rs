@@ -55,9 +55,9 @@ fn each_output_of_each_release_shows_the_open_transaction() {
 
 #[test]
 fn a_healthy_transaction_is_not_reported_as_hanging_for_any_segment_path() {
-    let ours = "topics/e1fe385a-4738-45bc-a8fe-36ea2645fe70-0/";
+    let fencepost_path = "topics/e1fe385a-4738-45bc-a8fe-36ea2645fe70-0/";
     for dump in DUMPS {
-        for directory in ["orders-0/", "", "./", "/tmp/", "C:\\logs\\", ours] {
+        for directory in ["orders-0/", "", "./", "/tmp/", "C:\\logs\\", fencepost_path] {
             let open = summary::open(&incident(&dump.replace("orders-0/", directory)));
             assert_eq!((open.len(), open[0].hangs), (1, Some(false)), "{directory}");
             assert_eq!(open[0].partitions[0].start_offset, Some(2), "{directory}");

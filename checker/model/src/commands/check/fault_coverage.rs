@@ -9,9 +9,9 @@ use std::fmt::Write;
 pub(super) fn summary(report: &Report) -> String {
     let mut sets: BTreeMap<Faults, bool> = BTreeMap::new();
     for run in &report.runs {
-        if let Some(strike) = run.target.scenario.protocol().and_then(|it| it.strike()) {
+        if let Some(combination) = run.target.scenario.protocol().and_then(|it| it.strike()) {
             let met = run.met.as_ref().is_some_and(|met| met.states > 0);
-            *sets.entry(strike.faults).or_default() |= met;
+            *sets.entry(combination.faults).or_default() |= met;
         }
     }
     let mut text = String::new();
@@ -21,14 +21,14 @@ pub(super) fn summary(report: &Report) -> String {
             of_size.clone().count(),
             of_size.filter(|(_, met)| **met).count(),
         );
-        let said = match size {
+        let label = match size {
             1 => "single faults were injected",
             2 => "fault pairs interacted",
             _ => "fault triples interacted",
         };
         if all > 0 {
             // Writing to a string does not fail.
-            let _ = writeln!(text, "  {met} of {all} {said}");
+            let _ = writeln!(text, "  {met} of {all} {label}");
         }
     }
     text

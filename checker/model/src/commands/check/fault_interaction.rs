@@ -27,12 +27,12 @@ impl Interaction {
             Some(known) => known.meet,
             None => states > 0,
         };
-        let actions = met.way.iter().flat_map(|way| &way.actions);
-        let way = actions.map(|it| Line::from(it).to_string()).collect();
+        let actions = met.way.iter().flat_map(|path| &path.actions);
+        let path = actions.map(|it| Line::from(it).to_string()).collect();
         Some(Self {
             states,
             expected,
-            way,
+            way: path,
         })
     }
 

@@ -22,11 +22,15 @@ pub(super) struct CombinationCoverage {
 
 impl CombinationCoverage {
     /// The coverage of each combination size from two upwards.
-    pub(super) fn of(together: &FaultCoverage) -> Vec<Self> {
+    pub(super) fn of(coverage: &FaultCoverage) -> Vec<Self> {
         let sizes = 2..=fencepost_runs::AT_ONCE;
         let of_size = sizes.map(|faults| {
-            let (struck, of) = together.count(faults);
-            Self { faults, struck, of }
+            let (injected, of) = coverage.count(faults);
+            Self {
+                faults,
+                struck: injected,
+                of,
+            }
         });
         of_size.collect()
     }

@@ -35,8 +35,8 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
             met.states
         );
     }
-    if let Some(way) = run.observed.met.as_ref().and_then(|met| met.way.as_ref()) {
-        let trace = Trace::new::<World>(run.target, Expect::Holds, &way.actions);
+    if let Some(path) = run.observed.met.as_ref().and_then(|met| met.way.as_ref()) {
+        let trace = Trace::new::<World>(run.target, Expect::Holds, &path.actions);
         out += &text::full(&replay(&trace)?.execution, None);
     }
     out.extend(run.symmetry.as_ref().map(symmetry));

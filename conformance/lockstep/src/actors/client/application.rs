@@ -52,7 +52,7 @@ impl Running {
                 return Ok(Some(Ended::LeftOut(Gap::GivenUpOffsets)));
             }
             ClientInput::GiveUp(at) => self.expire(context, usize::from(*at), output)?,
-            ClientInput::Answer(answer) => self.answered(context, answer, output)?,
+            ClientInput::Answer(response) => self.on_response(context, response, output)?,
         }
         let ended = self.proceed(context, output)?;
         self.forget_tries();
@@ -65,13 +65,13 @@ impl Running {
         result: TransactionResult,
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
-        let (call, asked) = match result {
+        let (call, requested) = match result {
             TransactionResult::Commit => (Call::CommitTransaction, Outcome::CommitAsked),
             TransactionResult::Abort => (Call::AbortTransaction, Outcome::AbortAsked),
         };
         self.ending = true;
         self.item = 0;
-        self.report(asked);
+        self.report(requested);
         if context.may_upgrade && self.txn + 1 < context.workload.transactions {
             let mut upgraded = Box::new(self.core.clone());
             upgraded.step(Input::Features(cluster_version(TransactionVersion::Tv2)));

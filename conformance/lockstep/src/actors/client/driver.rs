@@ -72,11 +72,11 @@ impl Running {
     /// Whether an EndTxn error proves that nothing was committed: the request was never retried, or the error is
     /// INVALID_TXN_STATE.
     pub(super) fn is_definite(&self) -> bool {
-        let refused = match self.core.manager().and_then(|it| it.last_error()) {
+        let rejected = match self.core.manager().and_then(|it| it.last_error()) {
             Some(Cause::Answered { code, .. }) => code == ImplError::InvalidTxnState,
             Some(Cause::BatchExpired | Cause::Aborted | Cause::Poisoned) | None => false,
         };
-        !self.resent || refused
+        !self.resent || rejected
     }
 
     /// Delivers one input to the client and executes all resulting effects.
@@ -114,7 +114,7 @@ impl Running {
                     }
                     Effect::Send { request, .. } => {
                         if waiting.as_ref() != Some(&request) {
-                            self.asks(context);
+                            self.start_request(context);
                         }
                         output.messages.push(self.message(context, &request)?);
                     }

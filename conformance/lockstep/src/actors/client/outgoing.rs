@@ -13,7 +13,7 @@ use fencepost_spec::types::*;
 
 impl Running {
     /// Starts a new request.
-    pub(super) fn asks(&mut self, context: StepContext<'_>) {
+    pub(super) fn start_request(&mut self, context: StepContext<'_>) {
         self.number += 1;
         self.attempt = u8::from(context.tagged);
         self.resent = false;
@@ -29,7 +29,7 @@ impl Running {
 
     pub(super) fn fetch_offset(&mut self, context: StepContext<'_>, output: &mut ClientOutput) {
         self.fetching = true;
-        self.asks(context);
+        self.start_request(context);
         output
             .messages
             .push(Message::OffsetFetch(self.correlation(context)));

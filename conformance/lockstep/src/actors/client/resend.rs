@@ -25,13 +25,13 @@ impl Running {
             return Ok(());
         }
         if self.core.state() == State::AbortableError {
-            return self.ask_in_error(context, output);
+            return self.send_in_error_state(context, output);
         }
         self.drive(context, Input::Disconnected, output)
     }
 
     /// Whether the client would drop the request on this error instead of retrying, because the transaction can only abort.
-    pub(super) fn is_asked_in_error(&self, error: ErrorCode) -> Result<bool, Difference> {
+    pub(super) fn is_sent_in_error_state(&self, error: ErrorCode) -> Result<bool, Difference> {
         let code = impl_error(error)?;
         let api = self.core.in_flight().map(Request::api);
         Ok(self.core.state() == State::AbortableError
@@ -47,7 +47,7 @@ impl Running {
 
     /// Resends the request without involving the production client, because the model's client retries until it gets a
     /// response.
-    pub(super) fn ask_in_error(
+    pub(super) fn send_in_error_state(
         &mut self,
         context: StepContext<'_>,
         output: &mut ClientOutput,

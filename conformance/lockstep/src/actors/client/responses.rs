@@ -14,36 +14,36 @@ use fencepost_spec::types::*;
 
 impl Running {
     /// Handles a response, or drops it if no request is waiting for it.
-    pub(super) fn answered(
+    pub(super) fn on_response(
         &mut self,
         context: StepContext<'_>,
-        answer: &Message,
+        reply: &Message,
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
-        match answer {
+        match reply {
             Message::CoordinatorAnswer(m) => {
                 if !self.awaits(m.request, m.correlation) {
                     return Ok(());
                 }
-                if self.is_asked_in_error(m.error)? {
-                    return self.ask_in_error(context, output);
+                if self.is_sent_in_error_state(m.error)? {
+                    return self.send_in_error_state(context, output);
                 }
                 if let Some(resumed) = m.identity.zip(m.ongoing) {
                     return self.take_over(context, resumed, output);
                 }
                 let response = self.response(m)?;
-                self.request_answered(context, response, output)?;
+                self.on_request_response(context, response, output)?;
                 self.skip_seeded_records(context)
             }
             Message::TxnOffsetCommitAnswer { correlation, error } => {
                 if !self.awaits(RequestKind::TxnOffsetCommit, *correlation) {
                     return Ok(());
                 }
-                if self.is_asked_in_error(*error)? {
-                    return self.ask_in_error(context, output);
+                if self.is_sent_in_error_state(*error)? {
+                    return self.send_in_error_state(context, output);
                 }
                 let lines = vec![(input(), impl_error(*error)?)];
-                self.request_answered(context, Response::Partitions(lines), output)
+                self.on_request_response(context, Response::Partitions(lines), output)
             }
             Message::OffsetFetchAnswer {
                 correlation,
@@ -77,7 +77,7 @@ impl Running {
             } => {
                 let number = (*identity, *sequence);
                 match self.awaiting(context, *partition, number, correlation.attempt)? {
-                    Some(sent) => self.batch_answered(context, sent, *error, output),
+                    Some(sent) => self.on_batch_response(context, sent, *error, output),
                     None => Ok(()),
                 }
             }
@@ -132,9 +132,9 @@ impl Running {
         Ok(None)
     }
 
-    fn response(&self, answer: &CoordinatorAnswer) -> Result<Response, Difference> {
-        let code = impl_error(answer.error)?;
-        Ok(match (self.core.in_flight(), answer.identity) {
+    fn response(&self, response: &CoordinatorAnswer) -> Result<Response, Difference> {
+        let code = impl_error(response.error)?;
+        Ok(match (self.core.in_flight(), response.identity) {
             (Some(Request::AddPartitionsToTxn { partitions, .. }), _) => {
                 let lines = partitions.iter().map(|it| (it.clone(), code));
                 Response::Partitions(lines.collect())
@@ -146,7 +146,7 @@ impl Running {
         })
     }
 
-    fn request_answered(
+    fn on_request_response(
         &mut self,
         context: StepContext<'_>,
         response: Response,
@@ -162,7 +162,7 @@ impl Running {
         Ok(())
     }
 
-    fn batch_answered(
+    fn on_batch_response(
         &mut self,
         context: StepContext<'_>,
         sent: Sent,
@@ -170,9 +170,9 @@ impl Running {
         output: &mut ClientOutput,
     ) -> Result<(), Difference> {
         if sent.early != Early::None {
-            return self.early_answered(context, sent, error, output);
+            return self.on_early_response(context, sent, error, output);
         }
-        let said_before = output.messages.len();
+        let sent_before = output.messages.len();
         let partition = partition_of(context, sent.partition);
         let batch = sent.batch;
         let input = match impl_error(error)? {
@@ -189,7 +189,7 @@ impl Running {
             },
         };
         // The client decides whether to retry. The driver records that a response arrived.
-        self.note_answered(batch);
+        self.record_response(batch);
         let remaining = &context.workload.items[usize::from(self.item)..];
         let is_idempotent = self.core.is_idempotent();
         if error != ErrorCode::None
@@ -214,7 +214,7 @@ impl Running {
             }
         }
         let waits = self.sent.iter_mut().find(|it| it.batch == sent.batch);
-        let has_gone = output.messages.len() > said_before;
+        let has_gone = output.messages.len() > sent_before;
         if let Some(waits) = waits.filter(|_| !has_gone) {
             waits.early = Early::UnderWay;
             let waits = *waits;
@@ -233,7 +233,7 @@ impl Running {
         !self.core.is_idempotent() && is_oldest && later.count() >= in_flight().count()
     }
 
-    fn note_answered(&mut self, batch: BatchId) {
+    fn record_response(&mut self, batch: BatchId) {
         for sent in &mut self.sent {
             if sent.batch == batch {
                 sent.answered = true;
@@ -242,7 +242,7 @@ impl Running {
     }
 
     /// Handles the response to a copy that was sent ahead of the client's own retry.
-    fn early_answered(
+    fn on_early_response(
         &mut self,
         context: StepContext<'_>,
         sent: Sent,
@@ -257,9 +257,9 @@ impl Running {
             }
             return Ok(());
         }
-        self.note_answered(sent.batch);
+        self.record_response(sent.batch);
         let class = match impl_error(error)? {
-            // As in `batch_answered`, the retries can only end with the batch's expiry.
+            // As in `on_batch_response`, the retries can only end with the batch's expiry.
             ImplError::UnknownTopicOrPartition => Class::Abortable,
             ImplError::OutOfOrderSequenceNumber if self.is_overtaken(context, &sent) => {
                 Class::Abortable
@@ -283,7 +283,7 @@ impl Running {
                 let awaited = self.sent.iter().find(|it| it.early == Early::None);
                 let awaited =
                     *awaited.ok_or_else(|| Difference::effect("client", (error, sent)))?;
-                self.batch_answered(context, awaited, error, output)
+                self.on_batch_response(context, awaited, error, output)
             }
             Class::Success | Class::AbortableWithBump => {
                 Err(Difference::effect("client", (error, sent)))

@@ -87,10 +87,11 @@ impl Offsets {
         partition.parked.sort_unstable();
         // The model's group keeps the markers that await their acknowledgement.
         let waiting = self.core.waiting();
-        for (reached, request, answer) in waiting.filter(|it| !is_marker(it.1) && it.1 != REQUEST) {
+        for (reached, request, response) in waiting.filter(|it| !is_marker(it.1) && it.1 != REQUEST)
+        {
             partition.waiting.push(s::Waiting {
                 offset: self.model_offset(ImplOffset::new(reached.get() - 1))?,
-                answer: self.answer(request, answer)?,
+                answer: self.response_message(request, response)?,
             });
         }
         partition.waiting.sort_unstable();

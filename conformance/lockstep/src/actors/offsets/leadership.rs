@@ -131,7 +131,7 @@ impl Offsets {
     pub(in crate::actors) fn promote(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         self.fetch_below(self.partition().log().end_offset())?;
         while let Some((request, response)) = self.unreplicated_marker() {
-            self.held.push(self.answer(request, response)?);
+            self.held.push(self.response_message(request, response)?);
             self.acknowledged.push(request);
         }
         self.resign(out)?;

@@ -38,7 +38,7 @@ const PRODUCERS: [ProducerIndex; 4] = [
 const LEADER: &str = "a-leader";
 
 /// The member that rejoins last.
-const KEEPER: &str = "b-keeper";
+const LAST_MEMBER: &str = "b-keeper";
 
 /// How long the group waits for its first members.
 pub(in crate::actors) const INITIAL_REBALANCE_DELAY_MS: i64 = 1_000;
@@ -109,7 +109,7 @@ impl Offsets {
         }
         let first = PRODUCERS[0];
         self.join_helper(LEADER, false)?;
-        self.join_helper(KEEPER, false)?;
+        self.join_helper(LAST_MEMBER, false)?;
         self.join(self.committer(first), false)?;
         // Twice the initial delay, because it is extended when more members join.
         self.tick_after(2 * INITIAL_REBALANCE_DELAY_MS)?;
@@ -182,7 +182,7 @@ impl Offsets {
                 self.join(consumer, true)?;
             }
         }
-        for helper in [LEADER, KEEPER] {
+        for helper in [LEADER, LAST_MEMBER] {
             if is_awaited(self, &MemberId::new(helper)) {
                 self.join_helper(helper, true)?;
             }

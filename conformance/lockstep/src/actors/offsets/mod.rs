@@ -180,8 +180,8 @@ impl Offsets {
             return Ok(());
         }
         let missing = || Difference::Missing("marker to acknowledge".to_owned());
-        let (request, answer) = self.unreplicated_marker().ok_or_else(missing)?;
-        out.push(self.answer(request, answer)?);
+        let (request, response) = self.unreplicated_marker().ok_or_else(missing)?;
+        out.push(self.response_message(request, response)?);
         self.acknowledged.push(request);
         Ok(())
     }
@@ -190,7 +190,7 @@ impl Offsets {
     pub(super) fn verified(
         &mut self,
         (identity, sequence): (Identity, Sequence),
-        answer: Result<(), ImplError>,
+        response: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let waiting = self
@@ -206,7 +206,13 @@ impl Offsets {
         let Some((_, request)) = waiting else {
             return Ok(());
         };
-        self.step(Event::CoordinatorAnswered { request, answer }, out)
+        self.step(
+            Event::CoordinatorAnswered {
+                request,
+                answer: response,
+            },
+            out,
+        )
     }
 
     /// Expires the committed offsets by advancing past their retention, while the members keep their sessions. Those
@@ -318,10 +324,10 @@ impl Offsets {
                 }
                 Output::Reply {
                     request,
-                    response: Response::Classic(answer),
-                } => match self.answer(request, &answer)? {
-                    answer if is_acknowledgement(&answer) => self.held.push(answer),
-                    answer => out.push(answer),
+                    response: Response::Classic(response),
+                } => match self.response_message(request, &response)? {
+                    response if is_acknowledgement(&response) => self.held.push(response),
+                    response => out.push(response),
                 },
                 other => return Err(Difference::effect("group", other)),
             }
@@ -329,7 +335,11 @@ impl Offsets {
         Ok(())
     }
 
-    fn answer(&self, request: RequestId, answer: &Answer) -> Result<Message, Difference> {
+    fn response_message(
+        &self,
+        request: RequestId,
+        response: &Answer,
+    ) -> Result<Message, Difference> {
         let token = PartitionToken::unpack(request);
         let generation = match self.stopped {
             Some(stopped) => stopped.generation,
@@ -339,7 +349,7 @@ impl Offsets {
             self.index,
             &key(),
             token,
-            answer,
+            response,
             generation,
         )?)
     }
@@ -369,7 +379,7 @@ impl Offsets {
         let mut waiting = self
             .core
             .waiting()
-            .map(|(_, request, answer)| (request, answer));
+            .map(|(_, request, response)| (request, response));
         waiting.find(|(it, _)| is_marker(*it) && !self.acknowledged.contains(it))
     }
 }
@@ -407,8 +417,8 @@ fn is_marker(request: RequestId) -> bool {
     )
 }
 
-fn is_acknowledgement(answer: &Message) -> bool {
-    match answer {
+fn is_acknowledgement(response: &Message) -> bool {
+    match response {
         Message::WriteTxnMarkersAnswer(m) => m.error == ErrorCode::None,
         Message::InitProducerId(_)
         | Message::AddPartitionsToTxn(_)

@@ -58,11 +58,11 @@ impl Production {
                 }
             },
             Message::VerifyAnswer { error, .. } => {
-                let answer = match impl_error(*error)? {
+                let response = match impl_error(*error)? {
                     ImplError::None => Ok(()),
                     error => Err(error),
                 };
-                self.verified(frame, message, answer, &mut out)?;
+                self.verified(frame, message, response, &mut out)?;
             }
             Message::TxnOffsetCommit(m) => self.offsets_mut()?.txn_offset_commit(m, &mut out)?,
             Message::OffsetFetch(m) => self.offsets_mut()?.offset_fetch(m, &mut out)?,
@@ -110,7 +110,7 @@ impl Production {
         &mut self,
         frame: &Frame<'_>,
         message: &Message,
-        answer: Result<(), ImplError>,
+        response: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let Message::VerifyAnswer {
@@ -124,11 +124,11 @@ impl Production {
         };
         match self.offsets.as_mut() {
             Some(offsets) if partition.0 == frame.scenario.partitions => {
-                Arc::make_mut(offsets).verified((identity, sequence), answer, out)
+                Arc::make_mut(offsets).verified((identity, sequence), response, out)
             }
             Some(_) | None => {
                 self.replica(partition)?
-                    .verified(frame, (identity, sequence), answer, out)
+                    .verified(frame, (identity, sequence), response, out)
             }
         }
     }
@@ -157,9 +157,9 @@ impl Production {
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let answer = response_to(marker);
+        let response = response_to(marker);
         let awaited =
-            awaiting(frame.before, &answer).is_some_and(|it| it.contains(answer.partition));
+            awaiting(frame.before, &response).is_some_and(|it| it.contains(response.partition));
         if !awaited {
             return Ok(());
         }

@@ -32,15 +32,15 @@ pub(super) fn round(before: &State, broker: BrokerId, id: TransactionalId) -> u8
 }
 
 /// Whether a marker response belongs to the coordinator's current completion.
-pub(super) fn is_current(before: &State, answer: &MarkerAnswer) -> bool {
-    awaiting(before, answer).is_some()
+pub(super) fn is_current(before: &State, response: &MarkerAnswer) -> bool {
+    awaiting(before, response).is_some()
 }
 
 /// The partitions whose markers are outstanding, if the response belongs to the coordinator's current completion.
-pub(super) fn awaiting(before: &State, answer: &MarkerAnswer) -> Option<PartitionSet> {
-    let coordinator = &before.coordinators[usize::from(answer.broker.0)];
-    let slot = &coordinator.slots[usize::from(answer.transactional_id.0)];
-    let current = coordinator.epoch == answer.coordinator_epoch && slot.round == answer.round;
+pub(super) fn awaiting(before: &State, response: &MarkerAnswer) -> Option<PartitionSet> {
+    let coordinator = &before.coordinators[usize::from(response.broker.0)];
+    let slot = &coordinator.slots[usize::from(response.transactional_id.0)];
+    let current = coordinator.epoch == response.coordinator_epoch && slot.round == response.round;
     match slot.pending.map(|pending| pending.stage) {
         Some(Stage::WritingMarkers { awaiting, .. }) if current => Some(awaiting),
         Some(Stage::WritingMarkers { .. } | Stage::Appending(_) | Stage::Abandoned) | None => None,

@@ -101,11 +101,11 @@ pub(in crate::actors) fn abstract_leading_without_log(
     let waiting = core
         .waiting()
         .filter(|it| !super::operator::is_operator(it.1) && !disconnected.contains(&it.1));
-    let waiting = waiting.map(|(reached, request, answer)| {
+    let waiting = waiting.map(|(reached, request, response)| {
         let token = PartitionToken::unpack(request);
         Ok(s::Waiting {
             offset: map::spec_offset(ImplOffset::new(reached.get() - 1))?,
-            answer: partition_response(empty.index, token, answer)?,
+            answer: partition_response(empty.index, token, response)?,
         })
     });
     let unreplicated = core.unreplicated().map(|it| {

@@ -239,7 +239,7 @@ impl Replica {
         &mut self,
         frame: &Frame<'_>,
         (identity, sequence): (Identity, Sequence),
-        answer: Result<(), ImplError>,
+        response: Result<(), ImplError>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         if self.is_deleted() {
@@ -264,7 +264,14 @@ impl Replica {
         let Some((_, request)) = waiting else {
             return Ok(());
         };
-        self.step(frame, Event::CoordinatorAnswered { request, answer }, out)
+        self.step(
+            frame,
+            Event::CoordinatorAnswered {
+                request,
+                answer: response,
+            },
+            out,
+        )
     }
 
     /// Advances the high watermark by one record.

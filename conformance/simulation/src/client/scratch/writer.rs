@@ -157,7 +157,7 @@ pub(super) async fn run(mut caller: Caller, is_idempotent: bool) {
             caller
                 .connection()
                 .await
-                .ask(version, &request.with_acks(0));
+                .send_request(version, &request.with_acks(0));
             continue;
         }
         if !send(&mut caller, version, &request).await

@@ -1,7 +1,7 @@
 //! Checks of storage without a node.
 
 pub(super) mod compaction;
-pub(super) mod damage;
+pub(super) mod corruption;
 mod fixture;
 pub(super) mod flush;
 pub(super) mod maintenance;

@@ -77,11 +77,11 @@ pub(in crate::component) fn check(random: &mut Random) {
         log.check_recovered(&state.recovered);
         log.check_reads(&state.reader, random);
     }
-    check_damaged_sender(&sender, &source, &mut target, random);
+    check_corrupt_sender(&sender, &source, &mut target, random);
 }
 
 /// Corruption must not spread: an index is rebuilt, and a corrupt batch fails the transfer.
-fn check_damaged_sender(
+fn check_corrupt_sender(
     sender: &Fixture,
     source: &ReplicaStore,
     target: &mut ReplicaStore,

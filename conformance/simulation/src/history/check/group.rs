@@ -7,7 +7,7 @@ use super::name;
 use super::transactions::{Transaction, Transactions};
 use crate::history::{Event, Key, Kind, Property, Violation, What};
 
-pub(super) fn judge(
+pub(super) fn check(
     history: &[Event],
     transactions: &Transactions<'_>,
     log: &Log,
@@ -22,9 +22,9 @@ pub(super) fn judge(
         let who = name(later.process);
         went_back(&later.txn.offsets, later.began, earlier, &who, found);
     }
-    let mut asked: BTreeMap<Option<u32>, usize> = BTreeMap::new();
+    let mut invoked: BTreeMap<Option<u32>, usize> = BTreeMap::new();
     // The committed offsets that clients have observed, by history index.
-    let mut told: Vec<(usize, BTreeMap<Key, i64>)> = Vec::new();
+    let mut acknowledged: Vec<(usize, BTreeMap<Key, i64>)> = Vec::new();
     for (index, event) in history.iter().enumerate() {
         let What::Assign {
             offsets,
@@ -34,13 +34,13 @@ pub(super) fn judge(
             continue;
         };
         if event.kind == Kind::Invoke {
-            asked.insert(event.process, index);
-        } else if let Some(began) = asked.remove(&event.process) {
+            invoked.insert(event.process, index);
+        } else if let Some(began) = invoked.remove(&event.process) {
             let who = name(event.process);
             went_back(offsets, began, &committed, &who, found);
             nobody_has(offsets, &committed, &who, found);
-            let before = told.partition_point(|(ended, _)| *ended < began);
-            let furthest = before.checked_sub(1).map(|it| &told[it].1);
+            let before = acknowledged.partition_point(|(ended, _)| *ended < began);
+            let furthest = before.checked_sub(1).map(|it| &acknowledged[it].1);
             for (key, offset) in offsets {
                 let earlier = furthest.and_then(|it| it.get(key));
                 if let Some(earlier) = earlier.filter(|it| *it > offset) {
@@ -52,12 +52,14 @@ pub(super) fn judge(
                     });
                 }
             }
-            let mut furthest = told.last().map_or_else(BTreeMap::new, |it| it.1.clone());
+            let mut furthest = acknowledged
+                .last()
+                .map_or_else(BTreeMap::new, |it| it.1.clone());
             for (key, offset) in offsets {
                 let known = furthest.entry(key.clone()).or_default();
                 *known = (*known).max(*offset);
             }
-            told.push((index, furthest));
+            acknowledged.push((index, furthest));
         }
     }
 }

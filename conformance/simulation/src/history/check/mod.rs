@@ -20,9 +20,9 @@ pub fn check(history: &[Event]) -> Vec<Violation> {
     let mut found = Vec::new();
     let mut log = Log::new(history, &mut found);
     let transactions = Transactions::new(history, &mut log, &mut found);
-    transactions.judge(&log, &mut found);
-    readers::judge(history, &log, &mut found);
-    group::judge(history, &transactions, &log, &mut found);
+    transactions.check(&log, &mut found);
+    readers::check(history, &log, &mut found);
+    group::check(history, &transactions, &log, &mut found);
     identities(history, &mut found);
     leaderships(history, &mut found);
     found.sort_by_key(|it| it.property);

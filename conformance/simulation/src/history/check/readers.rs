@@ -7,7 +7,7 @@ use super::name;
 use crate::history::{Event, Key, Kind, Property, Violation, What};
 
 /// A consumer must move forward and must not skip a committed record.
-pub(super) fn judge(history: &[Event], log: &Log, found: &mut Vec<Violation>) {
+pub(super) fn check(history: &[Event], log: &Log, found: &mut Vec<Violation>) {
     let mut positions: BTreeMap<(Option<u32>, &Key), i64> = BTreeMap::new();
     for event in history {
         if let What::Assign { offsets, .. } = &event.what

@@ -74,13 +74,15 @@ impl<'a> Transactions<'a> {
 
     /// Acknowledged offsets must be consistent with each other and with what consumers read.
     fn acknowledged(&self, log: &Log, found: &mut Vec<Violation>) {
-        let mut said: BTreeMap<(&Key, i64), Value> = BTreeMap::new();
+        let mut acknowledged: BTreeMap<(&Key, i64), Value> = BTreeMap::new();
         for transaction in &self.all {
             let mut last: BTreeMap<&Key, i64> = BTreeMap::new();
             for sent in &transaction.txn.sent {
                 let Some(offset) = sent.offset else { continue };
                 let (key, value) = (&sent.key, sent.value);
-                let other = said.insert((key, offset), value).filter(|it| *it != value);
+                let other = acknowledged
+                    .insert((key, offset), value)
+                    .filter(|it| *it != value);
                 let other = other.or_else(|| log.at(key, offset).filter(|it| *it != value));
                 if let Some(other) = other {
                     found.push(Violation {
@@ -103,7 +105,7 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    pub(super) fn judge(&self, log: &Log, found: &mut Vec<Violation>) {
+    pub(super) fn check(&self, log: &Log, found: &mut Vec<Violation>) {
         for (value, (key, offset)) in log.values() {
             let sender = self.senders.get(&value).map(|it| &self.all[*it]);
             let says = match sender {

@@ -16,7 +16,7 @@ const DISK: &str = "a failed append has no effect";
 const LOG: &str = "TransactionStateManager: error mapping for failed appends";
 
 /// Each append error, and the error that the client gets.
-const REFUSALS: [(ErrorCode, &str); 9] = [
+const REJECTIONS: [(ErrorCode, &str); 9] = [
     (
         ErrorCode::UnknownTopicOrPartition,
         "COORDINATOR_NOT_AVAILABLE",
@@ -113,7 +113,7 @@ pub(super) const CASES: &[Case] = &[
         "A failed transaction log append returns an error that clients handle, and changes no state.",
         |s| {
             setup::empty(s, 1)?;
-            for (error, allowed) in REFUSALS {
+            for (error, allowed) in REJECTIONS {
                 for api in [Api::Init, Api::Add, Api::AddOffsets] {
                     s.faults.apply(FaultCommand::FailLog(0, error))?;
                     unmodelled::expect_error(s, api, allowed)?;
@@ -121,7 +121,7 @@ pub(super) const CASES: &[Case] = &[
                 }
             }
             setup::begin(s)?;
-            for (error, allowed) in REFUSALS {
+            for (error, allowed) in REJECTIONS {
                 s.faults.apply(FaultCommand::FailLog(0, error))?;
                 unmodelled::expect_error(s, Api::End, allowed)?;
                 compare::transaction(s)?;
@@ -139,7 +139,7 @@ pub(super) const CASES: &[Case] = &[
         |s| {
             setup::ongoing(s, 1)?;
             for _ in 0..2 {
-                for (error, allowed) in REFUSALS {
+                for (error, allowed) in REJECTIONS {
                     s.faults.apply(FaultCommand::FailLog(0, error))?;
                     unmodelled::expect_error(s, Api::Init, allowed)?;
                 }

@@ -24,7 +24,7 @@ pub(super) type Paths = BTreeMap<String, Vec<Command>>;
 
 /// The shortest path to each cell under `rules`.
 pub(super) fn generate(rules: &Rules) -> Paths {
-    let mut ways = Paths::new();
+    let mut paths = Paths::new();
     let mut seen = HashSet::new();
     let mut level = vec![Node::start(rules)];
     let mut nodes = 0;
@@ -33,11 +33,11 @@ pub(super) fn generate(rules: &Rules) -> Paths {
         for node in level {
             nodes += 1;
             if nodes > MAX_NODES {
-                return ways;
+                return paths;
             }
             for probe in node.probes() {
                 if let Some((_, cell)) = node.take(&probe) {
-                    keep(&mut ways, &cell, &node.path, &probe);
+                    keep(&mut paths, &cell, &node.path, &probe);
                 }
             }
             for step in node.steps() {
@@ -51,34 +51,36 @@ pub(super) fn generate(rules: &Rules) -> Paths {
         }
         level = next;
     }
-    ways
+    paths
 }
 
-fn keep(ways: &mut Paths, cell: &Cell, path: &[Command], probe: &[Command]) {
-    let way = [path, probe].concat();
-    let cost = |way: &[Command]| (super::trouble(way), way.len());
-    let known = ways.entry(cell_id(cell)).or_insert_with(|| way.clone());
-    if cost(&way) < cost(known) {
-        *known = way;
+fn keep(paths: &mut Paths, cell: &Cell, path: &[Command], probe: &[Command]) {
+    let full_path = [path, probe].concat();
+    let cost = |full_path: &[Command]| (super::trouble(full_path), full_path.len());
+    let known = paths
+        .entry(cell_id(cell))
+        .or_insert_with(|| full_path.clone());
+    if cost(&full_path) < cost(known) {
+        *known = full_path;
     }
 }
 
 /// The cell that a path's last request reaches; `None` if the model rejects the path.
-pub(super) fn met(rules: &Rules, way: &[Command]) -> Option<String> {
+pub(super) fn met(rules: &Rules, full_path: &[Command]) -> Option<String> {
     let mut node = Node::start(rules);
-    let mut together = Vec::new();
+    let mut batched = Vec::new();
     let mut cell = None;
-    for command in way {
-        together.push(*command);
+    for command in full_path {
+        batched.push(*command);
         let alone = !matches!(
             command,
             Command::HoldLog | Command::Unanswered | Command::Elsewhere
         );
         if alone {
-            let (after, met) = node.take(&together)?;
+            let (after, met) = node.take(&batched)?;
             node = after;
             cell = Some(met);
-            together.clear();
+            batched.clear();
         }
     }
     cell.map(|cell| cell_id(&cell))

@@ -6,7 +6,7 @@ use super::node::Node;
 use crate::suite::tour::command::{Command, Target};
 use crate::suite::tour::{FAR, is_far_marker};
 
-const STRANGER: ProducerId = ProducerId(200);
+const UNKNOWN_PRODUCER: ProducerId = ProducerId(200);
 const VERSIONS: [TransactionVersion; 2] = [TransactionVersion::Tv1, TransactionVersion::Tv2];
 const RESULTS: [TransactionResult; 2] = [TransactionResult::Commit, TransactionResult::Abort];
 
@@ -144,12 +144,12 @@ impl Node {
     fn neighbours(&self) -> Vec<Identity> {
         let other = self.clients[1 - self.active].map(|other| at_epoch(other, 1));
         let Some(me) = self.me() else {
-            let stranger = Identity::new(STRANGER, ProducerEpoch(0));
-            return [stranger].into_iter().chain(other).collect();
+            let unknown_producer = Identity::new(UNKNOWN_PRODUCER, ProducerEpoch(0));
+            return [unknown_producer].into_iter().chain(other).collect();
         };
         let mut found = vec![
             me,
-            Identity::new(STRANGER, me.producer_epoch),
+            Identity::new(UNKNOWN_PRODUCER, me.producer_epoch),
             at_epoch(me, 1),
         ];
         if me.producer_epoch.0 > 0 {

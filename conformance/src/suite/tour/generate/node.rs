@@ -82,10 +82,10 @@ impl Node {
                 Command::Elsewhere => elsewhere = true,
                 command if unanswered => {
                     let request = node.request(*command)?;
-                    if !node.oracle.ask(&request).is_empty() {
+                    if !node.oracle.allowed_responses(&request).is_empty() {
                         return None;
                     }
-                    node.oracle.leave_unanswered(&request);
+                    node.oracle.send_without_response(&request);
                     if !node.is_comparable() {
                         return None;
                     }
@@ -124,17 +124,17 @@ impl Node {
                 let group = self.oracle.any_state()?.group.clone()?;
                 return Some(offset_fetch_cell(!group.staged.is_empty()));
             }
-            command => return self.ask(command, elsewhere),
+            command => return self.submit(command, elsewhere),
         }
         Some(NO_CELL)
     }
 
-    fn ask(&mut self, command: Command, elsewhere: bool) -> Option<Cell> {
+    fn submit(&mut self, command: Command, elsewhere: bool) -> Option<Cell> {
         let request = self.request(command)?;
         let allowed = if elsewhere {
-            self.oracle.ask_elsewhere(&request)
+            self.oracle.allowed_elsewhere(&request)
         } else {
-            self.oracle.ask(&request)
+            self.oracle.allowed_responses(&request)
         };
         let first = allowed.first()?;
         let same = allowed

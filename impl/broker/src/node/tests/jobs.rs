@@ -62,7 +62,7 @@ impl Behind {
     }
 
     /// The response to a request that needs a segment read. The change happens either before or after that read.
-    fn ask<R: ApiRequest>(
+    fn response_to<R: ApiRequest>(
         mut self,
         (version, request): (i16, &R),
         meanwhile: Meanwhile,
@@ -124,7 +124,7 @@ fn fetched_from(broker: Behind, meanwhile: Meanwhile, is_read_before: bool) -> (
     let partition = FetchPartition::default()
         .with_fetch_offset(1)
         .with_partition_max_bytes(1 << 20);
-    let asked = FetchTopic::default()
+    let requested = FetchTopic::default()
         .with_topic(topic())
         .with_partitions(vec![partition]);
     // More than the log holds: a lagging consumer still gets the available records.
@@ -132,9 +132,9 @@ fn fetched_from(broker: Behind, meanwhile: Meanwhile, is_read_before: bool) -> (
         .with_max_wait_ms(60_000)
         .with_min_bytes(1 << 19)
         .with_max_bytes(1 << 20)
-        .with_topics(vec![asked]);
-    let answer = broker.ask((12, &request), meanwhile, is_read_before);
-    let data = &answer.responses[0].partitions[0];
+        .with_topics(vec![requested]);
+    let response = broker.response_to((12, &request), meanwhile, is_read_before);
+    let data = &response.responses[0].partitions[0];
     let batches = scan(data.records.clone().unwrap_or_default()).batches;
     let values = batches.iter().flat_map(|batch| {
         let records = batch.records().unwrap();
@@ -152,12 +152,12 @@ fn fetch_never_returns_records_deleted_during_the_read() {
     let out_of_range = ErrorCode::OffsetOutOfRange.code();
     let unknown = ErrorCode::UnknownTopicOrPartition.code();
     for is_read_before in [true, false] {
-        let told = |meanwhile| fetched(meanwhile, is_read_before);
-        assert_eq!(told(nothing), (0, vec!["1".into(), "2".into()]));
-        assert_eq!(told(deleted_below_2), (out_of_range, vec![]));
-        assert_eq!(told(deleted), (unknown, vec![]));
+        let fetch_result = |meanwhile| fetched(meanwhile, is_read_before);
+        assert_eq!(fetch_result(nothing), (0, vec!["1".into(), "2".into()]));
+        assert_eq!(fetch_result(deleted_below_2), (out_of_range, vec![]));
+        assert_eq!(fetch_result(deleted), (unknown, vec![]));
         // The offset was meant for the old log, but is also valid in the new one.
-        assert_eq!(told(another_of_its_name), (0, vec!["new 1".into()]));
+        assert_eq!(fetch_result(another_of_its_name), (0, vec!["new 1".into()]));
     }
 }
 
@@ -215,18 +215,18 @@ fn fetch_from(broker: &mut Behind, offset: i64) -> (i16, usize) {
     let partition = FetchPartition::default()
         .with_fetch_offset(offset)
         .with_partition_max_bytes(1 << 20);
-    let asked = FetchTopic::default()
+    let requested = FetchTopic::default()
         .with_topic(topic())
         .with_partitions(vec![partition]);
     let request = FetchRequest::default()
         .with_max_bytes(1 << 20)
-        .with_topics(vec![asked]);
+        .with_topics(vec![requested]);
     let mut outgoing = step(&mut broker.node, frame(12, &request));
     for job in broker.node.take_jobs() {
         outgoing.extend(broker.node.step(Event::Done(job.run()), CLOCK));
     }
-    let answer = response::<FetchRequest>(12, outgoing);
-    let data = &answer.responses[0].partitions[0];
+    let reply = response::<FetchRequest>(12, outgoing);
+    let data = &reply.responses[0].partitions[0];
     let batches = scan(data.records.clone().unwrap_or_default()).batches;
     (data.error_code, batches.len())
 }
@@ -277,18 +277,18 @@ fn fetch_returns_one_batch_when_response_memory_is_exhausted() {
     for is_read_before in [true, false] {
         let mut broker = Behind::new();
         broker.node.limit_fetches(0);
-        let told = fetched_from(broker, nothing, is_read_before);
-        assert_eq!(told, (0, vec!["1".into()]));
+        let fetch_result = fetched_from(broker, nothing, is_read_before);
+        assert_eq!(fetch_result, (0, vec!["1".into()]));
     }
 }
 
 #[test]
 fn list_offsets_sees_deletions_during_the_read() {
-    let asked = ListOffsetsPartition::default().with_timestamp(0);
-    let asked = ListOffsetsTopic::default()
+    let requested = ListOffsetsPartition::default().with_timestamp(0);
+    let requested = ListOffsetsTopic::default()
         .with_name(topic())
-        .with_partitions(vec![asked]);
-    let request = ListOffsetsRequest::default().with_topics(vec![asked]);
+        .with_partitions(vec![requested]);
+    let request = ListOffsetsRequest::default().with_topics(vec![requested]);
     let unknown = ErrorCode::UnknownTopicOrPartition.code();
     let cases: [(Meanwhile, (i16, i64)); 4] = [
         (nothing, (0, 0)),
@@ -298,8 +298,8 @@ fn list_offsets_sees_deletions_during_the_read() {
     ];
     for (meanwhile, expected) in cases {
         for is_read_before in [true, false] {
-            let answer = Behind::new().ask((7, &request), meanwhile, is_read_before);
-            let line = &answer.topics[0].partitions[0];
+            let response = Behind::new().response_to((7, &request), meanwhile, is_read_before);
+            let line = &response.topics[0].partitions[0];
             assert_eq!((line.error_code, line.offset), expected);
         }
     }
@@ -322,17 +322,17 @@ fn listed_after_a_restart(timestamp: i64) -> (i64, i32) {
     node.topic_admin()
         .delete_records(&at, Some(Offset::new(1)))
         .unwrap();
-    let asked = ListOffsetsPartition::default().with_timestamp(timestamp);
-    let asked = ListOffsetsTopic::default()
+    let requested = ListOffsetsPartition::default().with_timestamp(timestamp);
+    let requested = ListOffsetsTopic::default()
         .with_name(topic())
-        .with_partitions(vec![asked]);
-    let request = ListOffsetsRequest::default().with_topics(vec![asked]);
+        .with_partitions(vec![requested]);
+    let request = ListOffsetsRequest::default().with_topics(vec![requested]);
     let broker = Behind {
         node,
         writer,
         background,
     };
-    let response = broker.ask((7, &request), nothing, true);
+    let response = broker.response_to((7, &request), nothing, true);
     let found = &response.topics[0].partitions[0];
     (found.offset, found.leader_epoch)
 }
@@ -365,11 +365,11 @@ fn records_are_revalidated_if_the_topic_is_created_after_validation() {
     let (mut node, _writer, _background) = open(&SimDisk::new(1));
     let unchecked = Unchecked::read(produce("1")).unwrap();
     let checked = node.checks().check(unchecked, NOW);
-    let asked = CreatableTopic::default()
+    let requested = CreatableTopic::default()
         .with_name(topic())
         .with_num_partitions(1)
         .with_replication_factor(1);
-    let create = CreateTopicsRequest::default().with_topics(vec![asked]);
+    let create = CreateTopicsRequest::default().with_topics(vec![requested]);
     let created = step(&mut node, frame(5, &create));
     let created = response::<CreateTopicsRequest>(5, created);
     assert_eq!(created.topics[0].error_code, 0);

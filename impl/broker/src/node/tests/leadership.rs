@@ -92,7 +92,7 @@ fn session_timeouts_use_the_monotonic_clock() {
 fn a_corrupt_transaction_log_is_reported() {
     let mut node = in_memory(config());
     // A key whose transactional ID length exceeds the key.
-    let damaged = LogRecord {
+    let corrupt = LogRecord {
         key: vec![0, 0, 0, 9].into(),
         value: None,
     };
@@ -105,7 +105,7 @@ fn a_corrupt_transaction_log_is_reported() {
         Leadership::Replayed {
             partition,
             coordinator_epoch,
-            records: vec![damaged],
+            records: vec![corrupt],
         },
         Leadership::Loaded {
             partition,

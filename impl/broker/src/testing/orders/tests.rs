@@ -23,7 +23,7 @@ fn with_broker(on_disk: bool, pairs: &[&str], test: impl FnOnce(&mut Orders)) {
 }
 
 /// Each line is an order, with ` => ` and the start of the response unless that is `done`.
-fn play(orders: &mut Orders, script: &str) {
+fn run_script(orders: &mut Orders, script: &str) {
     for line in script.lines() {
         let (order, expected) = line.split_once(" => ").unwrap_or((line, "done"));
         let response = orders.execute(order);
@@ -54,12 +54,12 @@ fn faults_take_effect_with_and_without_a_data_directory() {
     ] {
         for on_disk in [false, true] {
             with_broker(on_disk, &[], |it| {
-                play(it, &[OPEN, faults, outcome].join("\n"))
+                run_script(it, &[OPEN, faults, outcome].join("\n"))
             });
         }
     }
     with_broker(true, &[], |it| {
-        play(it, "restart => refused: this order needs")
+        run_script(it, "restart => refused: this order needs")
     });
 }
 
@@ -76,7 +76,7 @@ fn every_listed_order_exists_and_no_argument_stops_the_broker() {
             literal => literal,
         });
         with_broker(false, &[], |orders| {
-            play(orders, OPEN);
+            run_script(orders, OPEN);
             for words in choices.map(|it| it.split('|')).multi_cartesian_product() {
                 let response = orders.execute(&words.join(" "));
                 assert!(
@@ -102,7 +102,7 @@ fn any_replication_factor_is_an_opt_in() {
     };
     with_broker(false, &[], |orders| {
         assert!(!is_created(orders, 3));
-        play(orders, "accept-any-replication-factor");
+        run_script(orders, "accept-any-replication-factor");
         assert!(is_created(orders, 3));
     });
     with_broker(false, &["accept.any.replication.factor=true"], |orders| {

@@ -1,8 +1,8 @@
 //! The state machines together: a crashing producer, its coordinator, two data partitions and a group, with reordering,
 //! lost responses and (in TV2) duplicates. At the end a read_committed consumer sees only complete transactions.
 
-mod acts;
-mod wires;
+mod actions;
+mod network;
 
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -29,11 +29,11 @@ enum Message {
     ToCoordinator(Origin, coordinator::Request),
     ToClient(u64, Response),
     Produce(ProduceBatch),
-    BatchAnswer(ProduceBatch, ErrorCode),
+    BatchResponse(ProduceBatch, ErrorCode),
     StageOffsets(u64, group::TxnOffsetCommit),
     Appended(AppendTicket),
     Marker(usize, MarkerTicket),
-    MarkerAnswer(MarkerTicket, TopicPartition, ErrorCode),
+    MarkerResponse(MarkerTicket, TopicPartition, ErrorCode),
     Verified(usize, RequestId, Result<(), ErrorCode>),
 }
 
@@ -171,7 +171,7 @@ impl World {
     }
 }
 
-fn play(version: TransactionVersion, steps: &[(u8, usize)]) -> World {
+fn run_steps(version: TransactionVersion, steps: &[(u8, usize)]) -> World {
     let mut world = World::new(version);
     world.settle();
     for (action, pick) in steps {
@@ -189,7 +189,7 @@ proptest! {
     fn tv2_transactions_are_all_or_nothing(
         steps in proptest::collection::vec((0_u8..26, any::<usize>()), 0..200),
     ) {
-        play(TransactionVersion::V2, &steps);
+        run_steps(TransactionVersion::V2, &steps);
     }
 
     /// TV1 without duplicates and delayed requests, against which it has no defence (KAFKA-17754), and ordered per
@@ -198,7 +198,7 @@ proptest! {
     fn tv1_transactions_are_all_or_nothing(
         steps in proptest::collection::vec((0_u8..26, any::<usize>()), 0..200),
     ) {
-        play(TransactionVersion::V1, &steps);
+        run_steps(TransactionVersion::V1, &steps);
     }
 }
 

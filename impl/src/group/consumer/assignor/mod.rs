@@ -52,8 +52,8 @@ impl ConsumerGroup {
     /// The assignor that most members request, or else the first configured one.
     pub(super) fn assignor(&self, config: &ConsumerGroupConfig) -> Assignor {
         let mut votes: BTreeMap<Assignor, usize> = BTreeMap::new();
-        let asked = self.members.values();
-        for assignor in asked.filter_map(|it| Assignor::of(it.value.assignor.as_deref()?)) {
+        let requested = self.members.values();
+        for assignor in requested.filter_map(|it| Assignor::of(it.value.assignor.as_deref()?)) {
             *votes.entry(assignor).or_default() += 1;
         }
         let first = config.assignors.first().copied();

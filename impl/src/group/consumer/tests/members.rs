@@ -19,8 +19,8 @@ fn the_first_member_is_assigned_all_partitions() {
     assert_eq!(host.value().state(), ConsumerGroupState::Stable);
     // Nothing has changed, so no assignment is returned and nothing is written.
     let end = host.group.partition().log().end_offset();
-    let answer = host.send(&beating("m", 2)).expect("a valid heartbeat");
-    assert_eq!((answer.epoch, answer.assignment), (2, None));
+    let response = host.send(&beating("m", 2)).expect("a valid heartbeat");
+    assert_eq!((response.epoch, response.assignment), (2, None));
     assert_eq!(host.group.partition().log().end_offset(), end);
 }
 
@@ -31,16 +31,16 @@ fn a_partition_is_revoked_before_it_is_reassigned() {
     assert_eq!(host.join("n", "a"), (3, partitions(&[])));
     assert_eq!(host.value().state(), ConsumerGroupState::Reconciling);
     // `m` stays at its epoch until it has revoked the partitions outside its assignment.
-    let told = host.beat("m", partitions(&[(b'a', &[0, 1])]));
+    let response = host.beat("m", partitions(&[(b'a', &[0, 1])]));
     assert_eq!(
-        (told.epoch, told.assignment),
+        (response.epoch, response.assignment),
         (2, Some(partitions(&[(b'a', &[0])])))
     );
     assert_eq!(host.send(&beating("n", 3)).expect("waits").assignment, None);
-    let told = host.beat("m", partitions(&[(b'a', &[0])]));
-    assert_eq!((told.epoch, told.assignment), (3, None));
-    let told = host.send(&beating("n", 3)).expect("a valid heartbeat");
-    assert_eq!(told.assignment, Some(partitions(&[(b'a', &[1])])));
+    let response = host.beat("m", partitions(&[(b'a', &[0])]));
+    assert_eq!((response.epoch, response.assignment), (3, None));
+    let response = host.send(&beating("n", 3)).expect("a valid heartbeat");
+    assert_eq!(response.assignment, Some(partitions(&[(b'a', &[1])])));
     assert_eq!(host.value().state(), ConsumerGroupState::Stable);
 }
 
@@ -51,8 +51,8 @@ fn the_partitions_of_a_leaving_member_are_reassigned() {
     host.join("n", "a");
     host.settle();
     assert_eq!(host.loads(), [1, 1]);
-    let answer = host.send(&beating("n", -1)).expect("leaves");
-    assert_eq!((answer.epoch, answer.heartbeat_interval_ms), (-1, 0));
+    let response = host.send(&beating("n", -1)).expect("leaves");
+    assert_eq!((response.epoch, response.heartbeat_interval_ms), (-1, 0));
     assert_eq!(host.value().state(), ConsumerGroupState::Assigning);
     host.settle();
     assert_eq!(host.loads(), [2]);
@@ -166,9 +166,9 @@ fn new_topics_and_partitions_are_assigned() {
     assert_eq!(host.join("m", "ab"), (2, partitions(&[(b'a', &[0])])));
     host.set_topic('b', 1);
     host.set_topic('a', 2);
-    let answer = host.send(&beating("m", 2)).expect("a valid heartbeat");
+    let response = host.send(&beating("m", 2)).expect("a valid heartbeat");
     let all = partitions(&[(b'a', &[0, 1]), (b'b', &[0])]);
-    assert_eq!((answer.epoch, answer.assignment), (3, Some(all)));
+    assert_eq!((response.epoch, response.assignment), (3, Some(all)));
     // A topic without subscribers changes nothing.
     host.set_topic('c', 1);
     assert_eq!(
@@ -184,13 +184,13 @@ fn a_regex_is_resolved_again_when_topics_change() {
     let mut host = Host::new(&[('a', 1)]);
     let mut join = joining("m", "");
     join.topic_regex = Some("b".to_owned());
-    let answer = host.send(&join).expect("joins");
-    assert_eq!(answer.assignment, Some(partitions(&[])));
+    let response = host.send(&join).expect("joins");
+    assert_eq!(response.assignment, Some(partitions(&[])));
     host.set_topic('b', 2);
-    let answer = host
-        .send(&beating("m", answer.epoch))
+    let response = host
+        .send(&beating("m", response.epoch))
         .expect("a valid heartbeat");
-    assert_eq!(answer.assignment, Some(partitions(&[(b'b', &[0, 1])])));
+    assert_eq!(response.assignment, Some(partitions(&[(b'b', &[0, 1])])));
 }
 
 #[test]
@@ -284,14 +284,14 @@ fn leave_group_removes_consumer_protocol_members() {
         }));
         let up_to = host.group.partition().log().end_offset();
         effects.extend(host.step(Input::Replicated { up_to }));
-        let answer = effects.into_iter().find_map(|effect| match effect {
+        let response = effects.into_iter().find_map(|effect| match effect {
             Effect::Reply {
                 answer: Answer::LeaveGroup(result),
                 ..
             } => Some(result),
             _ => None,
         });
-        (answer.expect("a response"), host.members())
+        (response.expect("a response"), host.members())
     };
     let both = vec!["m".to_owned(), "n".to_owned()];
     let unknown = Err(ErrorCode::UnknownMemberId);
@@ -322,9 +322,9 @@ fn join_classic(host: &mut Host, member: &str) -> Option<ErrorCode> {
     host.replicate_all();
     effects.into_iter().find_map(|effect| match effect {
         Effect::Reply {
-            answer: Answer::JoinGroup(Err(refused)),
+            answer: Answer::JoinGroup(Err(rejected)),
             ..
-        } => Some(refused.code),
+        } => Some(rejected.code),
         _ => None,
     })
 }

@@ -13,8 +13,8 @@ fn group() -> GroupId {
 }
 
 /// The partitions of `a` that are assigned to a KIP-848 member.
-fn told(answer: HeartbeatAnswer) -> Vec<i32> {
-    let partitions = answer.assignment.unwrap_or_default().into_values();
+fn assigned_partitions(response: HeartbeatAnswer) -> Vec<i32> {
+    let partitions = response.assignment.unwrap_or_default().into_values();
     partitions.flatten().collect()
 }
 
@@ -26,9 +26,9 @@ fn numbers(partitions: &ByTopic) -> Vec<i32> {
 fn members_of_both_protocols_share_the_partitions() {
     let mut setup = MultiMember::new(4);
     let mut old = setup.classic(&[&[0, 1], &[2, 3]]);
-    let answer = setup.send(&joining("new", "a")).expect("joins");
+    let response = setup.send(&joining("new", "a")).expect("joins");
     assert_eq!(
-        (answer.epoch, told(answer)),
+        (response.epoch, assigned_partitions(response)),
         (2, vec![]),
         "all partitions are owned"
     );
@@ -44,8 +44,8 @@ fn members_of_both_protocols_share_the_partitions() {
         assert_eq!(member.generation, 2);
         assert_eq!(setup.beats(member), Ok(()));
     }
-    let answer = setup.send(&beating("new", 2)).expect("a valid heartbeat");
-    let mut all = told(answer);
+    let response = setup.send(&beating("new", 2)).expect("a valid heartbeat");
+    let mut all = assigned_partitions(response);
     assert!(!all.is_empty(), "the new member has partitions");
     all.extend(old.iter().flat_map(|it| numbers(&it.has)));
     all.sort_unstable();
@@ -92,13 +92,13 @@ fn a_cooperative_member_revokes_only_the_reassigned_partitions() {
     setup.catches_up(&mut old, "a");
     assert_eq!((old.generation, old.has.clone()), (1, of_a(&[0])));
     let waits = setup.send(&beating("new", 2)).expect("waits");
-    assert_eq!(told(waits), []);
+    assert_eq!(assigned_partitions(waits), []);
     assert_eq!(setup.beats(&old), Err(ErrorCode::RebalanceInProgress));
     setup.catches_up(&mut old, "a");
     assert_eq!((old.generation, old.has.clone()), (2, of_a(&[0])));
     assert_eq!(setup.beats(&old), Ok(()));
     let goes_on = setup.send(&beating("new", 2)).expect("a valid heartbeat");
-    assert_eq!(told(goes_on), [1]);
+    assert_eq!(assigned_partitions(goes_on), [1]);
 }
 
 #[test]
@@ -166,9 +166,9 @@ fn each_migration_policy_is_enforced() {
         setup.classic(&[&[0, 1]]);
         let joined = setup.send(&joining("new", "a"));
         assert_eq!(joined.is_ok(), upgrades, "{policy:?}");
-        if let Err(refused) = joined {
-            assert_eq!(refused.code(), 69, "GROUP_ID_NOT_FOUND");
-            let text = refused.to_string();
+        if let Err(rejected) = joined {
+            assert_eq!(rejected.code(), 69, "GROUP_ID_NOT_FOUND");
+            let text = rejected.to_string();
             assert!(text.contains("group.consumer.migration.policy"), "{text}");
         }
 
@@ -202,36 +202,36 @@ fn each_migration_policy_is_enforced() {
 
 #[test]
 fn a_rejected_upgrade_returns_group_id_not_found_with_the_reason() {
-    let refused = |change: fn(&mut MultiMember)| {
+    let rejected = |change: fn(&mut MultiMember)| {
         let mut setup = MultiMember::new(2);
         setup.classic(&[&[0, 1], &[]]);
         change(&mut setup);
-        let refused = setup.send(&joining("new", "a")).expect_err("an error");
-        assert_eq!(refused.code(), 69, "GROUP_ID_NOT_FOUND");
+        let rejected = setup.send(&joining("new", "a")).expect_err("an error");
+        assert_eq!(rejected.code(), 69, "GROUP_ID_NOT_FOUND");
         assert!(
             setup.host.group.group(&group()).is_some(),
             "it is as it was"
         );
-        refused.to_string()
+        rejected.to_string()
     };
-    let too_large = refused(|it| it.host.configure(|it| it.max_size = 1));
+    let too_large = rejected(|it| it.host.configure(|it| it.max_size = 1));
     assert!(too_large.contains("group.consumer.max.size"), "{too_large}");
     fn change(setup: &mut MultiMember, change: fn(&mut Member)) {
         let classic = setup.host.group.groups.get_mut(&group()).expect("there");
         classic.members.values_mut().for_each(change);
     }
-    let unreadable = refused(|it| {
+    let unreadable = rejected(|it| {
         change(it, |it| it.protocols[0].1 = bytes::Bytes::new());
     });
     assert!(unreadable.contains("cannot be parsed"), "{unreadable}");
-    let with_data = refused(|it| {
+    let with_data = rejected(|it| {
         change(it, |it| {
             let data = &[0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 7];
             it.assignment = bytes::Bytes::from_static(data);
         });
     });
     assert!(with_data.contains("user data"), "{with_data}");
-    let others = refused(|it| {
+    let others = rejected(|it| {
         let classic = it.host.group.groups.get_mut(&group()).expect("there");
         classic.protocol_type = "connect".to_owned();
     });
@@ -258,8 +258,8 @@ fn a_static_member_changes_its_protocol() {
     assert!(!had.is_empty());
     let mut back = joining("new", "a");
     back.instance_id = Some(GroupInstanceId::new("i"));
-    let answer = setup.send(&back).expect("replaces the static member");
-    assert_eq!(told(answer), had);
+    let response = setup.send(&back).expect("replaces the static member");
+    assert_eq!(assigned_partitions(response), had);
     assert_eq!(setup.beats(&member), Err(ErrorCode::FencedInstanceId));
     // And back, without leaving first. The other member still uses KIP-848.
     member.id.clear();
@@ -381,11 +381,11 @@ fn a_failed_append_rolls_back_the_migration() {
     let now = Timestamp::from_millis(setup.host.now);
     let upgrade = |setup: &mut MultiMember| {
         let beat = joining("new", "a");
-        let turn = setup
+        let transition = setup
             .host
             .group
             .consumer_heartbeat(&beat, &begins_with, now);
-        let effects = turn.expect("joins").effects;
+        let effects = transition.expect("joins").effects;
         setup.record_responses(effects);
     };
     upgrade(&mut setup);
@@ -397,20 +397,20 @@ fn a_failed_append_rolls_back_the_migration() {
     setup.step(Input::Tick);
     let from = setup.host.group.partition().log().end_offset();
     let before = setup.host.value().clone();
-    let turn = setup
+    let transition = setup
         .host
         .group
         .consumer_heartbeat(&beating("new", -1), &begins_with, now);
-    setup.record_responses(turn.expect("leaves").effects);
+    setup.record_responses(transition.expect("leaves").effects);
     let join = old[0].join("a", RequestId(99));
     let waits = setup.host.step(Input::JoinGroup(join));
     assert_eq!(waits, [], "the others are waited for");
     let effects = setup.host.step(Input::AppendFailed { from });
     assert_eq!(setup.host.value(), &before);
     assert_eq!(setup.host.group.group(&group()), None);
-    let is_told = |it: &Effect| matches!(it, Effect::Reply { request, .. } if request.0 == 99);
-    let told = effects.iter().any(is_told);
-    assert!(told, "the waiting request gets a response");
+    let is_reply = |it: &Effect| matches!(it, Effect::Reply { request, .. } if request.0 == 99);
+    let has_reply = effects.iter().any(is_reply);
+    assert!(has_reply, "the waiting request gets a response");
 }
 
 /// Undoing the upgrade must not bring back the classic group that the undone downgrade had created.

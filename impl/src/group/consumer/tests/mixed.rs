@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 
-use super::lives::written;
 use super::migration::read_again;
 use super::multi_member::{Classic, MultiMember, of_a};
+use super::random::written;
 use super::*;
 use crate::error_code::ErrorCode;
 use crate::group::{Joined, MemberIdentity, OffsetToCommit, may_commit};
@@ -90,9 +90,9 @@ impl Client {
                     owned => partitions(&[(b'a', owned)]),
                 });
                 match setup.send(&beat) {
-                    Ok(answer) => {
-                        *epoch = answer.epoch;
-                        if let Some(assignment) = answer.assignment {
+                    Ok(response) => {
+                        *epoch = response.epoch;
+                        if let Some(assignment) = response.assignment {
                             *has = assignment.into_values().flatten().collect();
                         }
                     }
@@ -159,7 +159,7 @@ fn shares(joined: &Joined) -> Vec<(String, ByTopic)> {
 
 type Clients = BTreeMap<u8, Client>;
 
-fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, turn: usize) {
+fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, transition: usize) {
     match act {
         Act::Come(who, by_classic) => {
             clients.entry(*who).or_insert_with(|| {
@@ -167,7 +167,7 @@ fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, turn: us
                     Client::Old(Classic::default(), Waits::ToJoin)
                 } else {
                     Client::New {
-                        id: format!("new{turn}"),
+                        id: format!("new{transition}"),
                         epoch: 0,
                         has: BTreeSet::new(),
                     }
@@ -198,11 +198,11 @@ fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, turn: us
             };
             let from = setup.host.group.partition().log().end_offset();
             let now = Timestamp::from_millis(setup.host.now);
-            let turn = setup
+            let transition = setup
                 .host
                 .group
                 .consumer_heartbeat(&beat, &begins_with, now);
-            setup.record_responses(turn.map_or_else(|_| Vec::new(), |it| it.effects));
+            setup.record_responses(transition.map_or_else(|_| Vec::new(), |it| it.effects));
             setup.step(Input::AppendFailed { from });
         }
     }

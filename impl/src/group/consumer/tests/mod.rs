@@ -2,12 +2,12 @@
 
 mod assignors;
 mod events;
-mod lives;
 mod members;
 mod migration;
 mod mixed;
 mod multi_member;
 mod offsets;
+mod random;
 mod records;
 
 use std::collections::BTreeSet;
@@ -89,17 +89,17 @@ impl Host {
 
     fn send(&mut self, beat: &ConsumerHeartbeat) -> Result<HeartbeatAnswer, ConsumerGroupError> {
         let now = Timestamp::from_millis(self.now);
-        let turn = self.group.consumer_heartbeat(beat, &begins_with, now)?;
+        let transition = self.group.consumer_heartbeat(beat, &begins_with, now)?;
         self.replicate_all();
-        Ok(turn.answer)
+        Ok(transition.answer)
     }
 
     /// Joins with this subscription. Returns the member epoch and assignment.
     fn join(&mut self, member: &str, topics: &str) -> (i32, TopicPartitions) {
-        let answer = self.send(&joining(member, topics)).expect("joins");
+        let response = self.send(&joining(member, topics)).expect("joins");
         (
-            answer.epoch,
-            answer
+            response.epoch,
+            response
                 .assignment
                 .expect("a joining member gets an assignment"),
         )

@@ -13,7 +13,7 @@ use crate::types::{GenerationId, RequestId};
 /// A coordinator and its responses.
 pub(super) struct MultiMember {
     pub(super) host: Host,
-    answers: BTreeMap<RequestId, Answer>,
+    responses: BTreeMap<RequestId, Answer>,
     last: u64,
 }
 
@@ -73,7 +73,7 @@ impl MultiMember {
         let host = Host::new(&[('a', partitions)]);
         Self {
             host,
-            answers: BTreeMap::new(),
+            responses: BTreeMap::new(),
             last: 0,
         }
     }
@@ -88,12 +88,12 @@ impl MultiMember {
     pub(super) fn record_responses(&mut self, effects: Vec<Effect>) {
         for effect in effects {
             if let Effect::Reply { request, answer } = effect {
-                self.answers.insert(request, answer);
+                self.responses.insert(request, answer);
             }
         }
     }
 
-    pub(super) fn ask(&mut self, input: impl FnOnce(RequestId) -> Input) -> RequestId {
+    pub(super) fn submit(&mut self, input: impl FnOnce(RequestId) -> Input) -> RequestId {
         self.last += 1;
         let request = RequestId(self.last);
         self.step(input(request));
@@ -111,23 +111,23 @@ impl MultiMember {
         beat: &ConsumerHeartbeat,
     ) -> Result<HeartbeatAnswer, ConsumerGroupError> {
         let now = Timestamp::from_millis(self.host.now);
-        let turn = self
+        let transition = self
             .host
             .group
             .consumer_heartbeat(beat, &begins_with, now)?;
-        self.record_responses(turn.effects);
+        self.record_responses(transition.effects);
         self.step(Input::Tick);
-        Ok(turn.answer)
+        Ok(transition.answer)
     }
 
     pub(super) fn joins(&mut self, member: &Classic, topics: &str) -> RequestId {
-        self.ask(|request| Input::JoinGroup(member.join(topics, request)))
+        self.submit(|request| Input::JoinGroup(member.join(topics, request)))
     }
 
     /// The JoinGroup response, if it has arrived.
     pub(super) fn joined(&mut self, request: RequestId) -> Option<Result<Joined, ErrorCode>> {
-        match self.answers.remove(&request)? {
-            Answer::JoinGroup(answer) => Some(answer.map_err(|it| it.code)),
+        match self.responses.remove(&request)? {
+            Answer::JoinGroup(response) => Some(response.map_err(|it| it.code)),
             other => panic!("{other:?} is not a JoinGroup response"),
         }
     }
@@ -138,7 +138,7 @@ impl MultiMember {
             (MemberId::new(to), bytes)
         });
         let assignments = assignments.collect();
-        self.ask(|request| {
+        self.submit(|request| {
             Input::SyncGroup(SyncGroup {
                 request,
                 group: GroupId::new(G),
@@ -151,17 +151,17 @@ impl MultiMember {
     }
 
     pub(super) fn synced(&mut self, request: RequestId) -> Option<Result<ByTopic, ErrorCode>> {
-        match self.answers.remove(&request)? {
-            Answer::SyncGroup(answer) => {
+        match self.responses.remove(&request)? {
+            Answer::SyncGroup(response) => {
                 let read = |it: Bytes| Assignment::decode(&it).expect("an assignment").partitions;
-                Some(answer.map(read))
+                Some(response.map(read))
             }
             other => panic!("{other:?} is not a SyncGroup response"),
         }
     }
 
     pub(super) fn beats(&mut self, member: &Classic) -> Result<(), ErrorCode> {
-        let request = self.ask(|request| {
+        let request = self.submit(|request| {
             Input::Heartbeat(Heartbeat {
                 request,
                 group: GroupId::new(G),
@@ -170,14 +170,14 @@ impl MultiMember {
                 generation: GenerationId::new(member.generation),
             })
         });
-        match self.answers.remove(&request) {
-            Some(Answer::Heartbeat(answer)) => answer,
+        match self.responses.remove(&request) {
+            Some(Answer::Heartbeat(response)) => response,
             other => panic!("{other:?} is not a Heartbeat response"),
         }
     }
 
     pub(super) fn leaves(&mut self, member: &str) {
-        self.ask(|request| {
+        self.submit(|request| {
             Input::LeaveGroup(LeaveGroup {
                 request,
                 group: GroupId::new(G),

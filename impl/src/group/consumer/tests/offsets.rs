@@ -24,14 +24,14 @@ fn commit(host: &mut Host, member: &str, epoch: i32, partition: i32) -> Result<(
     let mut effects = host.step(Input::OffsetCommit(commit));
     let up_to = host.group.partition().log().end_offset();
     effects.extend(host.step(Input::Replicated { up_to }));
-    let answer = effects.into_iter().find_map(|effect| match effect {
+    let response = effects.into_iter().find_map(|effect| match effect {
         Effect::Reply {
             answer: Answer::OffsetCommit(lines),
             ..
         } => Some(lines[0].1),
         _ => None,
     });
-    answer.expect("a response")
+    response.expect("a response")
 }
 
 #[test]

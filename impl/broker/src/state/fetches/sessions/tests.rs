@@ -127,25 +127,25 @@ fn incremental_fetch_returns_changes_and_moves_partitions_with_data_last() {
 fn a_wrong_session_id_epoch_or_topic_id_mode_is_rejected() {
     let mut sessions = Sessions::new(9);
     let id = open(&mut sessions, 1, NOW);
-    let mut ask = |metadata| {
+    let mut send = |metadata| {
         let begun = sessions.begin(metadata, wanted(&[]), &[], NOW);
         begun.map(|(context, _)| context)
     };
-    assert_eq!(ask(request(id + 1, 1)), Err(FetchSessionIdNotFound));
-    assert_eq!(ask(request(id, 2)), Err(InvalidFetchSessionEpoch));
+    assert_eq!(send(request(id + 1, 1)), Err(FetchSessionIdNotFound));
+    assert_eq!(send(request(id, 2)), Err(InvalidFetchSessionEpoch));
     let by_id = SessionRequest {
         by_id: true,
         ..request(id, 1)
     };
-    assert_eq!(ask(by_id), Err(FetchSessionTopicIdError));
+    assert_eq!(send(by_id), Err(FetchSessionTopicIdError));
     assert_eq!(
-        ask(request(id, 1)),
+        send(request(id, 1)),
         Ok(Context::Incremental { id, epoch: 2 })
     );
     // A retry after a lost response.
-    assert_eq!(ask(request(id, 1)), Err(InvalidFetchSessionEpoch));
-    assert_eq!(ask(request(id, -1)), Ok(Context::Sessionless));
-    assert_eq!(ask(request(id, 2)), Err(FetchSessionIdNotFound));
+    assert_eq!(send(request(id, 1)), Err(InvalidFetchSessionEpoch));
+    assert_eq!(send(request(id, -1)), Ok(Context::Sessionless));
+    assert_eq!(send(request(id, 2)), Err(FetchSessionIdNotFound));
 }
 
 #[test]
@@ -288,11 +288,11 @@ fn incremental_fetches_are_equivalent_to_full_fetches() {
             client.named.clone_from(&client.wanted);
             let partitions = start_read(&mut sessions, context, partitions);
             // A response has space for three records.
-            let mut room = 3;
+            let mut remaining = 3;
             let read = partitions.iter().map(|(key, wanted)| {
                 assert_eq!(wanted.offset, client.wanted[&key.partition], "seed {seed}");
-                let data = logs[key.partition as usize].read(wanted.offset, room);
-                room -= data.batches.len() as i64;
+                let data = logs[key.partition as usize].read(wanted.offset, remaining);
+                remaining -= data.batches.len() as i64;
                 data
             });
             let read = read.collect();
@@ -317,19 +317,19 @@ fn incremental_fetches_are_equivalent_to_full_fetches() {
             waits.retain(|at, _| client.wanted.contains_key(at));
             client.view.retain(|at, _| client.wanted.contains_key(at));
             for (key, PartitionResponse { data, batches }) in &response.partitions {
-                let told = (data.high_watermark, data.log_start_offset, data.error_code);
-                client.view.insert(key.partition, told);
+                let actual = (data.high_watermark, data.log_start_offset, data.error_code);
+                client.view.insert(key.partition, actual);
                 let records = batches.len() as i64;
                 *client.wanted.entry(key.partition).or_default() += records;
             }
             for (at, PartitionResponse { data, .. }) in keys.into_iter().zip(full) {
-                let told = (data.high_watermark, data.log_start_offset, data.error_code);
+                let actual = (data.high_watermark, data.log_start_offset, data.error_code);
                 assert_eq!(
                     client.view.get(&at),
-                    Some(&told),
+                    Some(&actual),
                     "seed {seed}: partition {at}"
                 );
-                let has_more = client.wanted[&at] < data.high_watermark && told.2 == 0;
+                let has_more = client.wanted[&at] < data.high_watermark && actual.2 == 0;
                 let waited = waits.entry(at).or_insert(0);
                 *waited = match has_more
                     && !response

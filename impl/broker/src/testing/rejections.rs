@@ -27,8 +27,8 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::TestBroker;
-use super::answers::topic;
 use super::connection::{Connection, Error};
+use super::responses::topic;
 use crate::state::topics::OFFSETS_TOPIC;
 
 /// A connection to a broker with the topics `plain` and `compacted`.
@@ -61,13 +61,13 @@ fn delete_records_is_rejected_for_a_compacted_topic() -> Result<(), Error> {
         ("none", 3),
     ];
     for (name, expected) in cases {
-        let asked = DeleteRecordsTopic::default()
+        let requested = DeleteRecordsTopic::default()
             .with_name(topic(name))
             .with_partitions(vec![DeleteRecordsPartition::default()]);
-        let request = DeleteRecordsRequest::default().with_topics(vec![asked]);
-        let answer = connection.call(2, &request)?;
+        let request = DeleteRecordsRequest::default().with_topics(vec![requested]);
+        let response = connection.call(2, &request)?;
         assert_eq!(
-            answer.topics[0].partitions[0].error_code, expected,
+            response.topics[0].partitions[0].error_code, expected,
             "{name}"
         );
     }
@@ -79,19 +79,19 @@ fn metadata_distinguishes_an_invalid_topic_from_an_unknown_one() -> Result<(), E
     let broker = TestBroker::start()?;
     let mut connection = open(&broker)?;
     for (name, expected) in [("no/name", 17), ("none", 3)] {
-        let asked = MetadataRequestTopic::default().with_name(Some(topic(name)));
+        let requested = MetadataRequestTopic::default().with_name(Some(topic(name)));
         let request = MetadataRequest::default()
             .with_allow_auto_topic_creation(false)
-            .with_topics(Some(vec![asked]));
+            .with_topics(Some(vec![requested]));
         assert_eq!(
             connection.call(12, &request)?.topics[0].error_code,
             expected
         );
     }
-    let asked = CreatableTopic::default().with_name(topic("no/name"));
-    let request = CreateTopicsRequest::default().with_topics(vec![asked]);
-    let answer = connection.call(7, &request)?;
-    let why = answer.topics[0].error_message.as_ref();
+    let requested = CreatableTopic::default().with_name(topic("no/name"));
+    let request = CreateTopicsRequest::default().with_topics(vec![requested]);
+    let response = connection.call(7, &request)?;
+    let why = response.topics[0].error_message.as_ref();
     assert!(why.is_some_and(|it| it.contains("'no/name'")), "{why:?}");
     Ok(())
 }
@@ -100,13 +100,13 @@ fn metadata_distinguishes_an_invalid_topic_from_an_unknown_one() -> Result<(), E
 fn list_offsets_with_an_unknown_special_timestamp_returns_unsupported_version() -> Result<(), Error>
 {
     let broker = TestBroker::start()?;
-    let asked = ListOffsetsPartition::default().with_timestamp(-9);
-    let asked = ListOffsetsTopic::default()
+    let requested = ListOffsetsPartition::default().with_timestamp(-9);
+    let requested = ListOffsetsTopic::default()
         .with_name(topic("plain"))
-        .with_partitions(vec![asked]);
-    let request = ListOffsetsRequest::default().with_topics(vec![asked]);
-    let answer = open(&broker)?.call(7, &request)?;
-    assert_eq!(answer.topics[0].partitions[0].error_code, 35);
+        .with_partitions(vec![requested]);
+    let request = ListOffsetsRequest::default().with_topics(vec![requested]);
+    let response = open(&broker)?.call(7, &request)?;
+    assert_eq!(response.topics[0].partitions[0].error_code, 35);
     Ok(())
 }
 
@@ -123,15 +123,15 @@ fn offset_delete_returns_unknown_topic_or_partition() -> Result<(), Error> {
         .with_topics(vec![offset]);
     connection.call(8, &request)?;
     for (name, expected) in [("none", 3), ("plain", 0)] {
-        let asked = OffsetDeleteRequestTopic::default()
+        let requested = OffsetDeleteRequestTopic::default()
             .with_name(topic(name))
             .with_partitions(vec![OffsetDeleteRequestPartition::default()]);
         let request = OffsetDeleteRequest::default()
             .with_group_id(group.clone())
-            .with_topics(vec![asked]);
-        let answer = connection.call(0, &request)?;
+            .with_topics(vec![requested]);
+        let response = connection.call(0, &request)?;
         assert_eq!(
-            answer.topics[0].partitions[0].error_code, expected,
+            response.topics[0].partitions[0].error_code, expected,
             "{name}"
         );
     }
@@ -144,11 +144,11 @@ fn incremental_alter_configs_rejects_a_null_value() -> Result<(), Error> {
     let change = AlterableConfig::default()
         .with_name(StrBytes::from_static_str("retention.ms"))
         .with_value(None);
-    let asked = AlterConfigsResource::default()
+    let requested = AlterConfigsResource::default()
         .with_resource_type(2)
         .with_resource_name(StrBytes::from_static_str("plain"))
         .with_configs(vec![change]);
-    let request = IncrementalAlterConfigsRequest::default().with_resources(vec![asked]);
+    let request = IncrementalAlterConfigsRequest::default().with_resources(vec![requested]);
     assert_eq!(
         open(&broker)?.call(1, &request)?.responses[0].error_code,
         42
@@ -181,8 +181,8 @@ fn a_truncated_batch_returns_invalid_record() -> Result<(), Error> {
         let request = ProduceRequest::default()
             .with_acks(-1)
             .with_topic_data(vec![data]);
-        let answer = connection.call(9, &request)?;
-        let line = &answer.responses[0].partition_responses[0];
+        let response = connection.call(9, &request)?;
+        let line = &response.responses[0].partition_responses[0];
         assert_eq!(line.error_code, expected, "{length} bytes");
     }
     Ok(())

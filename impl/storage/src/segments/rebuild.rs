@@ -7,7 +7,7 @@ use std::io;
 use fencepost::types::Offset;
 
 use super::files::{LogFiles, is_unusable, unless_full};
-use super::layout::{DELETED, Kind, is_ours};
+use super::layout::{DELETED, Kind, is_broker_owned};
 use super::segment::Segment;
 use super::stored_log::StoredLog;
 use crate::findings::Finding;
@@ -27,7 +27,7 @@ impl LogFiles<'_> {
         // As in Kafka, a restart ends `file.delete.delay.ms`.
         for name in names
             .iter()
-            .filter(|it| it.strip_suffix(DELETED).is_some_and(is_ours))
+            .filter(|it| it.strip_suffix(DELETED).is_some_and(is_broker_owned))
         {
             self.disk.remove(&self.path(name))?;
         }

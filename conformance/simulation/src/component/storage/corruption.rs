@@ -14,7 +14,7 @@ use crate::swarm::pick;
 
 pub(in crate::component) fn check(random: &mut Random) {
     check_ownership(random);
-    for damage in [
+    for corruption in [
         lose_derived_files,
         corrupt_batch,
         lose_records,
@@ -34,7 +34,7 @@ pub(in crate::component) fn check(random: &mut Random) {
             fixture.produce(0, 1, random);
         }
         fixture.checkpoint(0);
-        damage(fixture, random);
+        corruption(fixture, random);
     }
 }
 

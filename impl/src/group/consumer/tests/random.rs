@@ -37,10 +37,10 @@ fn act() -> impl Strategy<Value = Act> {
 /// Each client's owned partitions. It acquires only assigned ones, and revokes either immediately or later.
 type Clients = BTreeMap<u8, (i32, TopicPartitions)>;
 
-fn take(clients: &mut Clients, member: u8, answer: &HeartbeatAnswer) {
+fn take(clients: &mut Clients, member: u8, response: &HeartbeatAnswer) {
     let client = clients.entry(member).or_default();
-    client.0 = answer.epoch;
-    if let Some(assignment) = &answer.assignment {
+    client.0 = response.epoch;
+    if let Some(assignment) = &response.assignment {
         client.1.clone_from(assignment);
     }
 }
@@ -49,10 +49,10 @@ fn carry_out(host: &mut Host, clients: &mut Clients, act: &Act) {
     match act {
         Act::Join(member, topics) => {
             clients.remove(member);
-            let answer = host
+            let response = host
                 .send(&joining(&member.to_string(), topics))
                 .expect("joins");
-            take(clients, *member, &answer);
+            take(clients, *member, &response);
         }
         Act::Beat(member, keeps) => {
             let Some((epoch, has)) = clients.get(member).cloned() else {
@@ -63,7 +63,7 @@ fn carry_out(host: &mut Host, clients: &mut Clients, act: &Act) {
                 beat.owned = Some(has);
             }
             match host.send(&beat) {
-                Ok(answer) => take(clients, *member, &answer),
+                Ok(response) => take(clients, *member, &response),
                 Err(_) => {
                     clients.remove(member);
                 }
@@ -90,8 +90,8 @@ fn carry_out(host: &mut Host, clients: &mut Clients, act: &Act) {
             let before = written(&host.group);
             let beat = joining("late", "a");
             let now = Timestamp::from_millis(host.now);
-            let turn = host.group.consumer_heartbeat(&beat, &begins_with, now);
-            turn.expect("joins");
+            let transition = host.group.consumer_heartbeat(&beat, &begins_with, now);
+            transition.expect("joins");
             host.step(Input::AppendFailed { from: end });
             assert_eq!(written(&host.group), before);
         }

@@ -4,7 +4,7 @@ use super::*;
 
 impl World {
     pub(super) fn call(&mut self, call: Call) {
-        self.tell_client(Input::Call(call));
+        self.deliver_to_client(Input::Call(call));
     }
 
     pub(super) fn begin(&mut self) {
@@ -71,12 +71,12 @@ impl World {
                 self.flight.remove(at);
                 if connection == self.connection {
                     self.connection = self.fresh();
-                    self.tell_client(Input::Disconnected);
+                    self.deliver_to_client(Input::Disconnected);
                 }
             }
-            Some(Message::BatchAnswer(batch, _)) => {
+            Some(Message::BatchResponse(batch, _)) => {
                 self.flight.remove(at);
-                self.tell_client(Input::BatchAnswered {
+                self.deliver_to_client(Input::BatchAnswered {
                     partition: batch.partition,
                     batch: batch.batch,
                     code: ErrorCode::NetworkException,
@@ -98,7 +98,7 @@ impl World {
                     .map(|batch| (partition.clone(), batch.id))
             });
         if let Some((partition, batch)) = found {
-            self.tell_client(Input::BatchExpired { partition, batch });
+            self.deliver_to_client(Input::BatchExpired { partition, batch });
         }
     }
 
@@ -126,10 +126,10 @@ impl World {
                 }
                 Message::Marker(index, ticket) => self.flight.push(Message::Marker(index, ticket)),
                 Message::ToClient(..)
-                | Message::BatchAnswer(..)
+                | Message::BatchResponse(..)
                 | Message::StageOffsets(..)
                 | Message::Appended(_)
-                | Message::MarkerAnswer(..)
+                | Message::MarkerResponse(..)
                 | Message::Verified(..) => {}
             },
             _ if !self.flight.is_empty() => {
@@ -147,11 +147,11 @@ impl World {
             Message::Produce(batch) => Some(batch.partition.clone()),
             Message::ToCoordinator(..)
             | Message::ToClient(..)
-            | Message::BatchAnswer(..)
+            | Message::BatchResponse(..)
             | Message::StageOffsets(..)
             | Message::Appended(_)
             | Message::Marker(..)
-            | Message::MarkerAnswer(..)
+            | Message::MarkerResponse(..)
             | Message::Verified(..) => None,
         };
         let wanted = place(&self.flight[at]);

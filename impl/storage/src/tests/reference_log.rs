@@ -12,41 +12,41 @@ use crate::{Entry, Metadata, PartitionId, RecoveredPartition};
 
 /// An in-memory log that never discards anything.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Account {
+pub(super) struct ReferenceLog {
     pub(super) start: i64,
     pub(super) end: i64,
     pub(super) batches: Vec<RecordBatch>,
 }
 
-pub(super) type Accounts = BTreeMap<PartitionId, Account>;
+pub(super) type ReferenceLogs = BTreeMap<PartitionId, ReferenceLog>;
 
-pub(super) fn account(entries: &[Entry]) -> Accounts {
-    let mut accounts = Accounts::new();
+pub(super) fn reference_logs(entries: &[Entry]) -> ReferenceLogs {
+    let mut references = ReferenceLogs::new();
     for entry in entries {
         match entry {
             Entry::Batch { at, batch } => {
-                let log = accounts.entry(*at).or_default();
+                let log = references.entry(*at).or_default();
                 log.end = batch.next_offset().get();
                 log.batches.push(batch.clone());
             }
             Entry::Metadata(Metadata::LogStart { at, offset }) => {
-                accounts.entry(*at).or_default().start = offset.get();
+                references.entry(*at).or_default().start = offset.get();
             }
             Entry::Metadata(Metadata::Truncated { at, to }) => {
-                let log = accounts.entry(*at).or_default();
+                let log = references.entry(*at).or_default();
                 log.batches.retain(|batch| batch.next_offset() <= *to);
                 log.end = to.get();
             }
             Entry::Metadata(Metadata::TopicDeleted { id }) => {
-                accounts.retain(|at, _| at.topic != *id);
+                references.retain(|at, _| at.topic != *id);
             }
             Entry::Metadata(_) => {}
         }
     }
-    accounts
+    references
 }
 
-impl Account {
+impl ReferenceLog {
     pub(super) fn follow(&self) -> (ProducerStates, Vec<AbortedTxn>) {
         let mut producers = ProducerStates::default();
         let mut aborted = Vec::new();
@@ -68,7 +68,7 @@ impl Account {
         committed
     }
 
-    pub(super) fn judge(
+    pub(super) fn check(
         &self,
         at: PartitionId,
         log: &RecoveredPartition,

@@ -8,16 +8,16 @@ pub(super) type Reply = (RequestId, Answer);
 
 /// The effects of a group transition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Turn {
+pub(super) struct Transition {
     /// Responses to send at once.
     pub(super) replies: Vec<Reply>,
     /// If the group's record must be written: the responses that wait for it.
     pub(super) record: Option<Vec<Reply>>,
 }
 
-impl Turn {
-    pub(super) fn reply(mut self, request: RequestId, answer: Answer) -> Self {
-        self.replies.push((request, answer));
+impl Transition {
+    pub(super) fn reply(mut self, request: RequestId, response: Answer) -> Self {
+        self.replies.push((request, response));
         self
     }
 }

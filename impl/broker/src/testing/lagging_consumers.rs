@@ -10,15 +10,15 @@ use fencepost_storage::{Disk, DiskFile, Lock, SimDisk};
 use kafka_protocol::messages::MetadataRequest;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 
-use super::answers::{over, topic};
 use super::connection::{Connection, Error};
-use super::times::offset_at;
+use super::list_offsets::offset_at;
+use super::responses::{over, topic};
 use super::{Producer, Server, reader};
 
 /// More than the number of reader threads.
 const READERS: usize = 9;
 /// Longer than a test may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Whether segments can be read now, and how many reads are blocked.
 #[derive(Debug, Default)]
@@ -50,7 +50,7 @@ impl Gate {
         let nobody = |it: &mut (bool, usize)| it.1 == 0;
         let waited = self
             .changed
-            .wait_timeout_while(self.state(), PATIENCE, nobody);
+            .wait_timeout_while(self.state(), TIMEOUT, nobody);
         let waited = waited.expect("the lock is not poisoned").1;
         assert!(!waited.timed_out(), "no segment is read");
     }

@@ -86,8 +86,8 @@ fn fetched(
         .with_min_bytes(min_bytes)
         .with_max_bytes(max_bytes)
         .with_topics(vec![topic]);
-    let answer = connection.call(12, &request)?;
-    let partitions = answer.responses.into_iter().flat_map(|it| it.partitions);
+    let response = connection.call(12, &request)?;
+    let partitions = response.responses.into_iter().flat_map(|it| it.partitions);
     let bytes = partitions.map(|it| it.records.map_or(0, |records| records.len()));
     Ok(bytes.collect())
 }
@@ -141,8 +141,8 @@ fn a_long_poll_completes_as_soon_as_min_bytes_is_reached() -> Result<(), Error> 
             .with_topics(vec![topic]);
         let address = broker.address();
         thread::spawn(move || {
-            let answer = Connection::open(address)?.call(12, &request)?;
-            let records = answer.responses[0].partitions[0].records.clone();
+            let response = Connection::open(address)?.call(12, &request)?;
+            let records = response.responses[0].partitions[0].records.clone();
             Ok::<_, Error>(scan(records.unwrap_or_default()).batches.len())
         })
     });
@@ -165,8 +165,8 @@ fn a_long_poll_completes_as_soon_as_min_bytes_is_reached() -> Result<(), Error> 
 fn api_versions_advertises_produce_v0() -> Result<(), Error> {
     let broker = TestBroker::start()?;
     let request = ApiVersionsRequest::default();
-    let answer = Connection::open(broker.address())?.call(0, &request)?;
-    let produce = answer.api_keys.iter().find(|it| it.api_key == 0);
+    let response = Connection::open(broker.address())?.call(0, &request)?;
+    let produce = response.api_keys.iter().find(|it| it.api_key == 0);
     assert_eq!(produce.map(|it| it.min_version), Some(0));
     Ok(())
 }
@@ -182,8 +182,8 @@ fn metadata_finds_internal_topics_by_id() -> Result<(), Error> {
             .with_name(None)
             .with_topic_id(id)
     };
-    let asked = all.topics.iter().map(|it| by_id(it.topic_id)).collect();
-    let again = connection.call(12, &MetadataRequest::default().with_topics(Some(asked)))?;
+    let requested = all.topics.iter().map(|it| by_id(it.topic_id)).collect();
+    let again = connection.call(12, &MetadataRequest::default().with_topics(Some(requested)))?;
     assert_eq!(again.topics, all.topics);
     Ok(())
 }
@@ -209,41 +209,41 @@ fn a_restart_does_not_lower_the_end_offset_of_consumer_offsets() -> Result<(), E
 
     let broker = on(&disk)?;
     let of_first = OffsetForLeaderPartition::default().with_leader_epoch(0);
-    let asked = OffsetForLeaderTopic::default()
+    let requested = OffsetForLeaderTopic::default()
         .with_topic(topic(OFFSETS_TOPIC))
         .with_partitions(vec![of_first]);
-    let request = OffsetForLeaderEpochRequest::default().with_topics(vec![asked]);
-    let answer = Connection::open(broker.address())?.call(4, &request)?;
-    assert_eq!(answer.topics[0].partitions[0].end_offset, 1);
+    let request = OffsetForLeaderEpochRequest::default().with_topics(vec![requested]);
+    let response = Connection::open(broker.address())?.call(4, &request)?;
+    assert_eq!(response.topics[0].partitions[0].end_offset, 1);
     Ok(())
 }
 
 /// A running Java client accepts features only with a higher epoch than it knows.
 #[test]
 fn the_features_epoch_increases_on_update_and_on_restart() -> Result<(), Error> {
-    fn told(connection: &mut Connection) -> Result<(i64, i16), Error> {
+    fn finalized_features(connection: &mut Connection) -> Result<(i64, i16), Error> {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("test"))
             .with_client_software_version(StrBytes::from_static_str("0"));
-        let answer = connection.call(3, &request)?;
-        let level = answer.finalized_features[0].max_version_level;
-        Ok((answer.finalized_features_epoch, level))
+        let response = connection.call(3, &request)?;
+        let level = response.finalized_features[0].max_version_level;
+        Ok((response.finalized_features_epoch, level))
     }
     let disk = SimDisk::new(1);
     let broker = on(&disk)?;
     let mut connection = Connection::open(broker.address())?;
-    let first = told(&mut connection)?;
+    let first = finalized_features(&mut connection)?;
     let update = FeatureUpdateKey::default()
         .with_feature(StrBytes::from_static_str("transaction.version"))
         .with_max_version_level(2);
     let request = UpdateFeaturesRequest::default().with_feature_updates(vec![update]);
     connection.call(1, &request)?;
-    let changed = told(&mut connection)?;
+    let changed = finalized_features(&mut connection)?;
     assert_eq!((first.1, changed.1), (1, 2));
     assert!(first.0 < changed.0);
     drop(broker);
     let broker = on(&disk)?;
-    let again = told(&mut Connection::open(broker.address())?)?;
+    let again = finalized_features(&mut Connection::open(broker.address())?)?;
     assert_eq!(again.1, 2);
     assert!(changed.0 < again.0);
     Ok(())
@@ -258,8 +258,8 @@ fn update_features_is_atomic() -> Result<(), Error> {
             .with_max_version_level(level)
     });
     let request = UpdateFeaturesRequest::default().with_feature_updates(updates.into());
-    let answer = Connection::open(broker.address())?.call(1, &request)?;
-    assert_eq!((answer.error_code, answer.results.len()), (95, 0));
+    let response = Connection::open(broker.address())?.call(1, &request)?;
+    assert_eq!((response.error_code, response.results.len()), (95, 0));
     Ok(())
 }
 
@@ -272,8 +272,8 @@ fn describe_configs_without_keys_returns_all_configs() -> Result<(), Error> {
             .with_resource_name(StrBytes::from_static_str(OFFSETS_TOPIC))
             .with_configuration_keys(keys);
         let request = DescribeConfigsRequest::default().with_resources(vec![of_topic]);
-        let answer = Connection::open(broker.address())?.call(4, &request)?;
-        Ok(answer.results[0].configs.len())
+        let response = Connection::open(broker.address())?.call(4, &request)?;
+        Ok(response.results[0].configs.len())
     };
     assert_eq!(settings(Some(Vec::new()))?, settings(None)?);
     assert!(settings(None)? > 1);
@@ -286,14 +286,14 @@ fn create_topics_names_the_invalid_config() -> Result<(), Error> {
     let setting = CreatableTopicConfig::default()
         .with_name(StrBytes::from_static_str("max.compaction.lag.ms"))
         .with_value(Some(StrBytes::from_static_str("0")));
-    let asked = CreatableTopic::default()
+    let requested = CreatableTopic::default()
         .with_name(topic("t"))
         .with_num_partitions(1)
         .with_replication_factor(1)
         .with_configs(vec![setting]);
-    let request = CreateTopicsRequest::default().with_topics(vec![asked]);
-    let answer = Connection::open(broker.address())?.call(7, &request)?;
-    let why = answer.topics[0].error_message.as_ref();
+    let request = CreateTopicsRequest::default().with_topics(vec![requested]);
+    let response = Connection::open(broker.address())?.call(7, &request)?;
+    let why = response.topics[0].error_message.as_ref();
     assert_eq!(
         why.map(StrBytes::as_str),
         Some(
@@ -324,9 +324,9 @@ fn trailing_bytes_after_a_request_are_ignored() -> Result<(), Error> {
     let frame = [METADATA_13, &[0; 7]].concat();
     let length = u8::try_from(frame.len()).unwrap_or(0);
     stream.write_all(&[&[0, 0, 0, length], &frame[..]].concat())?;
-    let mut answer = [0; 8];
-    stream.read_exact(&mut answer)?;
-    assert_eq!(answer[4..], [0, 0, 0, 7], "the correlation id");
+    let mut response = [0; 8];
+    stream.read_exact(&mut response)?;
+    assert_eq!(response[4..], [0, 0, 0, 7], "the correlation id");
     Ok(())
 }
 
@@ -336,14 +336,14 @@ fn topic_already_exists_takes_precedence_over_validation_errors() -> Result<(), 
     let broker = TestBroker::start()?;
     broker.create_topic("__own", 1)?;
     for name in ["__own", OFFSETS_TOPIC] {
-        let asked = CreatableTopic::default()
+        let requested = CreatableTopic::default()
             .with_name(topic(name))
             .with_num_partitions(-5)
             .with_replication_factor(3);
-        let request = CreateTopicsRequest::default().with_topics(vec![asked]);
-        let answer = Connection::open(broker.address())?.call(4, &request)?;
-        assert_eq!(answer.topics[0].error_code, 36);
-        let why = answer.topics[0].error_message.as_ref();
+        let request = CreateTopicsRequest::default().with_topics(vec![requested]);
+        let response = Connection::open(broker.address())?.call(4, &request)?;
+        assert_eq!(response.topics[0].error_code, 36);
+        let why = response.topics[0].error_message.as_ref();
         let expected = format!("Topic '{name}' already exists.");
         assert_eq!(why.map(StrBytes::as_str), Some(&expected[..]));
     }

@@ -6,7 +6,7 @@ use fencepost::types::{
 };
 
 use super::cleaner;
-use super::missing::{NOW, append, files, produced, stored, told};
+use super::missing::{NOW, append, files, finding_texts, produced, stored};
 use super::support::{at, create_topic, open, read_all, small, write};
 use crate::{Disk, Entry, Fsync, Metadata, Options, Recovered, SimDisk, Storage};
 
@@ -19,31 +19,31 @@ fn bytes(disk: &SimDisk, path: &str) -> Vec<u8> {
 
 #[test]
 fn producer_snapshots_are_rebuilt_from_the_records() {
-    let damage: [fn(&SimDisk, &str); 3] = [
+    let corruption: [fn(&SimDisk, &str); 3] = [
         |disk, path| disk.remove(path).unwrap(),
         |disk, path| disk.corrupt(path, 20),
         |disk, path| disk.open(path).unwrap().set_len(0).unwrap(),
     ];
-    for (damage, is_missing) in damage.into_iter().zip([true, false, false]) {
+    for (corruption, is_missing) in corruption.into_iter().zip([true, false, false]) {
         for which in [0..3, 0..1, 0..2, 1..3, 2..3] {
             let disk = SimDisk::new(1);
             let before = stored(&disk);
             let snapshots = files(&disk, ".snapshot");
             assert_eq!(snapshots.len(), 3);
-            let damaged = &snapshots[which.clone()];
-            damaged.iter().for_each(|path| damage(&disk, path));
+            let corrupt = &snapshots[which.clone()];
+            corrupt.iter().for_each(|path| corruption(&disk, path));
             let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
             // Replay recovers more than the last batch of each producer.
             let snapshot = |it: &Recovered| it.partitions[&at(0)].snapshot.to_bytes();
             assert_eq!(snapshot(&recovered), snapshot(&before));
-            let told = told(&storage);
+            let findings = finding_texts(&storage);
             // Snapshots between segments are only checked for existence.
             let has_mended = is_missing && which.start < 2;
             let reads_last = which.contains(&2);
             let expected = usize::from(reads_last) + usize::from(has_mended);
-            assert_eq!(told.len(), expected, "{told:?}");
-            let last = told.iter().filter(|it| it.starts_with(&snapshots[2]));
-            assert_eq!(last.count(), usize::from(reads_last), "{told:?}");
+            assert_eq!(findings.len(), expected, "{findings:?}");
+            let last = findings.iter().filter(|it| it.starts_with(&snapshots[2]));
+            assert_eq!(last.count(), usize::from(reads_last), "{findings:?}");
             assert_eq!(files(&disk, ".snapshot"), snapshots);
             // The next checkpoint needs the producers as well.
             append(&mut storage, 120..121);
@@ -90,11 +90,11 @@ fn checkpoints_and_compaction_continue_without_snapshots() {
 
 #[test]
 fn indexes_are_rebuilt_and_then_appended_to() {
-    let damage: [fn(&SimDisk, &str); 2] = [
+    let corruption: [fn(&SimDisk, &str); 2] = [
         |disk, path| disk.remove(path).unwrap(),
         |disk, path| disk.open(path).unwrap().set_len(4).unwrap(),
     ];
-    for (damage, is_short) in damage.into_iter().zip([false, true]) {
+    for (corruption, is_short) in corruption.into_iter().zip([false, true]) {
         let disk = SimDisk::new(1);
         let before = stored(&disk);
         let mut indexes = Vec::new();
@@ -105,7 +105,7 @@ fn indexes_are_rebuilt_and_then_appended_to() {
             indexes.extend(files.into_iter().skip(skipped));
         }
         let whole: Vec<_> = indexes.iter().map(|path| bytes(&disk, path)).collect();
-        indexes.iter().for_each(|path| damage(&disk, path));
+        indexes.iter().for_each(|path| corruption(&disk, path));
         let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
         assert_eq!(recovered.partitions, before.partitions);
         for (path, whole) in indexes
@@ -115,7 +115,7 @@ fn indexes_are_rebuilt_and_then_appended_to() {
         {
             assert_eq!(bytes(&disk, path), whole, "{path}");
         }
-        assert_eq!(told(&storage).len(), 1);
+        assert_eq!(finding_texts(&storage).len(), 1);
         append(&mut storage, 120..130);
         storage.background.checkpoint(NOW).unwrap();
         drop(storage);
@@ -123,7 +123,7 @@ fn indexes_are_rebuilt_and_then_appended_to() {
         let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
         let read = read_all(&storage, &recovered).unwrap();
         assert_eq!(read[&at(0)].len(), 130);
-        assert_eq!(told(&storage), [""; 0]);
+        assert_eq!(finding_texts(&storage), [""; 0]);
     }
 }
 
@@ -159,7 +159,7 @@ fn the_transaction_index_is_rebuilt() {
         let found = recovered.partitions[&at(0)].aborted.iter();
         let found: Vec<_> = found.map(|it| it.first_offset.get()).collect();
         assert_eq!(found, [0, 6]);
-        assert_eq!(told(&storage).len(), 1);
+        assert_eq!(finding_texts(&storage).len(), 1);
     }
     disk.remove(path).unwrap();
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
@@ -167,7 +167,7 @@ fn the_transaction_index_is_rebuilt() {
     drop(storage);
     let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     assert_eq!(recovered.partitions[&at(0)].aborted.iter().count(), 3);
-    assert_eq!(told(&storage), [""; 0]);
+    assert_eq!(finding_texts(&storage), [""; 0]);
 }
 
 /// Deletes the first segment, with all that went before it.
@@ -203,8 +203,11 @@ fn a_snapshot_is_not_rebuilt_while_deleted_records_may_hold_unexpired_producers(
     let (storage, recovered) = open(&disk, options).unwrap();
     let producers = &recovered.partitions[&at(0)].snapshot.producers;
     assert_eq!(producers.iter().count(), 3);
-    let told = told(&storage);
-    assert!(told.iter().any(|it| it.starts_with(&last)), "{told:?}");
+    let findings = finding_texts(&storage);
+    assert!(
+        findings.iter().any(|it| it.starts_with(&last)),
+        "{findings:?}"
+    );
 }
 
 /// Otherwise a producer's retry would be appended again.
@@ -227,5 +230,9 @@ fn the_corrupt_snapshot_of_an_empty_log_prevents_a_start_until_it_is_removed() {
     disk.remove(&snapshot).unwrap();
     let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     assert_eq!(recovered.partitions[&at(0)].log_end_offset, offset);
-    assert!(told(&storage).concat().contains("may create a duplicate"));
+    assert!(
+        finding_texts(&storage)
+            .concat()
+            .contains("may create a duplicate")
+    );
 }

@@ -23,14 +23,14 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::answers::topic;
 use super::connection::{Connection, Error};
+use super::responses::topic;
 use crate::{Broker, Settings};
 
 /// Kinds of resources: a topic, a broker.
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A broker on this directory with these settings, and a connection to it.
 fn start(directory: &Path, pairs: &[&str]) -> Result<(Broker, Connection), Error> {
@@ -65,12 +65,12 @@ fn try_create(
             .with_name(StrBytes::from_static_str(name))
             .with_value(Some(StrBytes::from_static_str(value)))
     });
-    let asked = CreatableTopic::default()
+    let requested = CreatableTopic::default()
         .with_name(topic(name))
         .with_num_partitions(1)
         .with_replication_factor(1)
         .with_configs(settings.collect());
-    let request = CreateTopicsRequest::default().with_topics(vec![asked]);
+    let request = CreateTopicsRequest::default().with_topics(vec![requested]);
     Ok(connection.call(7, &request)?.topics[0].error_code)
 }
 
@@ -96,18 +96,18 @@ fn write(connection: &mut Connection, name: &'static str) -> Result<(i16, i64), 
     let request = ProduceRequest::default()
         .with_acks(-1)
         .with_topic_data(vec![data]);
-    let answer = connection.call(9, &request)?;
-    let line = &answer.responses[0].partition_responses[0];
+    let response = connection.call(9, &request)?;
+    let line = &response.responses[0].partition_responses[0];
     Ok((line.error_code, line.log_append_time_ms))
 }
 
 /// The log start offset.
 fn begins(connection: &mut Connection, name: &'static str) -> Result<i64, Error> {
     let partition = ListOffsetsPartition::default().with_timestamp(-2);
-    let asked = ListOffsetsTopic::default()
+    let requested = ListOffsetsTopic::default()
         .with_name(topic(name))
         .with_partitions(vec![partition]);
-    let request = ListOffsetsRequest::default().with_topics(vec![asked]);
+    let request = ListOffsetsRequest::default().with_topics(vec![requested]);
     Ok(connection.call(5, &request)?.topics[0].partitions[0].offset)
 }
 
@@ -117,13 +117,13 @@ fn described(
     (kind, name): (i8, &'static str),
     key: &'static str,
 ) -> Result<String, Error> {
-    let asked = DescribeConfigsResource::default()
+    let requested = DescribeConfigsResource::default()
         .with_resource_type(kind)
         .with_resource_name(StrBytes::from_static_str(name))
         .with_configuration_keys(Some(vec![StrBytes::from_static_str(key)]));
-    let request = DescribeConfigsRequest::default().with_resources(vec![asked]);
-    let answer = connection.call(4, &request)?;
-    let value = answer.results[0].configs[0].value.as_ref();
+    let request = DescribeConfigsRequest::default().with_resources(vec![requested]);
+    let response = connection.call(4, &request)?;
+    let value = response.results[0].configs[0].value.as_ref();
     Ok(value.map_or_else(String::new, ToString::to_string))
 }
 
@@ -138,9 +138,9 @@ fn topic_configs_default_to_the_broker_settings() -> Result<(), Error> {
     let (broker, mut connection) = start(data.path(), &settings)?;
     create(&mut connection, "small", None)?;
     create(&mut connection, "large", Some(("max.message.bytes", "500")))?;
-    let told = |name| (TOPIC, name);
+    let resource = |name| (TOPIC, name);
     for (name, expected) in [("small", "100"), ("large", "500")] {
-        let bytes = described(&mut connection, told(name), "max.message.bytes")?;
+        let bytes = described(&mut connection, resource(name), "max.message.bytes")?;
         assert_eq!(bytes, expected, "{name}");
     }
     assert_eq!(write(&mut connection, "small")?.0, TOO_LARGE);
@@ -189,7 +189,7 @@ fn segment_roll_and_retention_follow_the_broker_settings() -> Result<(), Error> 
     let (_broker, mut connection) = start(data.path(), &settings)?;
     let began = Instant::now();
     while begins(&mut connection, "old")? < 3 {
-        assert!(began.elapsed() < PATIENCE, "the log is never cut");
+        assert!(began.elapsed() < TIMEOUT, "the log is never cut");
         sleep(Duration::from_millis(10));
     }
     assert_eq!(begins(&mut connection, "kept")?, 0);
@@ -330,7 +330,7 @@ fn the_maximum_compaction_lag_forces_compaction() -> Result<(), Error> {
     while super::reader::read(broker.address(), ("t", 0), IsolationLevel::ReadUncommitted)?.len()
         > 2
     {
-        assert!(began.elapsed() < PATIENCE, "the log is never compacted");
+        assert!(began.elapsed() < TIMEOUT, "the log is never compacted");
         sleep(Duration::from_millis(50));
     }
     Ok(())

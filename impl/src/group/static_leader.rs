@@ -18,7 +18,7 @@ impl GroupCoordinator {
         group.join(join, &self.config, now);
         let returns = group.phase == GroupPhase::Stable
             && group.leader.as_ref() == Some(&join.fresh_member_id);
-        let told = group.joined(&join.fresh_member_id).filter(|_| returns);
-        told.map(|it| it.members)
+        let response = group.joined(&join.fresh_member_id).filter(|_| returns);
+        response.map(|it| it.members)
     }
 }

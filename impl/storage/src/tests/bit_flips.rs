@@ -188,7 +188,7 @@ fn random_corruption_never_returns_a_wrong_batch() {
         let mut segments = [files(&disk, ".log"), files(&disk, "index")].concat();
         segments.retain(|(_, length)| *length > 0);
         let mut random = Random::new(seed);
-        let (mut changed, mut damaged) = (BTreeSet::new(), BTreeSet::new());
+        let (mut changed, mut corrupt) = (BTreeSet::new(), BTreeSet::new());
         for _ in 0..1 + random.below(12) {
             let (path, length) = &segments[random.below(segments.len() as u64) as usize];
             let byte = random.below(*length);
@@ -197,14 +197,14 @@ fn random_corruption_never_returns_a_wrong_batch() {
             let in_batch = number.map(|it| byte - places[it].1);
             if changed.insert((path, byte)) {
                 disk.corrupt(path, byte);
-                damaged.extend(number.filter(|_| !in_batch.is_some_and(|it| EPOCH.contains(&it))));
+                corrupt.extend(number.filter(|_| !in_batch.is_some_and(|it| EPOCH.contains(&it))));
             }
         }
         let unread = unread(&storage.reader, &batches);
-        let are_refused = damaged.iter().all(|it| unread.contains(it));
-        let few = 12 * damaged.len();
+        let are_rejected = corrupt.iter().all(|it| unread.contains(it));
+        let few = 12 * corrupt.len();
         assert!(
-            are_refused && unread.len() <= few,
+            are_rejected && unread.len() <= few,
             "seed {seed}: {unread:?}"
         );
     }
@@ -222,8 +222,12 @@ fn batches_around_a_bad_sector_are_readable() {
         let unread = unread(&storage.reader, &batches);
         assert!(unread.contains(&number) && unread.len() <= 12, "{unread:?}");
     }
-    let told = storage.reader.take_findings();
-    assert!(told.iter().any(|it| it.to_string().contains("os error 5")));
+    let findings = storage.reader.take_findings();
+    assert!(
+        findings
+            .iter()
+            .any(|it| it.to_string().contains("os error 5"))
+    );
 }
 
 #[test]

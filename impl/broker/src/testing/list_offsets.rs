@@ -9,8 +9,8 @@ use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{ListOffsetsRequest, MetadataRequest, ProduceRequest};
 
-use super::answers::{on, topic};
 use super::connection::{Connection, Error, check};
+use super::responses::{on, topic};
 
 /// Writes a non-transactional batch for each list of timestamps.
 fn write_at(connection: &mut Connection, batches: &[&[i64]]) -> Result<(), Error> {
@@ -35,21 +35,21 @@ fn write_at(connection: &mut Connection, batches: &[&[i64]]) -> Result<(), Error
         let request = ProduceRequest::default()
             .with_acks(-1)
             .with_topic_data(vec![written]);
-        let answer = connection.call(9, &request)?;
-        assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
+        let response = connection.call(9, &request)?;
+        assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
     }
     Ok(())
 }
 
 /// The timestamp, offset and leader epoch that ListOffsets returns.
 pub(super) fn offset_at(connection: &mut Connection, time: i64) -> Result<(i64, i64, i32), Error> {
-    let asked = ListOffsetsPartition::default().with_timestamp(time);
-    let asked = ListOffsetsTopic::default()
+    let requested = ListOffsetsPartition::default().with_timestamp(time);
+    let requested = ListOffsetsTopic::default()
         .with_name(topic("t"))
-        .with_partitions(vec![asked]);
-    let request = ListOffsetsRequest::default().with_topics(vec![asked]);
-    let answer = connection.call(7, &request)?;
-    let line = &answer.topics[0].partitions[0];
+        .with_partitions(vec![requested]);
+    let request = ListOffsetsRequest::default().with_topics(vec![requested]);
+    let response = connection.call(7, &request)?;
+    let line = &response.topics[0].partitions[0];
     check(line.error_code)?;
     Ok((line.timestamp, line.offset, line.leader_epoch))
 }

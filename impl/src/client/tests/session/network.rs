@@ -3,7 +3,7 @@
 use super::*;
 
 impl World {
-    pub(super) fn tell_client(&mut self, input: Input) {
+    pub(super) fn deliver_to_client(&mut self, input: Input) {
         for effect in self.client.step(input) {
             match effect {
                 Effect::Refused(_) | Effect::BatchFinished { .. } => {}
@@ -126,7 +126,9 @@ impl World {
                             .push(Message::Marker(index_of(&partition), ticket.clone()));
                     }
                 }
-                coordinator::Effect::Reply(to, answer) => self.coordinator_answered(to, answer),
+                coordinator::Effect::Reply(to, response) => {
+                    self.on_coordinator_response(to, response)
+                }
                 coordinator::Effect::AllocateProducerIds => {
                     let first = ProducerId::new(i64::try_from(self.fresh()).unwrap() * 1000);
                     let block = Some(ProducerIdBlock { first, len: 1000 });
@@ -141,22 +143,26 @@ impl World {
         }
     }
 
-    pub(super) fn coordinator_answered(&mut self, to: Correlation, answer: coordinator::Response) {
+    pub(super) fn on_coordinator_response(
+        &mut self,
+        to: Correlation,
+        reply: coordinator::Response,
+    ) {
         use coordinator::Answer;
         let code = |result: Result<(), ErrorCode>| result.err().unwrap_or(ErrorCode::None);
-        match (self.origins.remove(&to.0).unwrap(), answer) {
+        match (self.origins.remove(&to.0).unwrap(), reply) {
             (Origin::Nobody, _) => {}
             (Origin::Partition(index, request), Answer::AddPartitionsToTxn(lines)) => {
                 let line = lines.map_or_else(|code| code, |lines| lines[0].1);
-                let answer = if line == ErrorCode::None {
+                let reply = if line == ErrorCode::None {
                     Ok(())
                 } else {
                     Err(line)
                 };
-                self.flight.push(Message::Verified(index, request, answer));
+                self.flight.push(Message::Verified(index, request, reply));
             }
-            (Origin::Client(connection), answer) => {
-                let response = match answer {
+            (Origin::Client(connection), reply) => {
+                let response = match reply {
                     Answer::InitProducerId(Ok(it)) => Response::Identity(it.producer),
                     Answer::EndTxn(Ok(Some(it))) => Response::Identity(it),
                     Answer::EndTxn(Ok(None)) => Response::Code(ErrorCode::None),
@@ -170,11 +176,11 @@ impl World {
                 };
                 self.flight.push(Message::ToClient(connection, response));
             }
-            (origin, answer) => panic!("{origin:?} {answer:?}"),
+            (origin, reply) => panic!("{origin:?} {reply:?}"),
         }
     }
 
-    pub(super) fn ask(
+    pub(super) fn submit(
         &mut self,
         index: usize,
         request: RequestId,
@@ -186,7 +192,7 @@ impl World {
         } else {
             AddPartitionsToTxnForm::Broker
         };
-        let question = coordinator::Request::AddPartitionsToTxn(AddPartitionsToTxn {
+        let verification = coordinator::Request::AddPartitionsToTxn(AddPartitionsToTxn {
             form,
             transactional_id: TransactionalId::new("x"),
             claim: claim(producer),
@@ -195,7 +201,7 @@ impl World {
         });
         self.flight.push(Message::ToCoordinator(
             Origin::Partition(index, request),
-            question,
+            verification,
         ));
     }
 
@@ -219,23 +225,28 @@ impl World {
                         producer_id,
                         producer_epoch,
                     };
-                    self.ask(index, request, producer, verify_only);
+                    self.submit(index, request, producer, verify_only);
                 }
                 partition::Effect::Reply { request, answer } => {
                     let code = match answer {
                         partition::Answer::Produce(result) => result.err(),
                         partition::Answer::WriteTxnMarker(result) => result.err(),
                     };
-                    self.partition_answered(index, request, code.unwrap_or(ErrorCode::None));
+                    self.on_partition_response(index, request, code.unwrap_or(ErrorCode::None));
                 }
             }
         }
     }
 
-    pub(super) fn partition_answered(&mut self, index: usize, request: RequestId, code: ErrorCode) {
+    pub(super) fn on_partition_response(
+        &mut self,
+        index: usize,
+        request: RequestId,
+        code: ErrorCode,
+    ) {
         let message = match self.waiters.remove(&request).unwrap() {
-            Waiter::Batch(batch) => Message::BatchAnswer(batch, code),
-            Waiter::Marker(ticket) => Message::MarkerAnswer(ticket, place(index), code),
+            Waiter::Batch(batch) => Message::BatchResponse(batch, code),
+            Waiter::Marker(ticket) => Message::MarkerResponse(ticket, place(index), code),
             Waiter::Offsets(_) => unreachable!(),
         };
         self.flight.push(message);
@@ -255,7 +266,7 @@ impl World {
                     verify_only,
                     ..
                 } => {
-                    self.ask(GROUP, request, producer, verify_only);
+                    self.submit(GROUP, request, producer, verify_only);
                 }
                 group::Effect::Reply {
                     request,
@@ -275,7 +286,7 @@ impl World {
                     request,
                     answer: group::Answer::WriteTxnMarker(result),
                 } => {
-                    self.partition_answered(
+                    self.on_partition_response(
                         GROUP,
                         request,
                         result.err().unwrap_or(ErrorCode::None),
@@ -298,7 +309,7 @@ impl World {
             }
             Message::ToClient(connection, response) => {
                 if connection == self.connection {
-                    self.tell_client(Input::Answered(response));
+                    self.deliver_to_client(Input::Answered(response));
                 }
             }
             Message::Produce(batch) => {
@@ -322,7 +333,7 @@ impl World {
                     }),
                 );
             }
-            Message::BatchAnswer(batch, code) => self.tell_client(Input::BatchAnswered {
+            Message::BatchResponse(batch, code) => self.deliver_to_client(Input::BatchAnswered {
                 partition: batch.partition,
                 batch: batch.batch,
                 code,
@@ -354,17 +365,23 @@ impl World {
                     self.data_step(index, partition::Input::WriteTxnMarker(marker));
                 }
             }
-            Message::MarkerAnswer(ticket, partition, code) => {
+            Message::MarkerResponse(ticket, partition, code) => {
                 let outcomes = vec![(partition, MarkerOutcome::Answered(code))];
                 self.coordinator_step(coordinator::Input::MarkersAnswered(ticket, outcomes));
             }
-            Message::Verified(GROUP, request, answer) => {
-                self.group_step(group::Input::CoordinatorAnswered { request, answer });
+            Message::Verified(GROUP, request, reply) => {
+                self.group_step(group::Input::CoordinatorAnswered {
+                    request,
+                    answer: reply,
+                });
             }
-            Message::Verified(index, request, answer) => {
+            Message::Verified(index, request, reply) => {
                 self.data_step(
                     index,
-                    partition::Input::CoordinatorAnswered { request, answer },
+                    partition::Input::CoordinatorAnswered {
+                        request,
+                        answer: reply,
+                    },
                 );
             }
         }

@@ -18,7 +18,7 @@ pub(super) const LOOK_BYTES: usize = 16 << 10;
 /// A part of a segment that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{path} is corrupt at byte {position}: {why}")]
-pub(super) struct Damage {
+pub(super) struct Corruption {
     path: String,
     position: u64,
     why: String,
@@ -28,18 +28,23 @@ pub(super) struct Damage {
     pub(super) next_offset: Offset,
 }
 
-impl From<Damage> for io::Error {
-    fn from(damage: Damage) -> Self {
-        Self::new(io::ErrorKind::InvalidData, damage)
+impl From<Corruption> for io::Error {
+    fn from(corruption: Corruption) -> Self {
+        Self::new(io::ErrorKind::InvalidData, corruption)
     }
 }
 
 impl LogFiles<'_> {
     /// Measures the corruption at `position` and reports it to the operator.
-    pub(super) fn damage(&self, segment: &Segment, position: u64, why: String) -> Damage {
+    pub(super) fn corruption_at(
+        &self,
+        segment: &Segment,
+        position: u64,
+        why: String,
+    ) -> Corruption {
         let (end, next_offset) = self.behind(segment, position);
         let path = self.display(&Kind::Log.name(segment.base));
-        let damage = Damage {
+        let corruption = Corruption {
             path,
             position,
             why,
@@ -49,17 +54,17 @@ impl LogFiles<'_> {
         let first = self.offset_at(segment, position);
         let last = next_offset.get() - 1;
         let says = format!(
-            "{damage}. The records from offset {first} to {last} cannot be read; all others can. Restore the data \
+            "{corruption}. The records from offset {first} to {last} cannot be read; all others can. Restore the data \
              directory from a backup, or let consumers resume at offset {next_offset}: reset their group offsets to it, \
              or delete the records below it"
         );
         self.found(Finding::new(self.at, says).below(next_offset));
-        damage
+        corruption
     }
 
     /// The position and offset of the first valid batch after a corrupt one.
-    fn behind(&self, segment: &Segment, damaged: u64) -> (u64, Offset) {
-        let mut position = self.next_position(segment, damaged);
+    fn behind(&self, segment: &Segment, corrupt: u64) -> (u64, Offset) {
+        let mut position = self.next_position(segment, corrupt);
         while position < segment.log_bytes {
             if let Ok(Ok(batches)) = self.batches(segment, position, HEADER_LEN)
                 && let Some(batch) = batches.first()

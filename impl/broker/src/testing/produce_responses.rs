@@ -18,8 +18,8 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::TestBroker;
-use super::answers::topic;
 use super::connection::{Connection, Error};
+use super::responses::topic;
 
 /// Byte positions in a batch. The checksum covers everything from the attributes on.
 const ATTRIBUTES: usize = 21;
@@ -38,12 +38,15 @@ impl Idempotent {
         let setting = CreatableTopicConfig::default()
             .with_name(StrBytes::from_static_str(setting.0))
             .with_value(Some(StrBytes::from_static_str(setting.1)));
-        let asked = CreatableTopic::default()
+        let requested = CreatableTopic::default()
             .with_name(topic("t"))
             .with_num_partitions(1)
             .with_replication_factor(1)
             .with_configs(vec![setting]);
-        connection.call(7, &CreateTopicsRequest::default().with_topics(vec![asked]))?;
+        connection.call(
+            7,
+            &CreateTopicsRequest::default().with_topics(vec![requested]),
+        )?;
         let request = InitProducerIdRequest::default()
             .with_transactional_id(None)
             .with_transaction_timeout_ms(60_000);
@@ -85,16 +88,16 @@ impl Idempotent {
         let request = ProduceRequest::default()
             .with_acks(-1)
             .with_topic_data(vec![data]);
-        let mut answer = self.connection.call(9, &request)?;
-        Ok(answer.responses.remove(0).partition_responses.remove(0))
+        let mut response = self.connection.call(9, &request)?;
+        Ok(response.responses.remove(0).partition_responses.remove(0))
     }
 
     fn delete_below(&mut self, offset: i64) -> Result<(), Error> {
         let partition = DeleteRecordsPartition::default().with_offset(offset);
-        let asked = DeleteRecordsTopic::default()
+        let requested = DeleteRecordsTopic::default()
             .with_name(topic("t"))
             .with_partitions(vec![partition]);
-        let request = DeleteRecordsRequest::default().with_topics(vec![asked]);
+        let request = DeleteRecordsRequest::default().with_topics(vec![requested]);
         self.connection.call(2, &request)?;
         Ok(())
     }
@@ -106,15 +109,15 @@ fn produce_returns_the_log_start_offset_also_for_a_duplicate() -> Result<(), Err
     let mut producer = Idempotent::start(&broker, ("cleanup.policy", "delete"))?;
     for sequence in 0..3 {
         let line = producer.write(producer.batch(sequence)?)?;
-        let told = (line.error_code, line.base_offset, line.log_start_offset);
-        assert_eq!(told, (0, sequence.into(), 0));
+        let actual = (line.error_code, line.base_offset, line.log_start_offset);
+        assert_eq!(actual, (0, sequence.into(), 0));
         assert_eq!(line.log_append_time_ms, -1, "the producer's time stays");
     }
     producer.delete_below(2)?;
     for (sequence, base_offset) in [(3, 3), (3, 3), (1, 1)] {
         let line = producer.write(producer.batch(sequence)?)?;
-        let told = (line.error_code, line.base_offset, line.log_start_offset);
-        assert_eq!(told, (0, base_offset, 2));
+        let actual = (line.error_code, line.base_offset, line.log_start_offset);
+        assert_eq!(actual, (0, base_offset, 2));
     }
     Ok(())
 }
@@ -143,10 +146,10 @@ fn compressed_records_are_validated_before_the_append() -> Result<(), Error> {
     let length = whole.len() - 12;
     whole[8..12].copy_from_slice(&u32::try_from(length).unwrap_or(0).to_be_bytes());
     whole[ATTRIBUTES + 1] |= 1;
-    let mut damaged = whole.clone();
-    let last = damaged.len() - 1;
-    damaged[last] ^= 1;
-    for (mut batch, expected) in [(damaged, 87), (whole, 0)] {
+    let mut corrupt = whole.clone();
+    let last = corrupt.len() - 1;
+    corrupt[last] ^= 1;
+    for (mut batch, expected) in [(corrupt, 87), (whole, 0)] {
         // The checksum is valid in both cases: only decompression detects the corruption.
         let checksum = crc32c::crc32c(&batch[ATTRIBUTES..]).to_be_bytes();
         batch[CHECKSUM..ATTRIBUTES].copy_from_slice(&checksum);
