@@ -14,10 +14,10 @@ use crate::cluster::{Permit, started};
 use crate::facts::Facts;
 
 const GROUP: &str = "group";
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The errors that a client of this version gets outside a transaction, until they are `enough` or the timeout expires.
-fn told(
+fn collect_errors(
     facts: &Facts,
     partition: &TopicPartition,
     (version, id): (i16, &str),
@@ -37,13 +37,13 @@ fn told(
         partition: partition.clone(),
         offset: 1,
     };
-    let end = Instant::now() + PATIENCE;
-    let mut told = BTreeSet::new();
-    while !enough(&told) && Instant::now() < end {
+    let end = Instant::now() + TIMEOUT;
+    let mut errors = BTreeSet::new();
+    while !enough(&errors) && Instant::now() < end {
         let error = wire.txn_offset_commit(version, &commit);
-        told.insert(error.expect("a response").to_string());
+        errors.insert(error.expect("a response").to_string());
     }
-    told
+    errors
 }
 
 #[test]
@@ -58,8 +58,8 @@ fn transaction_abortable_depends_on_a_concurrent_clients_version() {
     facts.await_group(GROUP);
     let facts = &facts;
     for (version, right) in [(3, OLD), (4, NEW)] {
-        let told = told(facts, partition, (version, "alone"), |it| !it.is_empty());
-        assert_eq!(told, BTreeSet::from([right.to_owned()]));
+        let errors = collect_errors(facts, partition, (version, "alone"), |it| !it.is_empty());
+        assert_eq!(errors, BTreeSet::from([right.to_owned()]));
     }
     let clients = [(3, "a", NEW), (3, "b", NEW), (4, "c", OLD), (4, "d", OLD)];
     // A client keeps sending after it got the wrong error, or the others would have no concurrent request.
@@ -68,14 +68,14 @@ fn transaction_abortable_depends_on_a_concurrent_clients_version() {
         for (version, id, wrong) in clients {
             scope.spawn(move || {
                 let mut is_misled = false;
-                let told = told(facts, partition, (version, id), |told| {
-                    if !is_misled && told.contains(wrong) {
+                let errors = collect_errors(facts, partition, (version, id), |errors| {
+                    if !is_misled && errors.contains(wrong) {
                         is_misled = true;
                         misled.fetch_add(1, Ordering::Relaxed);
                     }
                     misled.load(Ordering::Relaxed) == clients.len()
                 });
-                assert!(told.contains(wrong), "version {version}: {told:?}");
+                assert!(errors.contains(wrong), "version {version}: {errors:?}");
             });
         }
     });

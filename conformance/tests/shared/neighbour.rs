@@ -271,8 +271,8 @@ impl Neighbour {
                 );
             }
         }
-        let told = report.leftovers();
-        assert!(told.contains(prefix.as_str()), "{told}");
+        let reported = report.leftovers();
+        assert!(reported.contains(prefix.as_str()), "{reported}");
     }
 }
 

@@ -55,7 +55,7 @@ impl History {
     ///
     /// # Panics
     /// If a line is malformed.
-    pub fn told(&mut self, lines: &str) {
+    pub fn add_client_events(&mut self, lines: &str) {
         for line in lines.lines() {
             let event: serde_json::Value = serde_json::from_str(line).expect("a JSON line");
             let number = |name: &str| event[name].as_u64().expect("a number");
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     /// A transaction that was committed at offsets 0 and 1, one that was aborted at 3 and 4, and one with an unknown outcome.
-    const TOLD: &str = r#"{"producer":"a","transaction":0,"outcome":"committed","began":10,"ended":20,"offsets":[0,0,0,1,1,1]}
+    const EVENTS: &str = r#"{"producer":"a","transaction":0,"outcome":"committed","began":10,"ended":20,"offsets":[0,0,0,1,1,1]}
 {"producer":"a","transaction":1,"outcome":"aborted","began":20,"ended":30,"offsets":[3,3,3,4,4,4]}
 {"producer":"a","transaction":2,"outcome":"unknown","began":40,"ended":50,"offsets":[6,null,6,null,7,null]}"#;
 
@@ -181,7 +181,7 @@ mod tests {
 
     fn shown(read: &str) -> Vec<Property> {
         let mut history = History::default();
-        history.told(TOLD);
+        history.add_client_events(EVENTS);
         history.read(0, read);
         let mut shown: Vec<_> = check(&history.events())
             .iter()
@@ -218,7 +218,7 @@ mod tests {
         let read = records(0, 0) + &records(1, 3);
         let judged = |left_out: BTreeSet<Transaction>| {
             let mut history = History::without(left_out);
-            history.told(TOLD);
+            history.add_client_events(EVENTS);
             history.read(0, &read);
             check(&history.events()).len()
         };

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::support::{code, fencepost, json, stderr};
 
-fn refused(arguments: &[&str], expected: &str) {
+fn assert_rejected(arguments: &[&str], expected: &str) {
     let output = fencepost(&[&["bench"], arguments].concat());
     let message = stderr(&output);
     assert_eq!(code(&output), 2, "{arguments:?}: {message}");
@@ -20,12 +20,12 @@ fn refused(arguments: &[&str], expected: &str) {
 fn measured(load: &[&str]) -> Option<Value> {
     let _cores = cpu::reserve(1);
     let output = fencepost(&[&["bench", "broker", "--json"], load].concat());
-    let said = stderr(&output);
-    if code(&output) == 3 && said.contains("cannot run here") {
-        skip("the broker benchmark", said.trim());
+    let message = stderr(&output);
+    if code(&output) == 3 && message.contains("cannot run here") {
+        skip("the broker benchmark", message.trim());
         return None;
     }
-    assert_eq!(code(&output), 0, "{said}");
+    assert_eq!(code(&output), 0, "{message}");
     Some(json(&output))
 }
 
@@ -58,17 +58,17 @@ fn record_throughput_and_restart_time_are_measured() {
 
 #[test]
 fn shards_are_measured_through_each_leader() {
-    refused(
+    assert_rejected(
         &["broker", "--shards", "2", "--load", "idle"],
         "supports only",
     );
-    refused(
+    assert_rejected(
         &[
             "broker", "--shards", "2", "--nodes", "1", "--load", "cluster",
         ],
         "--nodes 3",
     );
-    refused(
+    assert_rejected(
         &["broker", "--shards", "2", "--cpu-limit", "10"],
         "--load records",
     );
@@ -246,20 +246,20 @@ fn a_baseline_is_measured_in_turn_with_light_record_clients_and_neighbours() {
 
 #[test]
 fn an_inapplicable_or_invalid_flag_is_rejected() {
-    refused(
+    assert_rejected(
         &["broker", "--repeats", "2"],
         "--repeats cannot be used with `broker`",
     );
-    refused(&["broker", "--large"], "--large");
-    refused(
+    assert_rejected(&["broker", "--large"], "--large");
+    assert_rejected(
         &["core", "--seconds", "2"],
         "--seconds can only be used with `broker`",
     );
-    refused(&["search", "--against", "kafka"], "--against");
-    refused(&["broker", "--producers", "1,0"], "0");
-    refused(&["broker", "--baseline", "/no/such/file"], "--baseline");
-    refused(&["broker", "--fsync", "always"], "group");
-    refused(&["broker", "--against", "nobody"], "kafka");
+    assert_rejected(&["search", "--against", "kafka"], "--against");
+    assert_rejected(&["broker", "--producers", "1,0"], "0");
+    assert_rejected(&["broker", "--baseline", "/no/such/file"], "--baseline");
+    assert_rejected(&["broker", "--fsync", "always"], "group");
+    assert_rejected(&["broker", "--against", "nobody"], "kafka");
 }
 
 #[test]

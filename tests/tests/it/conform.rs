@@ -56,16 +56,19 @@ fn patterns_select_cases_and_every_report_format_is_written() {
     }
     let output = conform(&broker, &arguments);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
-    let told = stdout(&output);
-    let ids: Vec<&str> = told
+    let printed = stdout(&output);
+    let ids: Vec<&str> = printed
         .lines()
         .filter_map(|line| line.strip_prefix("pass"))
         .filter_map(|rest| rest.split_whitespace().next())
         .collect();
     assert_eq!(ids.iter().filter(|id| id.starts_with("init/")).count(), 9);
     assert_eq!(ids.iter().filter(|id| id.starts_with("lso/")).count(), 8);
-    assert_eq!(ids.len(), 18, "{told}");
-    assert!(told.contains("left behind until they expire"), "{told}");
+    assert_eq!(ids.len(), 18, "{printed}");
+    assert!(
+        printed.contains("left behind until they expire"),
+        "{printed}"
+    );
     for form in forms.into_iter().chain(["plain"]) {
         let text = std::fs::read_to_string(path(form)).expect("the report was written");
         for id in &ids {
@@ -83,9 +86,9 @@ fn patterns_select_cases_and_every_report_format_is_written() {
 fn the_reproduce_command_of_a_failure_fails_again() {
     let broker = wrong();
     let output = conform(&broker, &["visible"]);
-    let told = stdout(&output);
-    assert_eq!(code(&output), 1, "{told}");
-    let lines = told
+    let printed = stdout(&output);
+    assert_eq!(code(&output), 1, "{printed}");
+    let lines = printed
         .lines()
         .filter_map(|it| it.trim().strip_prefix("reproduce: fencepost "));
     let line = lines
@@ -93,13 +96,13 @@ fn the_reproduce_command_of_a_failure_fails_again() {
         .find(|line| line.ends_with(FAILS))
         .expect("the failure's line");
     let again = fencepost(&line.split_whitespace().collect::<Vec<_>>());
-    let told_again = stdout(&again);
-    assert_eq!(code(&again), 1, "{told_again}");
+    let printed_again = stdout(&again);
+    assert_eq!(code(&again), 1, "{printed_again}");
     let verdict = |text: &str| {
         let line = text.lines().find(|it| it.contains(FAILS));
         line.map(str::to_owned).expect("a line of the case")
     };
-    assert_eq!(verdict(&told), verdict(&told_again));
+    assert_eq!(verdict(&printed), verdict(&printed_again));
 }
 
 #[test]
@@ -168,17 +171,17 @@ fn a_run_without_an_executed_case_or_the_required_version_is_inconclusive() {
 #[test]
 fn levels_that_were_not_run_are_named() {
     let broker = right();
-    let told = stdout(&conform(&broker, &["--level", "admin"]));
-    let last = told.lines().last().expect("a line");
+    let printed = stdout(&conform(&broker, &["--level", "admin"]));
+    let last = printed.lines().last().expect("a line");
     for level in ["core", "full", "fault", "2pc", "slow"] {
         assert!(
             last.contains(&format!("cases of --level {level}")),
-            "{told}"
+            "{printed}"
         );
     }
-    assert!(!last.contains("--level admin"), "{told}");
-    let told = stdout(&conform(&broker, &["admin/01"]));
-    assert!(!told.contains("--level"), "{told}");
+    assert!(!last.contains("--level admin"), "{printed}");
+    let printed = stdout(&conform(&broker, &["admin/01"]));
+    assert!(!printed.contains("--level"), "{printed}");
 }
 
 /// The README's `replay --bootstrap` example passes as written.
@@ -195,9 +198,9 @@ fn the_readmes_trace_replays_against_a_broker() {
     let address = broker.address().to_string();
     for trace in traces {
         let output = fencepost(&["replay", trace, "--bootstrap", &address]);
-        let told = stdout(&output);
-        assert_eq!(code(&output), 0, "{told}");
-        assert!(told.contains("1 passed"), "{told}");
+        let printed = stdout(&output);
+        assert_eq!(code(&output), 0, "{printed}");
+        assert!(printed.contains("1 passed"), "{printed}");
     }
 }
 
@@ -218,10 +221,10 @@ fn a_trace_that_no_client_can_replay_is_inconclusive() {
         let mark = if drivable { "*" } else { " " };
         assert!(text.contains(&format!("\n{mark} {trace}")), "{text}");
         let output = fencepost(&["replay", trace, "--bootstrap", &address]);
-        let told = stdout(&output);
-        assert_eq!(code(&output), if drivable { 0 } else { 2 }, "{told}");
-        let last = told.lines().last().expect("a line");
-        assert_eq!(last.starts_with("Inconclusive"), !drivable, "{told}");
+        let printed = stdout(&output);
+        assert_eq!(code(&output), if drivable { 0 } else { 2 }, "{printed}");
+        let last = printed.lines().last().expect("a line");
+        assert_eq!(last.starts_with("Inconclusive"), !drivable, "{printed}");
     }
 }
 
@@ -233,10 +236,10 @@ fn a_failed_replay_prints_its_reproduce_command() {
     let bootstrap = wrong();
     let address = bootstrap.address().to_string();
     let output = fencepost(&["replay", &trace, "--bootstrap", &address]);
-    let told = stdout(&output);
-    assert_eq!(code(&output), 1, "{told}");
+    let printed = stdout(&output);
+    assert_eq!(code(&output), 1, "{printed}");
     let line = format!("reproduce: fencepost replay {trace} --bootstrap {address}");
-    assert!(told.contains(&line), "{told}");
+    assert!(printed.contains(&line), "{printed}");
 }
 
 #[test]

@@ -456,12 +456,16 @@ fn kill_9_then_resume_gives_the_identical_report() {
 fn counterexamples_are_grouped_by_their_last_action() {
     let run = check(&["timer", "--rules", "tv1"]);
     for row in run["violations"].as_array().expect("a list") {
-        let ways = row["ways"].as_array().expect("a list");
-        let mut last: Vec<_> = ways
+        let paths = row["ways"].as_array().expect("a list");
+        let mut last: Vec<_> = paths
             .iter()
             .map(|way| way["last_action"].to_string())
             .collect();
-        let shortest = ways.iter().map(|way| way["steps"].as_u64()).min().flatten();
+        let shortest = paths
+            .iter()
+            .map(|way| way["steps"].as_u64())
+            .min()
+            .flatten();
         assert_eq!(shortest, row["steps"].as_u64(), "{row}");
         let count = last.len();
         last.sort();

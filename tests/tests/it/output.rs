@@ -2,7 +2,7 @@
 
 use crate::support::{code, fencepost};
 
-fn told(arguments: &[&str], expected: i32) -> String {
+fn run(arguments: &[&str], expected: i32) -> String {
     let output = fencepost(arguments);
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(code(&output), expected, "{text}");
@@ -11,14 +11,14 @@ fn told(arguments: &[&str], expected: i32) -> String {
 
 #[test]
 fn a_run_without_unexpected_violations_prints_a_short_summary() {
-    let text = told(&["check", "--rules", "upgrade"], 0);
+    let text = run(&["check", "--rules", "upgrade"], 0);
     assert!(text.lines().count() <= 14, "{text}");
     assert!(
         text.contains("upgrade-retry") && text.contains("KAFKA-20357"),
         "{text}"
     );
     assert!(text.contains("OK: nothing unexpected."), "{text}");
-    let verbose = told(&["check", "--rules", "upgrade", "--verbose"], 0);
+    let verbose = run(&["check", "--rules", "upgrade", "--verbose"], 0);
     assert!(verbose.lines().count() > 30, "{verbose}");
     let end = |text: &str| text.lines().rev().nth(2).map(str::to_owned);
     assert_eq!(end(&verbose), end(&text));
@@ -26,7 +26,7 @@ fn a_run_without_unexpected_violations_prints_a_short_summary() {
 
 #[test]
 fn a_violation_shows_the_mutation_and_the_relevant_steps() {
-    let text = told(&["check", "late", "--mutant", "M41c"], 1);
+    let text = run(&["check", "late", "--mutant", "M41c"], 1);
     let first = text.lines().next().unwrap_or_default();
     assert!(
         first.starts_with("M41c: ") && first.ends_with(')'),
@@ -43,7 +43,7 @@ fn a_violation_shows_the_mutation_and_the_relevant_steps() {
 
 #[test]
 fn a_known_violation_is_reported_and_exits_with_0() {
-    let text = told(&["check", "upgrade-retry"], 0);
+    let text = run(&["check", "upgrade-retry"], 0);
     assert!(
         text.contains("S7 is violated: accurate responses"),
         "{text}"
@@ -58,7 +58,7 @@ fn a_rule_override_that_fixes_a_known_violation_exits_with_0() {
         ["leaderless", "markers.drop_leaderless=off", "tv2"],
     ] {
         let [scenario, rule, rules] = arguments;
-        let text = told(&["check", scenario, "--rule", rule, "--rules", rules], 0);
+        let text = run(&["check", scenario, "--rule", rule, "--rules", rules], 0);
         assert!(text.contains(&format!("OK: {rule} repairs ")), "{text}");
         let row = format!("\n  {scenario:<18} {rules} ");
         assert_eq!(text.matches(&row).count(), 1, "{text}");
@@ -69,7 +69,7 @@ fn a_rule_override_that_fixes_a_known_violation_exits_with_0() {
     let own = "like: hanging\nrules: tv1\nbreaks: tv1 L1\nrule: verification=on\n";
     std::fs::write(&path, own).expect("the file is writable");
     let path = path.to_str().expect("a UTF-8 path");
-    let text = told(&["check", "--scenario", path], 1);
+    let text = run(&["check", "--scenario", path], 1);
     assert!(
         text.contains("the known violation of L1 was not found"),
         "{text}"
@@ -78,10 +78,10 @@ fn a_rule_override_that_fixes_a_known_violation_exits_with_0() {
 
 #[test]
 fn the_deciding_marker_is_among_the_relevant_steps() {
-    let text = told(&["check", "hanging"], 0);
+    let text = run(&["check", "hanging"], 0);
     assert!(text.contains("p0: handles WriteTxnMarkers"), "{text}");
     let unfenced = "init.fence_bumps_epoch=off";
-    let text = told(
+    let text = run(
         &["check", "zombie", "--rules", "tv1", "--rule", unfenced],
         1,
     );
@@ -91,7 +91,7 @@ fn the_deciding_marker_is_among_the_relevant_steps() {
 #[test]
 fn find_prefers_the_trace_with_the_fewest_faults() {
     // With a deposed coordinator it would take half the steps.
-    let text = told(&["find", "P Fatal forever", "--json"], 0);
+    let text = run(&["find", "P Fatal forever", "--json"], 0);
     for fault in ["elect", "timeout", "fail_append", "give_up"] {
         assert!(!text.contains(&format!(" {fault} ")), "{text}");
     }
@@ -103,14 +103,14 @@ const NAMES: &str =
 
 #[test]
 fn find_marks_the_steps_that_make_a_condition_true() {
-    let text = told(&["find", "P Fatal forever", "stale-coordinator"], 0);
+    let text = run(&["find", "P Fatal forever", "stale-coordinator"], 0);
     assert!(text.contains("from here on: P Fatal"), "{text}");
     assert!(text.contains(NAMES), "{text}");
     let question = "it told aborted and a reader returned it";
     for form in [None, Some("--verbose")] {
         let arguments = ["find", question, "retry", "--rules", "tv1"];
         let arguments: Vec<_> = arguments.into_iter().chain(form).collect();
-        let text = told(&arguments, 0);
+        let text = run(&arguments, 0);
         assert!(
             text.contains("from here on: a consumer received P1"),
             "{text}"
@@ -125,7 +125,7 @@ fn find_marks_the_steps_that_make_a_condition_true() {
 #[test]
 fn output_has_a_legend_for_its_notation() {
     let last = |arguments: &[&str]| {
-        told(arguments, 0)
+        run(arguments, 0)
             .trim_end()
             .lines()
             .last()
@@ -138,31 +138,31 @@ fn output_has_a_legend_for_its_notation() {
     );
     let answers = last(&["answers", "EndTxn", "v5"]).unwrap_or_default();
     assert!(answers.contains("lso the last stable offset"), "{answers}");
-    assert!(told(&["check", "retry", "--rules", "tv1"], 0).contains(NAMES));
+    assert!(run(&["check", "retry", "--rules", "tv1"], 0).contains(NAMES));
 }
 
 #[test]
 fn listings_filter_by_name() {
-    let scenario = told(&["scenarios", "power-cut"], 0);
+    let scenario = run(&["scenarios", "power-cut"], 0);
     assert!(scenario.starts_with("power-cut (default)\n"), "{scenario}");
     assert!(!scenario.contains("power-cut-reader"), "{scenario}");
-    let group = told(&["scenarios", "--json"], 0);
+    let group = run(&["scenarios", "--json"], 0);
     let all: serde_json::Value = serde_json::from_str(&group).expect("JSON");
     for scenario in all["scenarios"].as_array().expect("a list") {
         let name = scenario["name"].as_str().expect("a name");
-        assert!(told(&["scenarios", name], 0).contains(name));
+        assert!(run(&["scenarios", name], 0).contains(name));
     }
-    let property = told(&["properties", "s2"], 0);
+    let property = run(&["properties", "s2"], 0);
     assert!(property.starts_with("S2 no aborted read"), "{property}");
     assert_eq!(property.matches("Witness:").count(), 1, "{property}");
-    let rules = told(&["rules", "verification"], 0);
+    let rules = run(&["rules", "verification"], 0);
     assert!(rules.contains("\nverification=on"), "{rules}");
     assert!(!rules.contains("two_phase"), "{rules}");
-    told(&["rules", "nosuch"], 2);
+    run(&["rules", "nosuch"], 2);
     // Search by source and by description.
-    let rules = told(&["rules", "kip-890"], 0);
+    let rules = run(&["rules", "kip-890"], 0);
     assert!(rules.contains("end_txn.bump_epoch_at_prepare"), "{rules}");
-    let property = told(&["properties", "fencing"], 0);
+    let property = run(&["properties", "fencing"], 0);
     assert!(property.starts_with("S5 fencing"), "{property}");
 }
 
@@ -174,7 +174,7 @@ fn replay_shows_the_response_to_an_arbitrary_client() {
     let trace = "story: A stranger asks.\nscenario: any-client\nrules: tv2\nmutant: none\nexpect: holds\n\n\
                  coordinator/0 init_producer_id from=S unauthorized=true stranger=true\n";
     std::fs::write(&path, trace).expect("the file is writable");
-    let text = told(&["replay", path.to_str().expect("a UTF-8 path")], 0);
+    let text = run(&["replay", path.to_str().expect("a UTF-8 path")], 0);
     assert!(
         text.contains("rejected with TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
         "{text}"
@@ -184,7 +184,7 @@ fn replay_shows_the_response_to_an_arbitrary_client() {
 /// The producer state is empty until it is rebuilt, which is not the same as nothing open.
 #[test]
 fn the_last_stable_offset_is_shown_as_unknown_during_recovery() {
-    let text = told(&["replay", "S9_m35a_storage_tv2.trace"], 0);
+    let text = run(&["replay", "S9_m35a_storage_tv2.trace"], 0);
     assert!(text.contains("last_stable_offset: "), "{text}");
     assert!(
         text.contains("-> not known before it has recovered"),
@@ -194,7 +194,7 @@ fn the_last_stable_offset_is_shown_as_unknown_during_recovery() {
 
 #[test]
 fn an_incomplete_search_does_not_claim_every_state() {
-    let text = told(&["check", "zombie", "--max-states", "100"], 1);
+    let text = run(&["check", "zombie", "--max-states", "100"], 1);
     assert!(
         text.contains("stopped early") && text.contains("INCONCLUSIVE"),
         "{text}"

@@ -250,11 +250,14 @@ fn validate_warns_of_a_commit_after_a_rejected_batch() {
     assert_eq!(ended.expect("a response").error, ErrorCode::NONE);
     let (_folder, path) = recorder.finish();
     let output = validate(&path);
-    let told = stdout(&output);
-    assert_eq!(code(&output), 0, "{told}");
+    let printed = stdout(&output);
+    assert_eq!(code(&output), 0, "{printed}");
     let warning = "shop commits without its batch for orders-0 (sequence 7)";
-    assert!(told.contains("Client behaviour was not checked"), "{told}");
-    assert!(told.contains(warning), "{told}");
+    assert!(
+        printed.contains("Client behaviour was not checked"),
+        "{printed}"
+    );
+    assert!(printed.contains(warning), "{printed}");
 }
 
 #[test]
@@ -293,11 +296,14 @@ fn a_recording_validates_the_same_in_any_encoding() {
         fs::write(&path, bytes).expect("the file is writable");
         let output = validate(&path);
         assert_eq!(code(&output), 0, "{}", stderr(&output));
-        let told = stdout(&output);
-        assert!(told.contains("responses conform to the model"), "{told}");
-        let sums = told.lines().find(|line| line.contains(" events, "));
+        let printed = stdout(&output);
+        assert!(
+            printed.contains("responses conform to the model"),
+            "{printed}"
+        );
+        let sums = printed.lines().find(|line| line.contains(" events, "));
         let sums = sums.and_then(|line| line.split(';').next());
-        (sums.expect("the totals").to_owned(), told.clone())
+        (sums.expect("the totals").to_owned(), printed.clone())
     };
     let (sums, _) = verdict(text.as_bytes());
     assert!(!sums.contains(", 0 checked"), "{sums}");
@@ -315,9 +321,9 @@ fn a_recording_validates_the_same_in_any_encoding() {
     ] {
         assert_eq!(verdict(&saved).0, sums);
     }
-    let (_, told) = verdict(&text.as_bytes()[..text.len() - 9]);
+    let (_, printed) = verdict(&text.as_bytes()[..text.len() - 9]);
     let last = format!("Line {}, the last one, is truncated", text.lines().count());
-    assert!(told.contains(&last), "{told}");
+    assert!(printed.contains(&last), "{printed}");
 }
 
 #[test]
@@ -380,14 +386,14 @@ fn a_fenced_producer_is_explained_by_its_recording() {
 
     let path = path.to_str().expect("a UTF-8 path");
     let output = fencepost(&["explain", path, "--rules", "tv2"]);
-    let told = stdout(&output);
-    assert_eq!(code(&output), 0, "{told}{}", stderr(&output));
+    let printed = stdout(&output);
+    assert_eq!(code(&output), 0, "{printed}{}", stderr(&output));
     for expected in [
         "tv2: end_txn returns PRODUCER_FENCED",
         "Faults:  none",
         "--max-states N raises the limit",
     ] {
-        assert!(told.contains(expected), "{expected}: {told}");
+        assert!(printed.contains(expected), "{expected}: {printed}");
     }
     let report = json(&fencepost(&["explain", path, "--rules", "tv2", "--json"]));
     let way = &report["ways"][0];
@@ -403,9 +409,9 @@ fn a_fenced_producer_is_explained_by_its_recording() {
     let judged = json(&fencepost(&["validate", path, "--json"]));
     assert_eq!(judged["unseen"], 0, "{judged}");
     assert_eq!(judged["refusals"], 1);
-    let told = stdout(&validate(Path::new(path)));
+    let printed = stdout(&validate(Path::new(path)));
     let pointer = format!("1 rejected request: `fencepost explain {path}`");
-    assert!(told.contains(&pointer), "{told}");
+    assert!(printed.contains(&pointer), "{printed}");
 
     // The same recording without the fencing errors.
     let text = fs::read_to_string(path).expect("the file exists");

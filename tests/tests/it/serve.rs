@@ -18,8 +18,8 @@ use crate::support::{code, fencepost, program};
 
 fn json(arguments: &[&str]) -> Value {
     let output = fencepost(arguments);
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{arguments:?}: {told}"))
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{arguments:?}: {printed}"))
 }
 
 /// The operator lists an open transaction and aborts it, and the abort survives `kill -9`.
@@ -94,10 +94,10 @@ fn lenient() -> (Serve, Connection, TopicPartition) {
 fn txn_hanging_finds_and_aborts_only_the_hanging_transaction() {
     let (serve, mut client, at) = lenient();
     let bootstrap = serve.address().to_string();
-    let mut write = |id: &str, is_told: bool| {
+    let mut write = |id: &str, is_registered: bool| {
         let given = client.init_producer_id(4, InitProducerId::plain(id));
         let producer = given.expect("a response").producer;
-        if is_told {
+        if is_registered {
             let added = client.add_partitions_to_txn(3, id, producer, std::slice::from_ref(&at));
             assert_eq!(added.expect("a response"), [(at.clone(), ErrorCode::NONE)]);
         }
@@ -133,10 +133,10 @@ fn txn_hanging_finds_and_aborts_only_the_hanging_transaction() {
 fn txn_audit_finds_a_transaction_without_a_marker() {
     let (serve, mut client, at) = lenient();
     let bootstrap = serve.address().to_string();
-    let mut write = |is_told: bool| {
+    let mut write = |is_registered: bool| {
         let given = client.init_producer_id(4, InitProducerId::plain("shop"));
         let producer = given.expect("a response").producer;
-        if is_told {
+        if is_registered {
             let added =
                 client.add_partitions_to_txn(3, "shop", producer, std::slice::from_ref(&at));
             assert_eq!(added.expect("a response"), [(at.clone(), ErrorCode::NONE)]);
@@ -198,9 +198,9 @@ fn an_unusable_data_directory_or_setting_is_rejected() {
         ),
     ] {
         let output = fencepost(&[&["serve"], &any[..], &arguments].concat());
-        let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(code(&output), 2, "{told}");
-        assert!(told.contains(expected), "{told}");
+        let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(code(&output), 2, "{printed}");
+        assert!(printed.contains(expected), "{printed}");
     }
 }
 

@@ -49,11 +49,11 @@ fn validated(level: TransactionVersion, events: &[Event]) -> Result<Summary, Rej
 }
 
 /// The rejection, with the preceding events.
-fn told(events: &[Event], refusal: &Rejection) -> String {
-    let before = events.iter().take(refusal.event as usize);
-    let story: Vec<String> = before.map(|it| format!("{it:?}")).collect();
-    let tail = &story[story.len().saturating_sub(30)..];
-    format!("{refusal}\n{}", tail.join("\n"))
+fn with_context(events: &[Event], rejection: &Rejection) -> String {
+    let before = events.iter().take(rejection.event as usize);
+    let lines: Vec<String> = before.map(|it| format!("{it:?}")).collect();
+    let tail = &lines[lines.len().saturating_sub(30)..];
+    format!("{rejection}\n{}", tail.join("\n"))
 }
 
 #[test]
@@ -65,7 +65,9 @@ fn the_internal_recording_of_every_case_validates() {
             });
             match validated(level, &events) {
                 Ok(summary) => println!("{level:?} {cases:?}: {summary:?}"),
-                Err(refusal) => panic!("{level:?} {cases:?}: {}", told(&events, &refusal)),
+                Err(rejection) => {
+                    panic!("{level:?} {cases:?}: {}", with_context(&events, &rejection))
+                }
             }
         }
     }
@@ -98,7 +100,7 @@ fn the_proxy_recording_of_every_case_validates() {
         });
         match validated(V2, &events) {
             Ok(summary) => println!("{cases:?}: {summary:?}"),
-            Err(refusal) => panic!("{cases:?}: {}", told(&events, &refusal)),
+            Err(rejection) => panic!("{cases:?}: {}", with_context(&events, &rejection)),
         }
     }
     assert!(offsets > 10 && two_phase > 2, "{offsets}, {two_phase}");
@@ -192,9 +194,9 @@ fn the_validator_rejects_injected_faults() {
         });
         match validated(V2, &events) {
             Ok(summary) => assert_eq!(says, "", "{fault}: not rejected, {summary:?}"),
-            Err(refusal) => {
-                let refused = !says.is_empty() && refusal.why.contains(says);
-                assert!(refused, "{fault}: {}", told(&events, &refusal));
+            Err(rejection) => {
+                let refused = !says.is_empty() && rejection.why.contains(says);
+                assert!(refused, "{fault}: {}", with_context(&events, &rejection));
             }
         }
     }
@@ -297,18 +299,18 @@ fn transaction_log_faults_are_detected_only_with_internal_events() {
             let case = &report.cases[0];
             assert_eq!(case.verdict, Verdict::Pass, "{fault}: {}", case.story());
         });
-        let refusal = validated(V2, &events).expect_err(fault);
+        let rejection = validated(V2, &events).expect_err(fault);
         assert!(
-            refusal.why.contains(says),
+            rejection.why.contains(says),
             "{fault}: {}",
-            told(&events, &refusal)
+            with_context(&events, &rejection)
         );
         let outside: Vec<Event> = events
             .into_iter()
             .filter(|event| matches!(event, Event::Asked { .. } | Event::Answered { .. }))
             .collect();
         let summary =
-            validated(V2, &outside).unwrap_or_else(|refusal| panic!("{fault}: {refusal}"));
+            validated(V2, &outside).unwrap_or_else(|rejection| panic!("{fault}: {rejection}"));
         assert!(summary.judged > 2, "{fault}: {summary:?}");
     }
 }

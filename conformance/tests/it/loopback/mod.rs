@@ -83,8 +83,8 @@ fn the_probe_predicts_how_many_cases_run() {
             let row = row.expect("every level has a row");
             let report = all_pass(broker.address(), *level);
             let cases = report.cases.iter().filter(|it| it.level == level.name());
-            let played = cases.filter(|it| it.verdict != Verdict::Skip).count();
-            assert_eq!(row.can_run, played, "{}: {:?}", row.level, row.missing);
+            let executed = cases.filter(|it| it.verdict != Verdict::Skip).count();
+            assert_eq!(row.can_run, executed, "{}: {:?}", row.level, row.missing);
         }
     }
 }

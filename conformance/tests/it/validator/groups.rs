@@ -88,15 +88,15 @@ fn offset_fetch_of_a_committed_transactional_offset_validates() {
 #[test]
 fn an_aborted_offset_is_rejected() {
     let mut run = honest();
-    let told = run.offset(true, 9, 0);
-    refused_at(&run, told, "offset 7");
+    let response = run.offset(true, 9, 0);
+    refused_at(&run, response, "offset 7");
 }
 
 #[test]
 fn an_offset_that_was_never_committed_is_rejected() {
     let mut run = honest();
-    let told = run.offset(false, 8, 0);
-    refused_at(&run, told, "never committed");
+    let response = run.offset(false, 8, 0);
+    refused_at(&run, response, "never committed");
 }
 
 #[test]
@@ -106,8 +106,8 @@ fn a_lost_offset_commit_is_rejected() {
     let producer = run.init("a");
     run.stage("a", producer, 7);
     run.end("a", producer, true, &[]);
-    let told = run.offset(true, -1, 0);
-    refused_at(&run, told, "UNSTABLE_OFFSET_COMMIT or offset 7");
+    let response = run.offset(true, -1, 0);
+    refused_at(&run, response, "UNSTABLE_OFFSET_COMMIT or offset 7");
 }
 
 /// Only a timeout explains the stable response, and then the commit cannot succeed.
@@ -126,16 +126,16 @@ fn a_stable_fetch_that_ignores_a_pending_offset_is_rejected_at_end_txn() {
 #[test]
 fn unstable_offset_commit_without_require_stable_is_rejected() {
     let mut run = honest();
-    let told = run.offset(false, -1, UNSTABLE);
-    refused_at(&run, told, "without require_stable");
+    let response = run.offset(false, -1, UNSTABLE);
+    refused_at(&run, response, "without require_stable");
 }
 
 #[test]
 fn unstable_offset_commit_without_a_pending_offset_is_rejected() {
     let mut run = honest();
     run.offset(true, 7, 0);
-    let told = run.offset(true, -1, UNSTABLE);
-    refused_at(&run, told, "the model allows offset 7");
+    let response = run.offset(true, -1, UNSTABLE);
+    refused_at(&run, response, "the model allows offset 7");
 }
 
 /// With two writers to one partition the model cannot order their offsets, but still rules out uncommitted ones.

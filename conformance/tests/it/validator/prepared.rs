@@ -36,8 +36,8 @@ fn taken_over(client: Pair, ongoing: Option<Pair>) -> (Recording, usize) {
     let mut run = Recording::default();
     run.init_two_phase(false, (1_001, 0), None);
     run.produce("a", (1_001, 0), &place(0), 0);
-    let told = run.init_two_phase(true, client, ongoing);
-    (run, told)
+    let response = run.init_two_phase(true, client, ongoing);
+    (run, response)
 }
 
 #[test]
@@ -52,18 +52,18 @@ fn a_new_instance_commits_a_prepared_transaction() {
 #[test]
 fn keep_prepared_txn_must_return_the_ongoing_producer_id_and_epoch() {
     for ongoing in [None, Some((1_001, 1)), Some((1_002, 0))] {
-        let (run, told) = taken_over((1_001, 1), ongoing);
+        let (run, response) = taken_over((1_001, 1), ongoing);
         let refusal = judged(&run.events).expect_err("another transaction");
-        assert_eq!(refusal.event, told as u64, "{ongoing:?}: {refusal}");
+        assert_eq!(refusal.event, response as u64, "{ongoing:?}: {refusal}");
     }
 }
 
 #[test]
 fn keep_prepared_txn_must_return_the_next_epoch() {
     for client in [(1_001, 0), (1_001, 2)] {
-        let (run, told) = taken_over(client, Some((1_001, 0)));
+        let (run, response) = taken_over(client, Some((1_001, 0)));
         let refusal = judged(&run.events).expect_err("a wrong epoch");
-        assert_eq!(refusal.event, told as u64, "{client:?}: {refusal}");
+        assert_eq!(refusal.event, response as u64, "{client:?}: {refusal}");
     }
 }
 
