@@ -26,11 +26,11 @@ impl Group {
         }
         let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
         if !rules.staging_atomic
-            && let Some(error) = self.staging_refusal(guards, partition, ctx, (request, true))
+            && let Some(error) = self.staging_rejection(guards, partition, ctx, (request, true))
         {
             return self.stage_response(request, error, out);
         }
-        let verifies = partition.must_ask(ctx, request.identity, true, request.version);
+        let verifies = partition.must_verify(ctx, request.identity, true, request.version);
         if verifies && rules.verify_staging {
             let old = partition.epoch_error(request.identity);
             if let Some(error) = old.filter(|_| rules.staging_checks_epoch) {
@@ -72,7 +72,7 @@ impl Group {
         let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
         if rules.staging_atomic
             && let Some(error) =
-                self.staging_refusal(guards, partition, ctx, (request, guard_stands))
+                self.staging_rejection(guards, partition, ctx, (request, guard_stands))
         {
             return self.stage_response(request, error, out);
         }
@@ -104,7 +104,7 @@ impl Group {
     }
 
     /// The error of the first of `guards` that fails.
-    pub(crate) fn staging_refusal(
+    pub(crate) fn staging_rejection(
         &self,
         guards: &[StagingGuard],
         partition: &Partition,

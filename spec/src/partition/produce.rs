@@ -26,7 +26,7 @@ impl Partition {
         if self.deleted {
             return self.produce_response(ctx, request, ErrorCode::UnknownTopicOrPartition, out);
         }
-        let verifies = self.must_ask(
+        let verifies = self.must_verify(
             ctx,
             request.identity,
             request.transactional,
@@ -48,7 +48,7 @@ impl Partition {
 
     /// Whether the batch is the first of its transaction and needs a request to the coordinator. Under TV2 the first
     /// batch always does, because the request also adds the partition.
-    pub(crate) fn must_ask(
+    pub(crate) fn must_verify(
         &self,
         ctx: &Context<'_>,
         identity: Identity,
@@ -158,7 +158,7 @@ impl Partition {
         version: TransactionVersion,
         guard_stands: bool,
     ) -> Option<ErrorCode> {
-        let verifying = self.must_ask(ctx, identity, transactional, version);
+        let verifying = self.must_verify(ctx, identity, transactional, version);
         // With verification off, a TV2 write still adds its partition, but Kafka does not compare the guard.
         // SOURCE: `UnifiedLog.batchMissingRequiredVerification`.
         let compares = ctx.rules.verification && ctx.rules.produce.compare_guard;

@@ -86,7 +86,7 @@ impl World {
                 partition.append_rejection(&order.produce, &ctx, (&m, guard_stands))
             }
             (ParkedRequest::TxnOffsetCommit(m), Some(group)) => {
-                group.staging_refusal(&order.staging, partition, &ctx, (&m, guard_stands))
+                group.staging_rejection(&order.staging, partition, &ctx, (&m, guard_stands))
             }
             (ParkedRequest::TxnOffsetCommit(_), None) => None,
         }
@@ -112,9 +112,11 @@ fn at_append(
 ) -> Option<(ParkedRequest, bool)> {
     let needs_verification = |it: &ParkedRequest| match it {
         ParkedRequest::Produce(m) => {
-            partition.must_ask(ctx, m.identity, m.transactional, m.version)
+            partition.must_verify(ctx, m.identity, m.transactional, m.version)
         }
-        ParkedRequest::TxnOffsetCommit(m) => partition.must_ask(ctx, m.identity, true, m.version),
+        ParkedRequest::TxnOffsetCommit(m) => {
+            partition.must_verify(ctx, m.identity, true, m.version)
+        }
     };
     let direct = |it: ParkedRequest| (!needs_verification(&it)).then_some((it, true));
     if partition.recovering || partition.deleted {
