@@ -1,7 +1,7 @@
 //! The layout of entries in a journal file.
 //!
-//! Each write is a frame: a header, entries, and zero padding to the next sector. Frames are sector-aligned, so a torn write
-//! cannot corrupt an earlier, durable frame.
+//! Each write is a frame: a header, entries, and zero padding to the next page, or to the next sector with `fsync=never`. So a torn
+//! write cannot corrupt an earlier, durable frame.
 //!
 //! | bytes | field (big-endian) |
 //! |---|---|
