@@ -1,6 +1,7 @@
 //! Snapshots for a follower whose disk holds one copy of the data, but not two.
 
 use std::sync::Arc;
+use std::thread;
 use std::time::Duration;
 
 use fencepost_storage::Disk;
@@ -63,8 +64,15 @@ fn a_follower_with_free_space_keeps_its_data_during_the_transfer() {
 
 #[test]
 fn the_power_can_fail_at_every_step() {
+    let halves = [1, 2].map(|first| thread::spawn(move || cut_power_at_each((first..).step_by(2))));
+    let discarded: u32 = halves.into_iter().map(|it| it.join().unwrap()).sum();
+    assert!(discarded > 10, "{discarded}");
+}
+
+/// Stops at the first disk operation that the follower does not reach. Returns how often it restarted without data.
+fn cut_power_at_each(operations: impl Iterator<Item = u64>) -> u32 {
     let mut discarded = 0;
-    for operation in 1.. {
+    for operation in operations {
         let (mut cluster, _, follower) = with_outdated_follower(operation, |_, _| ());
         cluster.restart(follower);
         let disk = cluster.members[follower].disk.clone();
@@ -79,7 +87,7 @@ fn the_power_can_fail_at_every_step() {
         discarded += u32::from(cluster.is_discarded(follower));
         cluster.assert_catches_up(follower);
     }
-    assert!(discarded > 10, "{discarded}");
+    discarded
 }
 
 /// The old leader is gone, so the next one needs the vote of the member without data. It has purged nothing.

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::env;
 use std::process::Command;
+use std::thread;
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -34,10 +35,10 @@ use crate::security::authorization::table::permissions;
 use crate::security::session::ANONYMOUS;
 use crate::state::topology::Cluster;
 
-/// The data segment limit of the process that serves the largest requests.
+/// The data segment limit of each of the two processes that serve the largest requests.
 const MEMORY_KIB: usize = 768 << 10;
 /// Its CPU time limit for each case per API. Linear handlers need a small fraction of it, and a quadratic one exceeds it.
-const CPU_SECONDS: usize = if cfg!(debug_assertions) { 600 } else { 60 };
+const CPU_SECONDS: usize = if cfg!(debug_assertions) { 400 } else { 40 };
 
 /// Serves a request on a new connection. `Ok(None)` if it has no response yet, and the logged reason if the connection is closed.
 fn serve(node: &mut Node, request: impl Into<Request>) -> Result<Option<Bytes>, String> {
@@ -308,34 +309,41 @@ fn a_principal_without_acls_can_change_nothing() {
     }
 }
 
+/// Runs one half of the next test in a process with resource limits, and returns its log.
+fn run_limited(half: usize, cases: usize) -> String {
+    let limited = format!(
+        "ulimit -d {MEMORY_KIB}; ulimit -t {}; exec \"$0\" \"$@\"",
+        CPU_SECONDS * cases
+    );
+    let output = Command::new("sh")
+        .args(["-c", &limited])
+        .arg(env::current_exe().unwrap())
+        .args(["the_largest_requests_fit_in_bounded_memory", "--nocapture"])
+        .env("FENCEPOST_COST_HALF", half.to_string())
+        .output()
+        .unwrap();
+    let log = String::from_utf8_lossy(&output.stderr).into_owned();
+    println!("{log}");
+    assert!(output.status.success(), "{}", output.status);
+    log
+}
+
 #[test]
 fn the_largest_requests_fit_in_bounded_memory() {
     let cases = env::var("FENCEPOST_COST_CASES").map_or(3, |it| it.parse().unwrap());
-    if env::var_os("FENCEPOST_COST_LIMITED").is_none() {
-        let limited = format!(
-            "ulimit -d {MEMORY_KIB}; ulimit -t {}; exec \"$0\" \"$@\"",
-            CPU_SECONDS * cases
-        );
-        let output = Command::new("sh")
-            .args(["-c", &limited])
-            .arg(env::current_exe().unwrap())
-            .args(["the_largest_requests_fit_in_bounded_memory", "--nocapture"])
-            .env("FENCEPOST_COST_LIMITED", "1")
-            .output()
-            .unwrap();
-        let log = String::from_utf8_lossy(&output.stderr);
-        println!("{log}");
-        assert!(
-            output.status.success() && log.contains("bytes"),
-            "{}",
-            output.status
-        );
+    let Ok(half) = env::var("FENCEPOST_COST_HALF").map(|it| it.parse().unwrap()) else {
+        let halves = [0, 1].map(|half| thread::spawn(move || run_limited(half, cases)));
+        let logs = halves.map(|it| it.join()).map(Result::unwrap);
+        assert!(logs.concat().contains("bytes"));
         return;
+    };
+    match half {
+        0 => serve_the_largest_metadata_changes(),
+        _ => create_topics_automatically(),
     }
-    serve_the_largest_metadata_changes();
-    create_topics_automatically();
     let only = env::var("FENCEPOST_COST_API").ok();
-    for api in APIS.iter().chain(QUORUM_APIS).filter(|it| {
+    let apis = APIS.iter().chain(QUORUM_APIS).skip(half).step_by(2);
+    for api in apis.filter(|it| {
         only.as_ref()
             .is_none_or(|name| *name == format!("{:?}", it.key))
     }) {

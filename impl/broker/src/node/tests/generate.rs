@@ -51,7 +51,7 @@ impl Template {
             0
         };
         writer.out.put_i16(client_id_bytes as i16);
-        writer.out.put_bytes(b'c', client_id_bytes);
+        writer.out.put_slice(&b"c".repeat(client_id_bytes));
         writer.end_structure();
         let header = writer.out.len();
         writer.structure(self.api.schema.fields, Random::new(self.seed), 0, 0);

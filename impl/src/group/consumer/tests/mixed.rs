@@ -233,7 +233,7 @@ fn may_move(setup: &MultiMember, (id, generation): (&str, i32), partition: i32) 
     }
 }
 
-fn check(setup: &MultiMember, clients: &Clients) {
+fn check_owners(setup: &MultiMember, clients: &Clients) {
     let id = GroupId::new(G);
     let group = &setup.host.group;
     assert!(
@@ -250,7 +250,6 @@ fn check(setup: &MultiMember, clients: &Clients) {
             "two members move partition {partition}"
         );
     }
-    assert_eq!(written(&read_again(setup)), written(group));
 }
 
 proptest! {
@@ -260,13 +259,19 @@ proptest! {
         let mut clients = Clients::new();
         for (turn, act) in acts.iter().enumerate() {
             carry_out(&mut setup, &mut clients, act, turn);
-            check(&setup, &clients);
+            check_owners(&setup, &clients);
+            assert_eq!(written(&read_again(&setup)), written(&setup.host.group));
         }
+        // From here on the log is never truncated, and most steps append nothing.
+        let mut replayed = BTreeMap::new();
         // A crashed member stays until its session times out.
         for _ in 0..200 {
             setup.pass(500);
             clients.values_mut().for_each(|client| client.work(&mut setup));
-            check(&setup, &clients);
+            check_owners(&setup, &clients);
+            let end = setup.host.group.partition().log().end_offset();
+            let expected = replayed.entry(end).or_insert_with(|| written(&read_again(&setup)));
+            assert_eq!(*expected, written(&setup.host.group));
         }
         let read = clients.values().flat_map(|client| client.holds().2);
         let read: BTreeSet<i32> = read.collect();
