@@ -38,6 +38,8 @@ fn record_throughput_and_restart_time_are_measured() {
         "1",
         "--samples",
         "1",
+        "--warm-up",
+        "1s",
     ];
     let load = [&load[..], &["--fsync", "never", "--seconds", "1"]].concat();
     let Some(report) = measured(&load) else {

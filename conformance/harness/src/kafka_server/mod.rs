@@ -201,12 +201,27 @@ impl KafkaServer {
     /// # Errors
     /// As [`Self::start`].
     pub fn start_as_released(properties: &[(&str, &str)]) -> Result<Self, StartError> {
+        Self::start_one_node(properties, AS_RELEASED)
+    }
+
+    /// As [`Self::start_as_released`], with JVM options for a short test.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_with_defaults(properties: &[(&str, &str)]) -> Result<Self, StartError> {
+        Self::start_one_node(properties, QUICK_START)
+    }
+
+    fn start_one_node(
+        properties: &[(&str, &str)],
+        java_options: &'static [&'static str],
+    ) -> Result<Self, StartError> {
         let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
         let config = KafkaConfig {
             properties: properties.iter().map(owned).collect(),
             ..KafkaConfig::one_node(2)
         };
-        Self::start_with(None, &config, ONE_NODE, AS_RELEASED, "", &Ok)
+        Self::start_with(None, &config, ONE_NODE, java_options, "", &Ok)
     }
 
     fn start_with(

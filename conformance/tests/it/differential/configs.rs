@@ -243,7 +243,7 @@ fn replace(connection: &mut Connection, topics: &[&str], changes: &[Change<'_>])
 #[test]
 fn topic_and_config_requests_get_kafkas_responses() {
     let _permit = Permit::wait();
-    let Some(kafka) = started(KafkaServer::start_as_released(&SETTINGS)) else {
+    let Some(kafka) = started(KafkaServer::start_with_defaults(&SETTINGS)) else {
         return;
     };
     let mut settings = Settings::default();
