@@ -84,6 +84,11 @@ fn run(plan: &Plan, observer: SharedObserver, compacts_topics: bool) -> Outcome 
     })
 }
 
+// As in the binary: the simulator spends much of its time allocating.
+#[cfg(test)]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 #[cfg(test)]
 mod tests {
     use super::*;

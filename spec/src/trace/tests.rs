@@ -1,82 +1,7 @@
 use super::vocabulary::{VERBS, find_verb};
 use super::*;
 use crate::scenario::{CATALOGUE, RuleSet};
-use crate::world::World;
-use fencepost_search::{Checks, Observer, Options, run_bfs_observed};
-use std::collections::{BTreeSet, HashSet};
-
-/// Parses the text of every action, and records the verbs.
-struct Reads {
-    verbs: BTreeSet<String>,
-    wrong: Vec<String>,
-    /// The lines that have already been parsed in this run.
-    read: HashSet<String>,
-}
-
-impl Observer<World> for Reads {
-    fn fork(&self) -> Self {
-        Self {
-            verbs: BTreeSet::new(),
-            wrong: Vec::new(),
-            read: HashSet::new(),
-        }
-    }
-
-    fn join(&mut self, other: Self) {
-        self.verbs.extend(other.verbs);
-        self.wrong.extend(other.wrong);
-    }
-
-    fn edge(
-        &mut self,
-        world: &World,
-        _from: &crate::world::State,
-        action: &crate::world::Action,
-        _to: &crate::world::State,
-        _is_new: bool,
-    ) {
-        let line = Line::from(action);
-        let text = line.to_string();
-        // Most actions are possible in many states.
-        if !self.read.insert(text.clone()) {
-            return;
-        }
-        match Line::read(&text, 1, &world.scenario) {
-            Ok(read) if read == line => {}
-            Ok(read) => self.wrong.push(format!("{line} was read as {read}")),
-            Err(e) => self.wrong.push(format!("{line}: {e}")),
-        }
-        self.verbs.insert(line.verb);
-    }
-}
-
-/// Each scenario's first states under each of its rule sets.
-fn seen() -> Reads {
-    let mut reads = Reads {
-        verbs: BTreeSet::new(),
-        wrong: Vec::new(),
-        read: HashSet::new(),
-    };
-    for entry in CATALOGUE {
-        for (rules, _) in entry.runs {
-            reads.read.clear();
-            let world = World::new(entry.scenario(*rules), entry.rules(*rules));
-            let options = Options {
-                max_states: Some(2_000),
-                ..Options::default()
-            };
-            reads = run_bfs_observed(&world, &Checks::none(), &options, reads).1;
-        }
-    }
-    reads
-}
-
-#[test]
-fn every_action_round_trips_through_text() {
-    let reads = seen();
-    assert_eq!(reads.wrong.first(), None);
-    assert!(reads.verbs.len() > 10, "{:?}", reads.verbs);
-}
+use std::collections::BTreeSet;
 
 #[test]
 fn verbs_are_unique_per_actor() {
@@ -98,31 +23,6 @@ fn every_actor_name_parses_to_its_kind() {
     }
     assert_eq!(vocabulary::ActorKind::of("coordinator"), None);
     assert_eq!(vocabulary::ActorKind::of("somebody"), None);
-}
-
-#[test]
-fn actions_of_one_state_have_different_texts() {
-    for entry in CATALOGUE {
-        for (rules, _) in entry.runs {
-            let world = World::new(entry.scenario(*rules), entry.rules(*rules));
-            let mut state = world.initial();
-            // Always take the last action, because faults are listed after deliveries.
-            for _ in 0..60 {
-                let enabled = world.enabled(&state);
-                let texts: BTreeSet<_> = enabled
-                    .iter()
-                    .map(|(a, _)| Line::from(a).to_string())
-                    .collect();
-                // For two unknown transactional IDs, an arbitrary client sends the same request.
-                let actions: HashSet<_> = enabled.iter().map(|(a, _)| a).collect();
-                assert_eq!(texts.len(), actions.len(), "{} {texts:?}", entry.name);
-                match enabled.into_iter().next_back() {
-                    Some((_, next)) => state = next,
-                    None => break,
-                }
-            }
-        }
-    }
 }
 
 /// With duplicate fact names, a change could be attributed to the wrong fact.

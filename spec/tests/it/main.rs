@@ -1,6 +1,7 @@
 //! Integration tests of the models: pinned counts, and cross-checks of the actor model, granularities and ghost
 //! numbering.
 
+mod action_text;
 mod actor_model;
 mod bare_actor_model;
 mod blind_spots;
@@ -27,3 +28,7 @@ mod shards;
 mod spilled;
 mod stepping;
 mod symmetry;
+
+// As in the binary: these tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

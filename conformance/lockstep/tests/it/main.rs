@@ -6,3 +6,7 @@ mod generated;
 mod offsets_model;
 mod random;
 mod reach;
+
+// As in the binary: these tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
