@@ -23,7 +23,9 @@ export class Cluster {
   closing = [];
 
   constructor(bootstrap) {
-    this.kafka = new Kafka({ brokers: bootstrap.split(","), logLevel: logLevel.ERROR, ...security() });
+    // Each coordinator lookup tries one random broker, even a dead one, so the default five retries can all fail.
+    const retry = { retries: 25, maxRetryTime: 400 };
+    this.kafka = new Kafka({ brokers: bootstrap.split(","), logLevel: logLevel.ERROR, retry, ...security() });
   }
 
   own(name) {
