@@ -12,11 +12,11 @@ use std::fmt::Display;
 use std::process::ExitCode;
 use std::rc::Rc;
 
-use fencepost_conformance::journal_replay::{replay, replay_cluster};
+use fencepost_conformance::journal_replay::{replay, replay_cluster, replay_shards};
 use fencepost_conformance::suite::{self, InProcessRun, loopback::Tamper};
 use fencepost_lockstep::{self as lockstep, GroupCase};
 use fencepost_simulation::{Observer, SharedObserver, cluster, single};
-use fencepost_spec::scenario::{self, Profile};
+use fencepost_spec::scenario::{self, Profile, RuleSet};
 use rustix::process::{Resource, Rlimit, setrlimit};
 
 #[global_allocator]
@@ -31,6 +31,13 @@ const CASES_PER_CHECK: usize = 6;
 const REPLAYED_PATHS: u64 = 100;
 /// Default `conform` leaves these out.
 const NIGHTLY_REPLICAS: [&str; 2] = ["replicas-log", "replicas-tombstone"];
+/// Default `conform` replays only these.
+const REPLAYED_SHARDS: [&str; 4] = [
+    "shards-elections",
+    "shards-pipeline",
+    "shards-offsets",
+    "shards-topic-leaves",
+];
 
 struct Check {
     name: String,
@@ -70,6 +77,14 @@ fn simulation(nodes: u8, seed: u64) -> Check {
         } else {
             cluster::simulate(&cluster::Plan::new(seed, nodes))
         };
+        outcome.violations.into_iter().next()
+    })
+}
+
+fn sharded_simulation(shards: u8, nodes: u8, seed: u64) -> Check {
+    let name = format!("simulate --shards {shards} --nodes {nodes} --seed {seed}");
+    check(name, 2 * u64::from(shards * nodes), move || {
+        let outcome = cluster::simulate(&cluster::Plan::sharded(seed, shards, nodes));
         outcome.violations.into_iter().next()
     })
 }
@@ -184,6 +199,16 @@ fn replays() -> Vec<Check> {
             checks.push(check(name, 15, run));
         }
     }
+    for entry in fencepost_spec::shards::CATALOGUE
+        .iter()
+        .filter(|it| REPLAYED_SHARDS.contains(&it.name))
+    {
+        for rules in [RuleSet::Tv1, RuleSet::Tv2] {
+            let name = format!("conform {} --rules {}", entry.name, rules.name());
+            let run = move || replay_shards(entry, rules, REPLAYED_PATHS).divergence;
+            checks.push(check(name, 30, run));
+        }
+    }
     checks
 }
 
@@ -198,6 +223,8 @@ fn checks(includes_suite: bool) -> Vec<Check> {
         .chain(seeds(1, 100..1000))
         .chain(seeds(3, 10..100))
         .chain(seeds(5, 0..20))
+        .chain((0..50).map(|seed| sharded_simulation(3, 1, seed)))
+        .chain((0..20).map(|seed| sharded_simulation(2, 3, seed)))
         .chain(replays())
         .chain(lockstep_searches())
         .collect()
