@@ -403,3 +403,16 @@ fn transaction_version_0_returns_unsupported_version_for_tv2_requests() {
     assert_eq!(fixture.end(end(5, claim(P, 0), COMMIT)), unsupported);
     assert_eq!(fixture.end(end(4, claim(P, 0), COMMIT)), Ok(None));
 }
+
+#[test]
+fn an_id_that_used_tv2_keeps_working_after_a_downgrade_to_transaction_version_0() {
+    let mut fixture = Fixture::idle(TransactionVersion::V0);
+    let record = crate::coordinator::txn_log::record(&id(), &stored(Empty, 7, 1), TV2);
+    fixture.load(3, &[record]);
+    assert_eq!(fixture.now_holds().client_transaction_version, TV2);
+    assert_eq!(
+        fixture.add(add(CLIENT, claim(7, 1), &[p0()])),
+        ErrorCode::None
+    );
+    assert_eq!(fixture.end(end(4, claim(7, 1), COMMIT)), Ok(None));
+}

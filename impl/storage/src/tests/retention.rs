@@ -84,6 +84,27 @@ fn retention_obeys_a_config_that_no_checkpoint_has_applied_yet() {
     }
 }
 
+#[test]
+fn retention_obeys_a_config_that_waits_behind_a_truncation() {
+    let mut storage = stored(&SimDisk::new(1), &[("retention.ms", "100")]);
+    let now = Timestamp::from_millis(1000);
+    assert_eq!(storage.background.expired(now).len(), 1);
+    let (id, config) = (TOPIC, [("retention.ms".into(), "5000".into())].into());
+    let (at, to) = (at(0), Offset::new(9));
+    for change in [
+        Metadata::Truncated { at, to },
+        Metadata::TopicConfigured { id, config },
+    ] {
+        storage.journal.append(Entry::Metadata(change));
+    }
+    write(&mut storage).unwrap();
+    assert!(
+        !storage.background.follow().unwrap(),
+        "the truncation needs a checkpoint first"
+    );
+    assert_eq!(storage.background.expired(now), []);
+}
+
 /// The log start offset after retention. Each record has its own segment and one of `times`, and was written at
 /// `stored`.
 fn expired_of(times: &[i64], stored: i64, now: i64) -> Option<i64> {

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::support::{assert_fails, client, commit_twice, ids, placement, start};
 use crate::cluster::faults::{TRANSACTIONS, assert_exactly_once, upgrade_all_but_one, with_link};
-use crate::cluster::support::{expect, metric, transfer_leader};
+use crate::cluster::support::{expect, http_get, metric, transfer_leader};
 
 /// Many times what a valid shard needs to register.
 const OBSERVATION: Duration = Duration::from_secs(4);
@@ -27,6 +27,11 @@ fn assert_stays_out(cluster: &Cluster, node: i32) {
     assert!(
         !poll_until(OBSERVATION, serves),
         "node {node} serves clients"
+    );
+    let probe = http_get(cluster, node, "/readyz").unwrap();
+    assert!(
+        probe.starts_with("HTTP/1.1 503") && probe.contains("has not registered this shard"),
+        "{probe}"
     );
 }
 
