@@ -55,7 +55,7 @@ impl History {
     ///
     /// # Panics
     /// If a line is malformed.
-    pub fn add_client_events(&mut self, lines: &str) {
+    pub fn told(&mut self, lines: &str) {
         for line in lines.lines() {
             let event: serde_json::Value = serde_json::from_str(line).expect("a JSON line");
             let number = |name: &str| event[name].as_u64().expect("a number");
@@ -181,7 +181,7 @@ mod tests {
 
     fn shown(read: &str) -> Vec<Property> {
         let mut history = History::default();
-        history.add_client_events(EVENTS);
+        history.told(EVENTS);
         history.read(0, read);
         let mut shown: Vec<_> = check(&history.events())
             .iter()
@@ -218,7 +218,7 @@ mod tests {
         let read = records(0, 0) + &records(1, 3);
         let judged = |left_out: BTreeSet<Transaction>| {
             let mut history = History::without(left_out);
-            history.add_client_events(EVENTS);
+            history.told(EVENTS);
             history.read(0, &read);
             check(&history.events()).len()
         };

@@ -106,7 +106,7 @@ impl Load {
         for (time, name) in &self.faults {
             history.fault(*time, name);
         }
-        history.add_client_events(&outcomes);
+        history.told(&outcomes);
         history.read(0, &self.consumer.stop());
         let dump = java("4.4.0", "Dump")?
             .args([&self.bootstrap, topic])
