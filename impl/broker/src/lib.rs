@@ -44,4 +44,7 @@ pub mod maintenance;
 
 pub use broker::Broker;
 pub use data::BrokerError;
+// Public for the test of the largest requests only.
+#[doc(hidden)]
+pub use metrics::error_codes;
 pub use settings::Settings;

@@ -12,7 +12,7 @@ const HEAD: usize = 8;
 const THROTTLE: usize = 4;
 
 /// The error codes in a response frame, including `NONE`. Empty if the response has no error code field.
-pub(crate) fn error_codes(key: i16, version: i16, frame: &Bytes) -> Vec<i16> {
+pub fn error_codes(key: i16, version: i16, frame: &Bytes) -> Vec<i16> {
     let Ok(api) = ApiKey::try_from(key) else {
         return Vec::new();
     };

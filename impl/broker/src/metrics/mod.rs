@@ -29,7 +29,7 @@ use prometheus_client::registry::{Metric, Registry};
 use crate::protocol::ResponseFrame;
 use labels::{Failed, OnListener, Partition, Request, State};
 
-pub(crate) use error_codes::error_codes;
+pub use error_codes::error_codes;
 pub(crate) use http::{Content, Page, serve};
 pub(crate) use labels::Authentication;
 pub(crate) use snapshot::Measured;

@@ -10,10 +10,10 @@ use super::rejection::RequestError;
 use super::schemas::*;
 
 /// The versions of an API that share a schema.
-pub(crate) struct Api {
-    pub(crate) key: ApiKey,
-    pub(crate) versions: RangeInclusive<i16>,
-    pub(crate) schema: &'static Shape,
+pub struct Api {
+    pub key: ApiKey,
+    pub versions: RangeInclusive<i16>,
+    pub schema: &'static Shape,
 }
 
 const fn api(key: ApiKey, versions: RangeInclusive<i16>, schema: &'static Shape) -> Api {
@@ -25,7 +25,7 @@ const fn api(key: ApiKey, versions: RangeInclusive<i16>, schema: &'static Shape)
 }
 
 /// Sorted by key, then by version.
-pub(crate) static APIS: &[Api] = &[
+pub static APIS: &[Api] = &[
     api(Produce, 3..=13, &PRODUCE),
     api(Fetch, 4..=18, &FETCH),
     api(ListOffsets, 1..=10, &LIST_OFFSETS),
@@ -93,14 +93,14 @@ pub(crate) static APIS: &[Api] = &[
 ];
 
 /// Served only by the members of a cluster.
-pub(crate) static QUORUM_APIS: &[Api] = &[
+pub static QUORUM_APIS: &[Api] = &[
     api(EndQuorumEpoch, 0..=0, &END_QUORUM_EPOCH),
     api(AddRaftVoter, 0..=0, &ADD_RAFT_VOTER),
     api(RemoveRaftVoter, 0..=0, &REMOVE_RAFT_VOTER),
 ];
 
 impl Api {
-    pub(crate) fn needs_cluster(&self) -> bool {
+    pub fn needs_cluster(&self) -> bool {
         QUORUM_APIS.iter().any(|it| it.key == self.key)
     }
 
@@ -113,6 +113,11 @@ impl Api {
     /// Checks a request body before it is decoded. As in Kafka, trailing bytes are ignored; librdkafka sends some.
     pub(crate) fn check(&self, version: i16, body: &[u8]) -> Result<Size, RequestError> {
         lengths::check_request(self.key, self.schema, version, body)
+    }
+
+    /// Whether a request body is well-formed and within the size limits.
+    pub fn accepts(&self, version: i16, body: &[u8]) -> bool {
+        self.check(version, body).is_ok()
     }
 
     /// Whether a response may reveal uncommitted state. The others bypass the commit gate.

@@ -9,13 +9,13 @@ use kafka_protocol::messages::ApiKey;
 use super::rejection::{ApiError, RequestError};
 
 /// Array elements at all levels together. It allows a request to name 100,000 topics with one partition each.
-pub(crate) const MAX_ELEMENTS: usize = 250_000;
+pub const MAX_ELEMENTS: usize = 250_000;
 /// As in Kafka.
 const MAX_TAGGED_FIELDS: usize = 10_000;
 /// As in Kafka, also for compact strings.
-pub(crate) const MAX_STRING_BYTES: usize = i16::MAX as usize;
-/// See [`Size::expanded_bytes`].
-pub(crate) const MAX_EXPANDED_BYTES: usize = 32 << 20;
+pub const MAX_STRING_BYTES: usize = i16::MAX as usize;
+/// See `Size::expanded_bytes`.
+pub const MAX_EXPANDED_BYTES: usize = 32 << 20;
 
 /// The largest response other than to Fetch, which `fetch.max.bytes` limits.
 pub(crate) const MAX_RESPONSE_BYTES: usize = 256 << 20;
@@ -59,7 +59,7 @@ impl Size {
 }
 
 /// The most top-level entries, which is lower where each is expensive.
-pub(crate) fn max_resources(api: ApiKey) -> usize {
+pub fn max_resources(api: ApiKey) -> usize {
     use ApiKey::{
         AlterConfigs, AlterUserScramCredentials, CreateAcls, CreateTopics, DeleteAcls,
         DeleteTopics, DescribeConfigs, IncrementalAlterConfigs, JoinGroup, LeaveGroup,

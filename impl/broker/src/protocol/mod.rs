@@ -1,13 +1,16 @@
 //! The wire protocol: framing, schemas, size limits, and the messages that the codec crate lacks.
 
-pub(crate) mod apis;
+// `apis` and `limits` are public for the test of the largest requests only.
+#[doc(hidden)]
+pub mod apis;
 #[doc(hidden)]
 pub mod client;
 pub mod compression;
 mod error;
 mod frame;
 pub mod lengths;
-pub(crate) mod limits;
+#[doc(hidden)]
+pub mod limits;
 pub mod markers;
 pub mod producer;
 mod reader;

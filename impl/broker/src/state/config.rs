@@ -7,10 +7,10 @@ use fencepost::coordinator;
 use fencepost::group::consumer::ConsumerGroupConfig;
 use fencepost::group::{GroupConfig, GroupCoordinator};
 use fencepost::partition::{Partition, PartitionConfig};
-use fencepost::types::TransactionVersion;
+use fencepost::types::{Timestamp, TransactionVersion};
 use fencepost_storage::Config;
 
-use super::topology::Topology;
+use super::topology::{Cluster, Topology};
 use crate::compat::Tamper;
 use crate::metadata_log::image::Image;
 use crate::security::authorization::authorizer::Authorizer;
@@ -161,6 +161,23 @@ impl NodeConfig {
     pub fn enable_authorizer(&mut self, super_user: &str) {
         self.authorizer.is_enabled = true;
         self.authorizer.super_users = [super_user.to_owned()].into();
+    }
+
+    /// For tests that run a node without `Settings`: `allow.everyone.if.no.acl.found`.
+    #[doc(hidden)]
+    pub fn allow_everyone_without_acl(&mut self) {
+        self.authorizer.allows_without_acl = true;
+    }
+
+    /// For tests that run a node without Raft: only the member of a cluster serves the quorum APIs.
+    #[doc(hidden)]
+    pub fn join_empty_cluster(&mut self) {
+        self.topology.cluster = Some(Cluster {
+            status_time: Timestamp::from_millis(0),
+            name: String::new(),
+            status: Default::default(),
+            brokers: Default::default(),
+        });
     }
 
     /// For the simulator: how often transactional IDs, offsets and producers are checked for expiry.

@@ -1,15 +1,14 @@
-//! Generates requests for any API from its schema.
+//! Generates requests for any API from its schema. The node's unit tests include this file too.
 
 use bytes::{BufMut, Bytes};
+use fencepost::batch::{NewBatch, NewRecord};
+use fencepost::types::{Offset, Timestamp};
 use fencepost_storage::Random;
 
-use super::support::batch;
+use super::known::KNOWN;
 use crate::protocol::apis::Api;
 use crate::protocol::lengths::{Field, Kind};
-use crate::protocol::limits::{MAX_ELEMENTS, MAX_EXPANDED_BYTES, MAX_STRING_BYTES, max_resources};
-
-/// The name of a topic, a group and a transactional ID that exist.
-pub(super) const KNOWN: &str = "known";
+use crate::protocol::limits::MAX_STRING_BYTES;
 
 /// A family of requests that differ only in the length of one array. The seed decides each field independently of that length, so
 /// a large request takes the same path through the broker as a small one.
@@ -55,20 +54,8 @@ impl Template {
         writer.end_structure();
         let header = writer.out.len();
         writer.structure(self.api.schema.fields, Random::new(self.seed), 0, 0);
-        let is_within_limits = self.api.check(self.version, &writer.out[header..]).is_ok();
+        let is_within_limits = self.api.accepts(self.version, &writer.out[header..]);
         (writer.out.into(), is_within_limits)
-    }
-
-    /// A frame close to the size limits.
-    pub(super) fn largest(&self) -> Bytes {
-        let element_bytes = (self.frame(101).0.len() - self.frame(100).0.len()).max(1);
-        let mut length = (MAX_ELEMENTS - 10).min(MAX_EXPANDED_BYTES / element_bytes);
-        loop {
-            match self.frame(length) {
-                (frame, true) => return frame,
-                _ => length = (length / 2).min(max_resources(self.api.key)),
-            }
-        }
     }
 }
 
@@ -79,6 +66,18 @@ impl std::fmt::Display for Template {
             "{:?} v{} seed {}",
             self.api.key, self.version, self.seed
         )
+    }
+}
+
+fn batch() -> NewBatch {
+    let record = NewRecord::new(Timestamp::from_millis(0), None, Some("value".into()));
+    NewBatch {
+        base_offset: Offset::ZERO,
+        leader_epoch: None,
+        producer: None,
+        is_transactional: false,
+        is_control: false,
+        records: vec![record],
     }
 }
 
@@ -130,7 +129,7 @@ impl Writer {
                 _ => self.length(-1, 2),
             },
             Kind::Blob if random.chance(30) => self.length(-1, 4),
-            Kind::Blob => self.bytes(batch("value").write().unwrap().bytes(), 4),
+            Kind::Blob => self.bytes(batch().write().unwrap().bytes(), 4),
             Kind::Array(_) | Kind::Values(_) | Kind::Texts => {
                 let indexes = match random.below(6) {
                     _ if array == self.template.array => 0..self.length,
