@@ -1,43 +1,38 @@
 //! A line of a trace identifies its action.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashSet, VecDeque};
 
-use fencepost_search::{Checks, Observer, Options, run_bfs_observed};
+use fencepost_search::Fingerprint;
 use fencepost_spec::scenario::CATALOGUE;
 use fencepost_spec::trace::Line;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world::{Action, World};
 
-/// The distinct actions of a search. Most are enabled in many states.
-#[derive(Default)]
-struct Actions(HashSet<Action>);
-
-impl Observer<World> for Actions {
-    fn fork(&self) -> Self {
-        Self::default()
+/// The distinct actions of the first states in breadth-first order. The engine checks its limit only between rounds, one
+/// of which takes over a gigabyte in `crowd-wide`.
+fn first_actions(world: &World) -> HashSet<Action> {
+    const STATES: usize = 2_000;
+    const TRANSITIONS: usize = 100_000;
+    let (mut actions, mut seen, mut transitions) = (HashSet::new(), HashSet::new(), 0);
+    let mut queue = VecDeque::from([world.initial()]);
+    while let Some(state) = queue.pop_front().filter(|_| transitions < TRANSITIONS) {
+        for (action, next) in world.enabled(&state) {
+            transitions += 1;
+            actions.insert(action);
+            if seen.len() < STATES && seen.insert(Fingerprint::of(&next)) {
+                queue.push_back(next);
+            }
+        }
     }
-
-    fn join(&mut self, other: Self) {
-        self.0.extend(other.0);
-    }
-
-    fn edge(&mut self, _: &World, _from: &State, action: &Action, _to: &State, _is_new: bool) {
-        self.0.insert(*action);
-    }
+    actions
 }
 
 #[test]
 fn every_action_round_trips_through_text() {
-    let options = Options {
-        max_states: Some(2_000),
-        ..Options::default()
-    };
     let mut verbs = BTreeSet::new();
     for entry in CATALOGUE {
         for (rules, _) in entry.runs {
             let world = World::new(entry.scenario(*rules), entry.rules(*rules));
-            let (_, actions) =
-                run_bfs_observed(&world, &Checks::none(), &options, Actions::default());
-            for line in actions.0.iter().map(Line::from) {
+            for line in first_actions(&world).iter().map(Line::from) {
                 let parsed = Line::read(&line.to_string(), 1, &world.scenario);
                 assert_eq!(
                     parsed.unwrap_or_else(|error| panic!("{line}: {error}")),

@@ -35,6 +35,10 @@ fn a_scenario_read_from_its_file_has_the_same_states() {
     let mut quick = 0;
     for entry in CATALOGUE {
         let file = named(&entry.file()).unwrap_or_else(|error| panic!("{}: {error}", entry.name));
+        // A crowd never finishes within the limit, and takes long to reach it.
+        if entry.name.starts_with("crowd") {
+            continue;
+        }
         for (set, _) in entry.runs {
             let built_in = counted(&world(entry, *set));
             if built_in.is_some() {
