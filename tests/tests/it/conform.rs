@@ -250,8 +250,7 @@ fn a_run_that_reaches_no_broker_replaces_the_earlier_reports() {
     for path in [&junit, &json] {
         std::fs::write(path, "an earlier pass").expect("the file is writable");
     }
-    let closed = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
-    let bootstrap = closed.expect("a free port").to_string();
+    let bootstrap = fencepost_tests::port::free_address().to_string();
     let report = format!("json={json}");
     let output = fencepost(&[
         "conform",

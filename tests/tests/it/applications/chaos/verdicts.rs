@@ -1,9 +1,9 @@
 //! A pass needs faults that could have exposed a bug, and an accusation needs proof.
 
 use std::fs;
-use std::net::TcpListener;
 
 use fencepost_tests::cpu;
+use fencepost_tests::port::free_address;
 
 use super::fixture::{Fixture, assert_mentions, for_each, python, runs, script};
 
@@ -161,10 +161,7 @@ fn binary_records_from_a_file_or_a_command_reach_an_application_at_a_fixed_addre
     let record = r#"{"key_base64": "/g==", "value_base64": "AP8=", "timestamp": 5000, "headers_base64": {"h": "AQ=="}}"#;
     for_each(&[true, false], |is_file| {
         let fixture = Fixture::copier();
-        let address = TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap();
+        let address = free_address();
         fs::write(
             fixture.0.path().join("source"),
             if *is_file { record } else { seed },
@@ -191,10 +188,7 @@ fn binary_records_from_a_file_or_a_command_reach_an_application_at_a_fixed_addre
 fn a_test_that_could_not_fail_is_rejected() {
     let _cores = cpu::reserve(1);
     let Some(command) = variant("") else { return };
-    let address = TcpListener::bind("127.0.0.1:0")
-        .unwrap()
-        .local_addr()
-        .unwrap();
+    let address = free_address();
     let direct = script(
         &format!(r#"KAFKA_BOOTSTRAP_SERVERS={address} exec "$@""#),
         &command,
