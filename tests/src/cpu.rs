@@ -5,10 +5,11 @@
 use std::sync::{Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::thread::available_parallelism;
 
+/// One more than the machine has, because these tests also wait for part of their time.
 static CORES: LazyLock<Pool> =
-    LazyLock::new(|| Pool::new(available_parallelism().map_or(1, usize::from)));
+    LazyLock::new(|| Pool::new(available_parallelism().map_or(1, usize::from) + 1));
 
-/// Waits until this many cores are unreserved, or all of them on a smaller machine.
+/// Waits until this many cores are unreserved, or the whole pool if it is smaller.
 pub fn reserve(cores: usize) -> Reservation<'static> {
     CORES.reserve(cores)
 }

@@ -35,9 +35,14 @@ pub fn install(part: &str) -> Result<(), Missing> {
     if installed().contains(part) {
         return Ok(());
     }
-    // Other threads and other test processes share the directory.
+    // Other threads and other test processes share the directory. Maven's downloads must not run concurrently either.
+    let tool = match part {
+        "browser" | "javascript" | "python" | "quix" | "rust" => part,
+        "copier-go" | "go" | "sarama" => "go",
+        _ => "maven",
+    };
     fs::create_dir_all(folder()).expect("target/ is writable");
-    let lock = File::create(folder().join("install.lock")).expect("target/ is writable");
+    let lock = File::create(folder().join(format!("{tool}.lock"))).expect("target/ is writable");
     lock.lock().expect("the file system supports locks");
     if installed().contains(part) {
         return Ok(());

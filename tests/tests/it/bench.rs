@@ -7,7 +7,7 @@ use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
 use serde_json::Value;
 
-use crate::support::{code, fencepost, json, stderr};
+use crate::support::{code, command, fencepost, json, stderr};
 
 fn assert_rejected(arguments: &[&str], expected: &str) {
     let output = fencepost(&[&["bench"], arguments].concat());
@@ -19,7 +19,11 @@ fn assert_rejected(arguments: &[&str], expected: &str) {
 /// The report for this load; `None` if the benchmark cannot run here.
 fn measured(load: &[&str]) -> Option<Value> {
     let _cores = cpu::reserve(1);
-    let output = fencepost(&[&["bench", "broker", "--json"], load].concat());
+    let output = command(&[&["bench", "broker", "--json"], load].concat())
+        // Such short runs would spend most of their CPU time in the optimizing compiler.
+        .env("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1")
+        .output()
+        .expect("the program runs");
     let message = stderr(&output);
     if code(&output) == 3 && message.contains("cannot run here") {
         skip("the broker benchmark", message.trim());

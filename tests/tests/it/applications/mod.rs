@@ -12,11 +12,36 @@ mod workload;
 
 use std::process::Command;
 
-use fencepost_tests::setup::{folder, java};
+use fencepost_tests::setup::{folder, install, java, skip};
 
 use brokers::Brokers;
 use harness::{Harness, Input};
 use workload::Words;
+
+/// It is the first test by name. So the compilers run while the chaos tests wait, and no later test holds a core while it waits for them.
+#[test]
+fn all_test_programs_build() {
+    let queues: [&[&str]; 2] = [
+        &["copier-go", "rust", "go"],
+        &[
+            "python",
+            "streams",
+            "java",
+            "browser",
+            "javascript",
+            "kafka-tools",
+        ],
+    ];
+    std::thread::scope(|scope| {
+        for parts in queues {
+            scope.spawn(move || {
+                for part in parts {
+                    install(part).unwrap_or_else(|missing| skip(part, &missing.0));
+                }
+            });
+        }
+    });
+}
 
 pub(crate) fn survives_kills(
     brokers: Brokers,
