@@ -278,6 +278,24 @@ fn the_journal_model_resumes_from_a_checkpoint() {
 }
 
 #[test]
+fn a_model_without_checkpoints_warns_of_each_flag_that_it_ignores() {
+    let directory = tempfile::tempdir().expect("a temporary folder");
+    let warns = |scenario, flags: &[&str]| {
+        let run = ["check", scenario, "--rules", "tv2", "--max-states", "100"];
+        stderr(&fencepost(&[&run, flags].concat())).contains("has no checkpoint")
+    };
+    for flags in [
+        ["--checkpoint", text(directory.path())],
+        ["--spill", "0"],
+        ["--visited-memory", "1MiB"],
+    ] {
+        assert!(warns("shards-network", &flags), "{flags:?}");
+        assert!(!warns("power-cut", &flags), "{flags:?}");
+    }
+    assert!(!warns("shards-network", &[]));
+}
+
+#[test]
 fn symmetry_reduction_keeps_verdicts_and_reports_its_factor() {
     for (scenario, rules, mutant, spares) in [
         ("failed-fence", "tv2", None, true),

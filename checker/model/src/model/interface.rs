@@ -5,6 +5,7 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
 use crate::modes::{Checkpoint, Codec, How, Observed, Plan};
+use crate::progress;
 use fencepost_runs::Answer;
 use fencepost_search::{
     Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
@@ -111,7 +112,15 @@ pub trait Model:
                 let name = target.checkpoint_name();
                 Checkpoint::of(plan, &name, name.clone(), codec)?
             }
-            None => None,
+            None => {
+                if plan.is_some_and(Plan::uses_disk) {
+                    progress::note(&format!(
+                        "warning: {}: this model is searched in memory, and has no checkpoint",
+                        target.title()
+                    ));
+                }
+                None
+            }
         };
         let minimised = |mut outcome: Outcome<_, _>| {
             for hit in &mut outcome.violations {

@@ -97,6 +97,13 @@ impl Plan {
         })
     }
 
+    /// Whether the flags ask for a checkpoint, or for states or the visited set on disk.
+    pub(crate) fn uses_disk(&self) -> bool {
+        matches!(self.how, How::Bfs(Some(_)))
+            || self.spill.is_some()
+            || self.visited_memory.is_some()
+    }
+
     /// Whether liveness is also checked. That needs the whole state graph, and therefore a breadth-first search.
     pub fn checks_liveness(&self) -> bool {
         self.engine == Engine::Fencepost && matches!(self.how, How::Bfs(_))
