@@ -268,6 +268,7 @@ fn topic_and_config_requests_get_kafkas_responses() {
     }
     pair.compare("create", |it| create(it, vec![topic("a.b", &[])], false));
     descriptions(&mut pair);
+    documented_settings(&mut pair);
     values(&mut pair);
     creations(&mut pair);
     alterations(&mut pair);
@@ -308,6 +309,20 @@ fn descriptions(pair: &mut Pair) {
             fields.retain(|name, _| shared.contains_key(name));
             fields
         });
+    }
+}
+
+/// The settings that the manual lists as Kafka's are among those whose values `descriptions` compares.
+fn documented_settings(pair: &mut Pair) {
+    let page = include_str!("../../../../docs/reference/commands-and-settings.md");
+    let (_, list) = page.split_once("```text as-in-kafka").expect("the list");
+    let (list, _) = list.split_once("```").expect("the end of the list");
+    let described = [&mut pair.kafka, &mut pair.fencepost].map(|it| describe(it, BROKER, "1"));
+    for name in list.split_whitespace() {
+        if OWN_VALUES.contains(&name) || !described.iter().all(|it| it.contains_key(name)) {
+            pair.differences
+                .push(format!("the manual lists {name} as a setting of Kafka"));
+        }
     }
 }
 

@@ -16,7 +16,7 @@ use fencepost_tests::program::program;
 use kafka_protocol::messages::ApiKey;
 use serde_json::Value;
 
-use crate::docs::page::check_pages;
+use crate::docs::page::{Page, check_pages};
 
 const START: &str = "<!-- generated: ";
 const END: &str = "<!-- end -->";
@@ -25,7 +25,7 @@ const UPDATE: &str = "FENCEPOST_UPDATE_DOCS";
 #[test]
 fn generated_blocks_are_current() {
     check_pages(|page| {
-        let current = regenerate(&page.text);
+        let current = regenerate(page);
         if current == page.text {
             return Vec::new();
         }
@@ -37,20 +37,20 @@ fn generated_blocks_are_current() {
     });
 }
 
-fn regenerate(text: &str) -> String {
+fn regenerate(page: &Page) -> String {
     let mut result = String::new();
-    let mut lines = text.split_inclusive('\n');
+    let mut lines = page.text.split_inclusive('\n');
     while let Some(line) = lines.next() {
         result += line;
         if let Some(name) = line.strip_prefix(START) {
-            result += &generate(name.trim_end().trim_end_matches(" -->"));
+            result += &generate(name.trim_end().trim_end_matches(" -->"), page);
             result += lines.find(|it| it.starts_with(END)).expect("an end marker");
         }
     }
     result
 }
 
-fn generate(name: &str) -> String {
+fn generate(name: &str, page: &Page) -> String {
     match name {
         "apis" => with_broker(apis),
         "commands" => fenced("text", &stdout(&["--help"])),
@@ -67,7 +67,7 @@ fn generate(name: &str) -> String {
             ["Key", "Example"],
             KEYS.iter().map(|(key, example)| [code(key), code(example)]),
         ),
-        "settings" => settings(),
+        "settings" => settings(page),
         _ => panic!("no generator named {name}"),
     }
 }
@@ -81,13 +81,17 @@ fn pair_grid() -> String {
     fenced("text", grid)
 }
 
-fn settings() -> String {
+/// The settings that the page does not list as Kafka's. The differential test checks that list.
+fn settings(page: &Page) -> String {
+    let list = page.blocks.iter().find(|it| it.info == "text as-in-kafka");
+    let as_in_kafka: Vec<_> = list.expect("a list").text.split_whitespace().collect();
     let report: Value =
         serde_json::from_str(&stdout(&["serve", "--settings", "--json"])).expect("JSON");
     let rows = report["settings"]
         .as_array()
         .expect("settings")
         .iter()
+        .filter(|setting| !as_in_kafka.iter().any(|name| setting["key"] == *name))
         .map(|setting| {
             let field = |name: &str| setting[name].as_str().expect("a string");
             [
@@ -105,14 +109,14 @@ fn connect(broker: &Broker) -> Connection {
 
 fn apis(broker: &Broker) -> String {
     let response = connect(broker).api_versions().expect("a response");
-    let rows = response.apis.iter().map(|(key, versions)| {
+    let cells = response.apis.iter().map(|(key, versions)| {
         let api = ApiKey::try_from(*key).expect("a Kafka API");
-        [
-            format!("{api:?}"),
-            format!("{}–{}", versions.min, versions.max),
-        ]
+        let cell = format!("{api:?} {}–{}", versions.min, versions.max);
+        format!("{cell:36}")
     });
-    table(["API", "Versions"], rows)
+    let cells: Vec<_> = cells.collect();
+    let rows = cells.chunks(3).map(|it| it.concat().trim_end().to_owned());
+    fenced("text", &rows.collect::<Vec<_>>().join("\n"))
 }
 
 fn open_transaction(broker: &Broker) {
