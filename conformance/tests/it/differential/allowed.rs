@@ -12,10 +12,21 @@ use crate::differential::value::{any_array, find, has_repeated_entry, int, items
 
 pub(super) struct Allowed {
     pub case: &'static str,
+    kind: Kind,
     kafka: &'static str,
     fencepost: &'static str,
     reason: &'static str,
     pub covers: fn(&Case) -> bool,
+}
+
+/// The manual describes differences on valid requests, and only names the others.
+#[derive(Clone, Copy, PartialEq)]
+enum Kind {
+    ValidRequest,
+    /// No correct client sends the request.
+    InvalidRequest,
+    /// Each broker reports its own value.
+    LocalValue,
 }
 
 /// UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_REQUIRED_ACKS, INVALID_TIMESTAMP and INVALID_RECORD.
@@ -24,6 +35,7 @@ pub(super) const INVALID_BATCH: &[i64] = &[-1, 2, 10, 21, 32, 87];
 pub(super) const ALLOWED: &[Allowed] = &[
     Allowed {
         case: "Error messages",
+        kind: Kind::LocalValue,
         kafka: "its own wording",
         fencepost: "its own wording, or none",
         reason: "Clients act on the error code, and Kafka's wording changes between releases.",
@@ -31,6 +43,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: APIs",
+        kind: Kind::ValidRequest,
         kafka: "also lists the APIs of share groups, streams groups, KRaft, quota changes, delegation tokens and client metrics",
         fencepost: "does not list them",
         reason: "They are not implemented. Clients report an unsupported API.",
@@ -41,6 +54,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: newest versions",
+        kind: Kind::ValidRequest,
         kafka: "ListOffsets 11, OffsetCommit 10, OffsetFetch 10, ApiVersions 5, DescribeLogDirs 5, DeleteGroups 3, AddRaftVoter 1",
         fencepost: "one version less",
         reason: "Clients negotiate the version. OffsetCommit and OffsetFetch then use topic names instead of topic IDs.",
@@ -52,6 +66,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ApiVersions: features",
+        kind: Kind::ValidRequest,
         kafka: "also lists the features of KRaft, eligible leader replicas, share groups and streams groups; the epoch is a metadata log offset",
         fencepost: "`transaction.version`, and `group.version` fixed at 1; the epoch is a counter",
         reason: "Listing a feature would claim to implement it. Clients only require that the epoch grows.",
@@ -70,6 +85,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Metadata that auto-creates a topic",
+        kind: Kind::ValidRequest,
         kafka: "UNKNOWN_TOPIC_OR_PARTITION; a retry finds the topic",
         fencepost: "returns the topic at once",
         reason: "Creation is synchronous. The client gets what its retry would get from Kafka.",
@@ -79,6 +95,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "A request lists a topic without partitions, or repeats an entry",
+        kind: Kind::ValidRequest,
         kafka: "echoes, merges or omits the entry, depending on the API; Produce appends only a partition's last entry",
         fencepost: "may echo an entry that Kafka merges or omits, or the reverse; Produce appends every entry",
         reason: "Every partition in the request has a result, and no acknowledged batch is dropped.",
@@ -95,6 +112,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Produce: a duplicate batch in a CreateTime topic",
+        kind: Kind::ValidRequest,
         kafka: "`LogAppendTimeMs` is the batch's maximum timestamp",
         fencepost: "-1, as for the original",
         reason: "The protocol specifies -1 for CreateTime. With Kafka's value, clients report a wrong timestamp for the other records.",
@@ -104,6 +122,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Produce: `LogStartOffset` of a rejected batch",
+        kind: Kind::ValidRequest,
         kafka: "set for some errors, -1 for others",
         fencepost: "-1",
         reason: "Its purpose is to interpret UNKNOWN_PRODUCER_ID, which neither broker returns (KIP-360).",
@@ -111,6 +130,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Produce: an invalid transactional batch",
+        kind: Kind::InvalidRequest,
         kafka: "verifies the transaction first; from version 12 that adds the partition to it",
         fencepost: "validates the batch first, and adds no partition",
         reason: "Both reject the batch. The client then resends the records or aborts, which works on both.",
@@ -118,6 +138,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Produce: an invalid batch or `acks` value, together with a second error",
+        kind: Kind::InvalidRequest,
         kafka: "one of the errors",
         fencepost: "may report the other",
         reason: "Both reject the batch with an error that applies to it.",
@@ -137,6 +158,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Produce: offset deltas that are not consecutive from 0",
+        kind: Kind::ValidRequest,
         kafka: "stores an uncompressed batch; UNKNOWN_SERVER_ERROR for a compressed one",
         fencepost: "INVALID_RECORD",
         reason: "Consumers of such a batch would see repeated or out-of-range offsets.",
@@ -148,6 +170,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Produce: a timestamp near -2^63",
+        kind: Kind::InvalidRequest,
         kafka: "INVALID_TIMESTAMP, because its age overflows",
         fencepost: "accepted, like any other old timestamp",
         reason: "`message.timestamp.before.max.ms` is unlimited by default.",
@@ -159,6 +182,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "InitProducerId or WriteTxnMarkers with a negative ID or epoch, or a transaction version, that the protocol does not define",
+        kind: Kind::InvalidRequest,
         kafka: "treats it as an ordinary value, or fails with UNKNOWN_SERVER_ERROR",
         fencepost: "INVALID_REQUEST",
         reason: "No broker issues such a value, and it must not reach a log.",
@@ -170,6 +194,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "An undefined isolation level",
+        kind: Kind::InvalidRequest,
         kafka: "UNKNOWN_SERVER_ERROR",
         fencepost: "closes the connection and logs the value",
         reason: "Both reject the request, which is malformed.",
@@ -181,6 +206,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch with a negative byte limit",
+        kind: Kind::InvalidRequest,
         kafka: "UNKNOWN_SERVER_ERROR",
         fencepost: "treats the limit as 0",
         reason: "Kafka's error is an unhandled exception.",
@@ -188,6 +214,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch without aborted transactions, or without records",
+        kind: Kind::ValidRequest,
         kafka: "`AbortedTransactions` is null or empty, depending on the code path",
         fencepost: "sometimes a list where Kafka's is null",
         reason: "Either way the consumer has nothing to filter.",
@@ -199,6 +226,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch: aborted transactions without a record in the response",
+        kind: Kind::ValidRequest,
         kafka: "may list those that start later, or that compaction has emptied",
         fencepost: "may omit them",
         reason: "Consumers use the list only to filter the returned records.",
@@ -219,6 +247,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Compaction removes the first record of a batch",
+        kind: Kind::ValidRequest,
         kafka: "`BaseTimestamp` becomes that of the first remaining record, or -1",
         fencepost: "keeps `BaseTimestamp`",
         reason: "It is only the base of the deltas. Every record's timestamp is the same.",
@@ -230,6 +259,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Compaction removes the last record of a transaction",
+        kind: Kind::ValidRequest,
         kafka: "sets the marker's delete horizon in a later pass",
         fencepost: "sets it in the same pass",
         reason: "The marker still outlives its records by `delete.retention.ms`.",
@@ -241,6 +271,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch of records from before a restart",
+        kind: Kind::ValidRequest,
         kafka: "reads to the end of the segment or the byte limit",
         fencepost: "may stop before the records written since, which leaves more of `MaxBytes` to later partitions",
         reason: "A fetch may return any prefix, and the next one continues from there.",
@@ -253,6 +284,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch: a transaction marker in a LogAppendTime topic",
+        kind: Kind::ValidRequest,
         kafka: "has the LogAppendTime attribute",
         fencepost: "does not",
         reason: "A marker's timestamp is the broker's time either way, and consumers do not return markers.",
@@ -260,6 +292,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ListOffsets for the maximum timestamp after DeleteRecords",
+        kind: Kind::ValidRequest,
         kafka: "may return a deleted record",
         fencepost: "considers only records from the log start offset",
         reason: "A deleted record cannot be fetched.",
@@ -275,6 +308,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "IncrementalAlterConfigs with an undefined operation",
+        kind: Kind::InvalidRequest,
         kafka: "UNKNOWN_SERVER_ERROR",
         fencepost: "INVALID_REQUEST",
         reason: "Both reject it, and the specific error names the cause.",
@@ -284,6 +318,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "OffsetFetch of a committed leader epoch below -1",
+        kind: Kind::InvalidRequest,
         kafka: "returns it unchanged",
         fencepost: "-1",
         reason: "Every negative value means that the epoch is unknown.",
@@ -295,6 +330,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "DescribeGroups during a rebalance that interrupted another",
+        kind: Kind::ValidRequest,
         kafka: "empty member assignments",
         fencepost: "the last completed assignments",
         reason: "Assignments are final only in a Stable group, and both report the state.",
@@ -306,6 +342,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "DescribeConfigs with `IncludeDocumentation`",
+        kind: Kind::ValidRequest,
         kafka: "the text of its manual",
         fencepost: "null",
         reason: "The field is optional and only displayed.",
@@ -313,6 +350,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "DescribeConfigs of a dynamic broker setting",
+        kind: Kind::ValidRequest,
         kafka: "keeps the case and spaces that were sent, in synonyms and cluster-wide values",
         fencepost: "the normalized value",
         reason: "Both spellings parse to the same value.",
@@ -323,6 +361,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Without an authorizer, an ACL request with an UNKNOWN enum value",
+        kind: Kind::InvalidRequest,
         kafka: "closes the connection",
         fencepost: "SECURITY_DISABLED, as for every ACL request",
         reason: "Both reject it.",
@@ -334,6 +373,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "CreateAcls with ANY or MATCH, or a SCRAM credential with an empty salted password",
+        kind: Kind::InvalidRequest,
         kafka: "UNKNOWN_SERVER_ERROR",
         fencepost: "INVALID_REQUEST, or UNACCEPTABLE_CREDENTIAL",
         reason: "Both reject it, and the specific error names the cause.",
@@ -344,6 +384,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ListConfigResources: broker loggers",
+        kind: Kind::ValidRequest,
         kafka: "one for each broker",
         fencepost: "none",
         reason: "Log levels cannot be read or changed through the protocol.",
@@ -353,6 +394,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "DescribeLogDirs: the size of an internal topic",
+        kind: Kind::LocalValue,
         kafka: "its own",
         fencepost: "its own",
         reason: "It depends on how each coordinator batches and compacts its records.",
@@ -363,6 +405,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "DescribeLogDirs: `TotalBytes` and `UsableBytes`",
+        kind: Kind::LocalValue,
         kafka: "those of its volume",
         fencepost: "those of its volume",
         reason: "Free space changes between the two responses, and the volumes may differ.",
@@ -372,6 +415,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ConsumerGroupHeartbeat with a regex: the member epoch",
+        kind: Kind::ValidRequest,
         kafka: "one epoch for joining, and another once it has resolved the regex in the background",
         fencepost: "one epoch, because it resolves the regex in the request",
         reason: "Clients adopt any epoch, and the assignments are equal.",
@@ -383,6 +427,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "TxnOffsetCommit of a KIP-848 member behind the group epoch, for a partition that it does not hold",
+        kind: Kind::ValidRequest,
         kafka: "accepts it",
         fencepost: "ILLEGAL_GENERATION, or from v6 STALE_MEMBER_EPOCH",
         reason: "Another member may have processed the same records (fix F8). Kafka returns this error after the member's next epoch change.",
@@ -395,6 +440,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "DescribeQuorum: offsets and the voter's port",
+        kind: Kind::LocalValue,
         kafka: "those of the metadata log and the controller",
         fencepost: "those of the replicated journal and the peer listener",
         reason: "The two quorums replicate different logs.",
@@ -405,6 +451,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "AddRaftVoter or RemoveRaftVoter with a directory ID of zero, or AddRaftVoter with a voter's node ID",
+        kind: Kind::ValidRequest,
         kafka: "INVALID_REQUEST, or DUPLICATE_VOTER",
         fencepost: "zero matches any directory, and a new directory replaces an unreachable voter",
         reason: "An operator can replace a lost disk in one step, without knowing directory IDs.",
@@ -417,6 +464,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "AddRaftVoter whose listener is not named like the controller's",
+        kind: Kind::InvalidRequest,
         kafka: "INVALID_REQUEST",
         fencepost: "uses the first listener",
         reason: "A member has only one peer address.",
@@ -424,6 +472,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "RemoveRaftVoter of the only voter, or of a negative node ID",
+        kind: Kind::InvalidRequest,
         kafka: "VOTER_NOT_FOUND for the first, INVALID_REQUEST for the second",
         fencepost: "the reverse",
         reason: "Both reject it.",
@@ -434,6 +483,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "EndQuorumEpoch",
+        kind: Kind::ValidRequest,
         kafka: "closes the connection, because only controllers serve it",
         fencepost: "a cluster member lists it and transfers leadership, with Alter on the cluster",
         reason: "Kafka has no request that moves a quorum's leader.",
@@ -557,26 +607,43 @@ impl Case<'_> {
     }
 }
 
+fn documentation() -> String {
+    let of_kind = |kind| ALLOWED.iter().filter(move |it| it.kind == kind);
+    let list = |kind| -> String { of_kind(kind).map(|it| format!("- {}\n", it.case)).collect() };
+    let rows: String = of_kind(Kind::ValidRequest)
+        .map(|it| [it.case, it.kafka, it.fencepost, it.reason])
+        .chain(AVOIDED.iter().copied())
+        .map(|cells| format!("| {} |\n", cells.join(" | ")))
+        .collect();
+    format!(
+        "{rows}\nEach broker reports its own values for:\n\n{}\n\
+         The brokers also respond differently to these invalid requests. The allow-list has the details.\n\n{}",
+        list(Kind::LocalValue),
+        list(Kind::InvalidRequest)
+    )
+}
+
 #[test]
 fn the_documented_differences_are_the_allow_list() {
     const HEADER: &str = "| Case | Kafka 4.4 | Fencepost | Reason |\n|---|---|---|---|\n";
+    const NEXT_SECTION: &str = "\n## ";
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../docs/reference/kafka-differences.md"
     );
     let page = fs::read_to_string(path).expect("the page");
     let (before, rest) = page.split_once(HEADER).expect("the table");
-    let (documented, after) = rest.split_once("\n\n").expect("text after the table");
-    let rows: Vec<_> = ALLOWED
-        .iter()
-        .map(|it| [it.case, it.kafka, it.fencepost, it.reason])
-        .chain(AVOIDED.iter().copied())
-        .map(|cells| format!("| {} |", cells.join(" | ")))
-        .collect();
-    let rows = rows.join("\n");
+    let (documented, after) = rest.split_once(NEXT_SECTION).expect("another section");
+    let current = documentation();
     if std::env::var_os("FENCEPOST_RECORD").is_some() {
-        return fs::write(path, format!("{before}{HEADER}{rows}\n\n{after}"))
-            .expect("the page is writable");
+        return fs::write(
+            path,
+            [before, HEADER, &current, NEXT_SECTION, after].concat(),
+        )
+        .expect("the page is writable");
     }
-    assert_eq!(documented, rows, "FENCEPOST_RECORD=1 regenerates the table");
+    assert_eq!(
+        documented, current,
+        "FENCEPOST_RECORD=1 regenerates the section"
+    );
 }
