@@ -18,7 +18,7 @@ use brokers::Brokers;
 use harness::{Harness, Input};
 use workload::Words;
 
-/// It is the first test by name. So the compilers run while the chaos tests wait, and no later test holds a core while it waits for them.
+/// It is the first test by name, so the compilers run while the chaos tests wait for their applications.
 #[test]
 fn all_test_programs_build() {
     let queues: [&[&str]; 2] = [

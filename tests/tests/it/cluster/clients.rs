@@ -58,7 +58,7 @@ fn fail_over(client: &Client) -> Result<Vec<Outcome>, Missing> {
 #[test]
 fn every_client_commits_an_open_transaction_after_a_fail_over() {
     // Some clients do not survive an unplanned election, which another test's load could cause.
-    // Slow elections are no remedy: franz-go may then give up on the dead leader's address.
+    // With `SLOW_ELECTIONS`, franz-go can fail under load with "connection refused".
     let _cores = cpu::reserve(3);
     for client in &CLIENTS {
         match fail_over(client) {
