@@ -77,6 +77,24 @@ fn a_rule_override_that_fixes_a_known_violation_exits_with_0() {
 }
 
 #[test]
+fn a_known_violation_that_a_complete_search_lacks_is_a_failure() {
+    for (scenario, other_runs) in [
+        ("P: send p0;breaks: tv1 S2", ""),
+        (
+            "like: hanging;breaks: tv1 L1 S14",
+            "    1 with known violations",
+        ),
+    ] {
+        let text = run(&["check", scenario, "--rules", "tv1"], 1);
+        let tally = format!("version 1{other_runs}    1 without the expected result\n");
+        assert!(text.contains(&tally) && text.contains("FAILED"), "{text}");
+    }
+    let limited = ["check", "retry", "--rules", "tv1", "--max-states", "100"];
+    let text = run(&limited, 1);
+    assert!(text.contains("INCONCLUSIVE"), "{text}");
+}
+
+#[test]
 fn the_deciding_marker_is_among_the_relevant_steps() {
     let text = run(&["check", "hanging"], 0);
     assert!(text.contains("p0: handles WriteTxnMarkers"), "{text}");

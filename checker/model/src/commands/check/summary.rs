@@ -176,10 +176,11 @@ fn tally(report: &Report, rules: RuleSet) -> Option<String> {
         0 => String::new(),
         n => format!(" {n:>4} {label}"),
     };
-    let parts = part("passed", |run| run.stats.verdict == "holds")
+    let parts = part("passed", |run| run.stats.verdict == "holds" && run.ok)
         + &part("with known violations", |run| {
-            !run.violations.is_empty() && run.unexpected.is_empty()
+            !run.violations.is_empty() && run.unexpected.is_empty() && !lacks_expected_result(run)
         })
+        + &part("without the expected result", lacks_expected_result)
         + &part("with violations that Kafka allows here", has_only_waived)
         + &part("with new violations", |run| {
             !run.unexpected.is_empty() && !has_only_waived(run)
@@ -288,7 +289,12 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
         (true, None) if !masked.is_empty() => format!("OK: no new violation here{caveat}"),
         (true, None) if shown.is_empty() => "OK: nothing unexpected".to_owned(),
         (true, None) => "OK: only known violations".to_owned(),
-        (false, _) if new.is_empty() => "INCONCLUSIVE: see above".to_owned(),
+        (false, _) if new.is_empty() => {
+            match report.runs.iter().any(|it| lacks_expected_result(&it)) {
+                true => "FAILED: see above".to_owned(),
+                false => "INCONCLUSIVE: see above".to_owned(),
+            }
+        }
         (false, Some(mutant)) if new.iter().any(|it| kills_mutant(it)) => {
             format!("FOUND: {mutant} violates {violated}, as expected of this mutant")
         }
@@ -298,6 +304,11 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
         }
         (false, None) => format!("FOUND: unexpected violation of {violated}"),
     }
+}
+
+/// Whether a complete search failed without a new violation: it lacks a known one, or its faults do not interact as declared.
+fn lacks_expected_result(run: &&RunReport) -> bool {
+    !run.ok && run.unexpected.is_empty() && run.stats.incomplete.is_none()
 }
 
 fn has_only_waived(run: &&RunReport) -> bool {
