@@ -12,6 +12,12 @@ pub fn names() -> Vec<&'static str> {
     names.filter(|name| name.ends_with(".trace")).collect()
 }
 
+/// Their file names, which are enough to find them.
+pub fn file_names() -> impl Iterator<Item = &'static str> {
+    let file_name = |path| Path::new(path).file_name()?.to_str();
+    names().into_iter().filter_map(file_name)
+}
+
 /// The text of a trace, by its path or its unique file name.
 pub fn find(name: &Path) -> Option<&'static str> {
     let is_it = |path: &&str| {

@@ -23,16 +23,11 @@ struct Row {
 
 /// Runs the command.
 pub(super) fn run(json: bool) -> Result<Exit, Failure> {
-    let names = builtin_traces::names().into_iter().filter_map(own_name);
+    let names = builtin_traces::file_names();
     let report = Report {
         traces: names.map(row).collect::<Result<_, _>>()?,
     };
     print_report(json, true, &report, text)
-}
-
-/// The file's name, which is enough to find it.
-fn own_name(path: &'static str) -> Option<&'static str> {
-    Path::new(path).file_name()?.to_str()
 }
 
 fn row(trace: &'static str) -> Result<Row, Failure> {

@@ -113,5 +113,26 @@ fn the_help_lists_only_commands_that_exist() {
         assert!(help.contains(&format!("\n  {name} ")), "{help}");
     }
     assert!(!help.contains("Diagnose a cluster"), "{help}");
-    assert_eq!(code(&run(&["serve"])), 2);
+}
+
+#[test]
+fn a_command_that_only_fencepost_has_is_named_as_such() {
+    for (name, exists) in [("serve", true), ("txn", true), ("chekc", false)] {
+        let output = run(&[name, "--json"]);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(code(&output), 2, "{error}");
+        assert_eq!(error.contains("cargo install"), exists, "{error}");
+    }
+}
+
+#[test]
+fn both_binaries_list_the_same_traces() {
+    let arguments = ["replay", "--list", "--json"];
+    let mut full = json(&fencepost(&arguments));
+    for trace in full["traces"].as_array_mut().expect("a list") {
+        trace.as_object_mut().expect("an object").remove("drivable");
+    }
+    assert_eq!(json(&run(&arguments)), full);
+    let text = run(&["replay", "--list"]).stdout;
+    assert!(String::from_utf8_lossy(&text).contains(TRACE));
 }

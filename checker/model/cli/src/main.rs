@@ -1,8 +1,9 @@
 //! The `fencepost-model` binary: the commands of `fencepost` that need only the model, without its build time.
 
+use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 use fencepost_model::args::{OutputOptions, help};
-use fencepost_model::exit::{Failure, abbreviated};
+use fencepost_model::exit::{Exit, Failure, abbreviated};
 use fencepost_model::{commands, progress};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -35,18 +36,40 @@ enum Command {
     /// Replay a trace on the model.
     #[command(after_help = help::example("replay S1_leaderless_tv2.trace"))]
     Replay {
-        /// The trace: a file, or the name of a built-in trace.
-        trace: PathBuf,
+        /// The trace: a file, or one of those that --list names.
+        #[arg(required_unless_present = "list")]
+        trace: Option<PathBuf>,
+        /// List the built-in traces.
+        #[arg(long, conflicts_with = "trace")]
+        list: bool,
     },
 }
 
-fn main() -> ExitCode {
-    let Arguments { command, output } = Arguments::parse();
-    let result = match &command {
+fn parse() -> Result<Arguments, Failure> {
+    Arguments::try_parse().map_err(|error| {
+        let unknown = error.get(ContextKind::InvalidSubcommand);
+        match unknown.map(ToString::to_string) {
+            Some(name) if help::is_command(&name) => Failure::Usage(format!(
+                "`{name}` is a command of `fencepost`. Install it with `cargo install --locked --path checker`"
+            )),
+            _ => error.exit(),
+        }
+    })
+}
+
+fn run(Arguments { command, output }: Arguments) -> Result<Exit, Failure> {
+    match &command {
         Command::Model(command) => commands::run(command, output),
         Command::Explorer(command) => fencepost_explorer::run(command, output.json),
-        Command::Replay { trace } => commands::replay::run(trace, output.json),
-    };
+        Command::Replay { trace, .. } => match trace {
+            Some(trace) => commands::replay::run(trace, output.json),
+            None => commands::replay::list(output.json),
+        },
+    }
+}
+
+fn main() -> ExitCode {
+    let result = parse().and_then(run);
     progress::clear();
     let exit = result.unwrap_or_else(|failure| {
         Failure::print_message(&abbreviated(&failure.to_string()));

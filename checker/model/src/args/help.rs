@@ -45,6 +45,11 @@ pub fn template<C: Subcommand>() -> String {
     )
 }
 
+/// Whether `fencepost` has this command.
+pub fn is_command(name: &str) -> bool {
+    GROUPS.iter().any(|(_, names)| names.contains(&name))
+}
+
 /// The example at the end of a command's help.
 pub fn example(arguments: &str) -> String {
     format!("Example:\n  {} {arguments}", program::name())

@@ -43,7 +43,7 @@ pub enum Command {
     #[command(after_help = example("rules verification"))]
     Rules(RulesArgs),
     /// Find a short trace with few faults that satisfies a condition.
-    #[command(after_help = example("find \"EndTxn returns PRODUCER_FENCED\" zombie"))]
+    #[command(after_help = format!("{}\n\n{FIND_HELP}", example("find \"EndTxn returns PRODUCER_FENCED\" zombie")))]
     Find(Find),
     /// List the invariants and liveness properties.
     #[command(after_help = example("properties S5"))]
@@ -99,6 +99,9 @@ impl RulesArg {
         }
     }
 }
+
+const FIND_HELP: &str = "\
+Exit codes: 0 found, 1 not found. If the search was inconclusive, `incomplete` in --json gives the reasons.";
 
 const PROVE_HELP: &str =
     "The solver is `z3` on the PATH, or the program that the variable Z3 names.

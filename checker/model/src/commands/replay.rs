@@ -1,7 +1,8 @@
 //! `fencepost replay`: runs a trace on the model and compares the result with its header.
 
+use crate::builtin_traces;
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, print_json, print_text};
+use crate::output::{bold, print_json, print_report, print_text};
 use crate::traces::{NotEnabled, Trace, replay, text};
 use serde::Serialize;
 use std::path::Path;
@@ -63,4 +64,29 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         report.steps
     ))?;
     Ok(Exit::of_report(ok))
+}
+
+#[derive(Serialize)]
+struct List {
+    traces: Vec<Listed>,
+}
+
+#[derive(Serialize)]
+struct Listed {
+    trace: &'static str,
+    story: String,
+}
+
+/// Lists the built-in traces. `fencepost` has its own list, which also says what a broker can replay.
+pub fn list(json: bool) -> Result<Exit, Failure> {
+    let traces = builtin_traces::file_names().map(|trace| {
+        let story = Trace::read(Path::new(trace))?.description;
+        Ok(Listed { trace, story })
+    });
+    let traces = traces.collect::<Result<_, Failure>>()?;
+    print_report(json, true, &List { traces }, |List { traces }| {
+        let width = traces.iter().map(|it| it.trace.len()).max().unwrap_or(0);
+        let line = |it: &Listed| format!("{:<width$}  {}\n", it.trace, it.story);
+        traces.iter().map(line).collect()
+    })
 }
