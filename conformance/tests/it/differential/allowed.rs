@@ -19,10 +19,12 @@ pub(super) struct Allowed {
     pub covers: fn(&Case) -> bool,
 }
 
-/// The manual describes differences on valid requests, and only names the others.
+/// The manual describes the differences that matter to an application, and only names the others.
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
     ValidRequest,
+    /// Clients treat both responses alike.
+    Equivalent,
     /// No correct client sends the request.
     InvalidRequest,
     /// Each broker reports its own value.
@@ -85,7 +87,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Metadata that auto-creates a topic",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "UNKNOWN_TOPIC_OR_PARTITION; a retry finds the topic",
         fencepost: "returns the topic at once",
         reason: "Creation is synchronous. The client gets what its retry would get from Kafka.",
@@ -122,7 +124,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Produce: `LogStartOffset` of a rejected batch",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "set for some errors, -1 for others",
         fencepost: "-1",
         reason: "Its purpose is to interpret UNKNOWN_PRODUCER_ID, which neither broker returns (KIP-360).",
@@ -214,7 +216,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch without aborted transactions, or without records",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "`AbortedTransactions` is null or empty, depending on the code path",
         fencepost: "sometimes a list where Kafka's is null",
         reason: "Either way the consumer has nothing to filter.",
@@ -226,7 +228,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch: aborted transactions without a record in the response",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "may list those that start later, or that compaction has emptied",
         fencepost: "may omit them",
         reason: "Consumers use the list only to filter the returned records.",
@@ -247,7 +249,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Compaction removes the first record of a batch",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "`BaseTimestamp` becomes that of the first remaining record, or -1",
         fencepost: "keeps `BaseTimestamp`",
         reason: "It is only the base of the deltas. Every record's timestamp is the same.",
@@ -259,7 +261,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Compaction removes the last record of a transaction",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "sets the marker's delete horizon in a later pass",
         fencepost: "sets it in the same pass",
         reason: "The marker still outlives its records by `delete.retention.ms`.",
@@ -271,7 +273,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch of records from before a restart",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "reads to the end of the segment or the byte limit",
         fencepost: "may stop before the records written since, which leaves more of `MaxBytes` to later partitions",
         reason: "A fetch may return any prefix, and the next one continues from there.",
@@ -284,7 +286,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Fetch: a transaction marker in a LogAppendTime topic",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "has the LogAppendTime attribute",
         fencepost: "does not",
         reason: "A marker's timestamp is the broker's time either way, and consumers do not return markers.",
@@ -415,7 +417,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "ConsumerGroupHeartbeat with a regex: the member epoch",
-        kind: Kind::ValidRequest,
+        kind: Kind::Equivalent,
         kafka: "one epoch for joining, and another once it has resolved the regex in the background",
         fencepost: "one epoch, because it resolves the regex in the request",
         reason: "Clients adopt any epoch, and the assignments are equal.",
@@ -617,8 +619,10 @@ fn documentation() -> String {
         .collect();
     format!(
         "{rows}\nEach broker reports its own values for:\n\n{}\n\
-         The brokers also respond differently to these invalid requests. The allow-list has the details.\n\n{}",
+         These responses differ, but clients treat them alike. The allow-list has the details.\n\n{}\n\
+         The brokers also respond differently to these invalid requests:\n\n{}",
         list(Kind::LocalValue),
+        list(Kind::Equivalent),
         list(Kind::InvalidRequest)
     )
 }

@@ -53,7 +53,6 @@ fn regenerate(page: &Page) -> String {
 fn generate(name: &str, page: &Page) -> String {
     match name {
         "apis" => with_broker(apis),
-        "commands" => fenced("text", &stdout(&["--help"])),
         "metrics" => with_broker(metrics),
         "pairs" => pair_grid(),
         "properties" => table(
@@ -81,17 +80,19 @@ fn pair_grid() -> String {
     fenced("text", grid)
 }
 
-/// The settings that the page does not list as Kafka's. The differential test checks that list.
+/// The settings that the page does not name above this table. The differential test checks its list of Kafka's.
 fn settings(page: &Page) -> String {
-    let list = page.blocks.iter().find(|it| it.info == "text as-in-kafka");
-    let as_in_kafka: Vec<_> = list.expect("a list").text.split_whitespace().collect();
+    let (above, _) = page.text.split_once(START).expect("a start marker");
+    let named: Vec<_> = above
+        .split(|it: char| it.is_whitespace() || it == '`')
+        .collect();
     let report: Value =
         serde_json::from_str(&stdout(&["serve", "--settings", "--json"])).expect("JSON");
     let rows = report["settings"]
         .as_array()
         .expect("settings")
         .iter()
-        .filter(|setting| !as_in_kafka.iter().any(|name| setting["key"] == *name))
+        .filter(|setting| !named.iter().any(|name| setting["key"] == *name))
         .map(|setting| {
             let field = |name: &str| setting[name].as_str().expect("a string");
             [
