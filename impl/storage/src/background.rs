@@ -6,8 +6,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use fencepost::types::{Offset, Timestamp};
+use uuid::Uuid;
 
 use crate::checkpoint::Checkpoint;
 use crate::cleaner_state::CleanerState;
@@ -64,12 +66,16 @@ pub struct Background {
     /// The current series of steps ends when every log is stored up to here.
     step_target: Position,
     pub(crate) step_limits: StepLimits,
-    /// The position of the last truncation.
+    /// The position of the last truncation, or before the last return of a deleted topic.
     pub(crate) last_cut: Position,
-    /// Segments were truncated, and no checkpoint records that yet.
+    /// A checkpoint must precede the next entry, because segments were truncated or a topic is `returning`.
     pub(crate) must_store: bool,
-    /// The number of such truncations.
+    /// The number of such checkpoints.
     pub(crate) cuts: u64,
+    /// A deleted topic that the next entry creates again under the same ID, as a recovered controller does.
+    returning: Option<Uuid>,
+    /// Counts the removals of files that ignored the `pin`.
+    pub(crate) forced_removals: Arc<AtomicU64>,
     pub(crate) leftovers: Leftovers,
     /// Progress that the caller has not received yet.
     stored: Stored,
@@ -110,6 +116,8 @@ impl Background {
             chunks: [replayed].into(),
             must_store: false,
             cuts: 0,
+            returning: None,
+            forced_removals: Arc::default(),
             leftovers: Leftovers::default(),
             stored: Stored::default(),
             cleaner: CleanerState::default(),
@@ -275,6 +283,16 @@ impl Background {
             while !self.must_store
                 && let Some(entry) = chunk.entries.front()
             {
+                // The new logs use the same file names and offsets, so nothing of the old ones may remain, even after a crash.
+                if let Entry::Metadata(Metadata::TopicCreated { id, .. }) = entry
+                    && self.leftovers.has_topic(*id)
+                {
+                    self.returning = Some(*id);
+                    self.last_cut = chunk.applied;
+                    self.must_store = true;
+                    self.cuts += 1;
+                    break;
+                }
                 self.must_store = self.logs.apply(entry)?;
                 self.cuts += u64::from(self.must_store);
                 if let Entry::Metadata(change) = entry {
@@ -283,7 +301,7 @@ impl Background {
                         self.last_cut = chunk.applied.next();
                     }
                     if let Metadata::TopicDeleted { id } = change {
-                        self.leftovers.topics.insert(*id);
+                        self.leftovers.topic_deleted(*id, chunk.applied.next());
                         remove_topic(&mut self.stored.below, *id);
                         remove_topic(&mut self.cleaner.failures, *id);
                     }
@@ -404,6 +422,13 @@ impl Background {
     }
 
     fn remove_leftovers(&mut self, now: Timestamp) -> io::Result<()> {
+        // Waiting for the pin could deadlock: a replica that is catching up holds it.
+        if let Some(topic) = self.returning {
+            self.forced_removals.fetch_add(1, Ordering::Relaxed);
+            self.leftovers.remove_topic_now(&self.logs, topic)?;
+            self.returning = None;
+            self.must_store = false;
+        }
         if self.is_pinned() {
             return Ok(());
         }
@@ -444,6 +469,7 @@ impl Background {
         checkpoint.write(disk)?;
         self.logs.sync_failure.record(Checkpoint::take_name(disk))?;
         *write(&self.logs.checkpointed) = checkpoint.journal.applied;
+        self.leftovers.checkpointed(checkpoint.journal.applied);
         self.saved = Some(self.journal);
         Ok(())
     }
@@ -454,10 +480,14 @@ impl Background {
     pub fn expired(&self, now: Timestamp) -> Vec<(PartitionId, Offset)> {
         // A config takes effect when it is acknowledged, long before the checkpoint that applies it.
         let mut changed = BTreeMap::new();
+        // The offsets of a deleted log must not be applied to a topic that has returned.
+        let mut deleted = Vec::new();
         let mut note_changes = |chunk: &Chunk| {
             for entry in &chunk.entries {
                 if let Entry::Metadata(Metadata::TopicConfigured { id, config }) = entry {
                     changed.insert(*id, config.clone());
+                } else if let Entry::Metadata(Metadata::TopicDeleted { id }) = entry {
+                    deleted.push(*id);
                 }
             }
         };
@@ -471,7 +501,7 @@ impl Background {
                 .defaults
                 .with(config(at.topic), config(METADATA_TOPIC_ID));
             let stored = read(&log).stored().clone();
-            if !settings.deletes() {
+            if !settings.deletes() || deleted.contains(&at.topic) {
                 continue;
             }
             let start = stored.expired(now, settings.retention_ms(), settings.retention_bytes());

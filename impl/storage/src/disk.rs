@@ -106,6 +106,16 @@ pub(crate) fn read_file(disk: &dyn Disk, path: &str) -> io::Result<bytes::Bytes>
     Ok(bytes.into())
 }
 
+/// Replaces a file of the root directory atomically and durably, by way of `NAME.tmp`.
+pub(crate) fn replace_file(disk: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
+    let unfinished = format!("{name}.tmp");
+    let file = disk.create(&unfinished)?;
+    file.write_at(bytes, 0)?;
+    file.sync()?;
+    disk.rename(&unfinished, name)?;
+    disk.sync_dir("")
+}
+
 /// Holds a lock for as long as it lives.
 pub type Lock = Box<dyn Debug + Send + Sync>;
 
@@ -176,6 +186,7 @@ pub trait DiskFile: Debug + Send + Sync {
 pub struct RealDisk {
     root: PathBuf,
     is_kept: bool,
+    opens_for_writing: bool,
 }
 
 impl RealDisk {
@@ -189,7 +200,18 @@ impl RealDisk {
         Ok(Self {
             root,
             is_kept: true,
+            opens_for_writing: true,
         })
+    }
+
+    /// An existing tree, whose files are opened and locked without write access.
+    #[doc(hidden)]
+    pub fn read_only(root: impl Into<PathBuf>) -> Self {
+        Self {
+            root: root.into(),
+            is_kept: false,
+            opens_for_writing: false,
+        }
     }
 
     /// The same for temporary data, without fsync.
@@ -259,7 +281,10 @@ impl Disk for RealDisk {
     }
 
     fn open(&self, path: &str) -> io::Result<Arc<dyn DiskFile>> {
-        self.open_with(OpenOptions::new().read(true).write(true), path)
+        self.open_with(
+            OpenOptions::new().read(true).write(self.opens_for_writing),
+            path,
+        )
     }
 
     fn create(&self, path: &str) -> io::Result<Arc<dyn DiskFile>> {
@@ -294,7 +319,11 @@ impl Disk for RealDisk {
 
     fn lock(&self, path: &str) -> io::Result<Lock> {
         let mut options = OpenOptions::new();
-        options.write(true).create(true).truncate(false);
+        options
+            .read(true)
+            .write(self.opens_for_writing)
+            .create(self.opens_for_writing)
+            .truncate(false);
         let file = options.open(self.root.join(path))?;
         file.try_lock()?;
         Ok(Box::new(file))

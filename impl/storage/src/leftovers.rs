@@ -6,7 +6,7 @@ use std::io;
 use fencepost::types::Timestamp;
 use uuid::Uuid;
 
-use crate::journal::{self, FileName};
+use crate::journal::{self, FileName, Position};
 use crate::logs::{Logs, read};
 use crate::metadata::PartitionId;
 use crate::{reserve, segments};
@@ -23,6 +23,8 @@ pub(crate) struct Leftovers {
     delayed: BTreeMap<String, Timestamp>,
     /// The same for deleted topics.
     delayed_topics: BTreeMap<Uuid, Timestamp>,
+    /// The positions of the topic deletions that a restart would replay.
+    deletions: BTreeMap<Uuid, Position>,
     /// The files that each compaction in progress is writing.
     unfinished: BTreeMap<PartitionId, Vec<String>>,
     /// The last error, which is not reported twice.
@@ -36,6 +38,33 @@ impl Leftovers {
             && self.journal.is_none()
             && self.delayed.is_empty()
             && self.delayed_topics.is_empty()
+    }
+
+    pub(crate) fn topic_deleted(&mut self, topic: Uuid, position: Position) {
+        self.topics.insert(topic);
+        self.deletions.insert(topic, position);
+    }
+
+    /// Notes that replay now starts after this position.
+    pub(crate) fn checkpointed(&mut self, position: Position) {
+        self.deletions.retain(|_, deleted| *deleted > position);
+    }
+
+    /// Whether a deleted topic may still have files, or batches that a restart would replay.
+    pub(crate) fn has_topic(&self, topic: Uuid) -> bool {
+        self.topics.contains(&topic)
+            || self.delayed_topics.contains_key(&topic)
+            || self.deletions.contains_key(&topic)
+    }
+
+    /// Removes a deleted topic's files, whatever its `file.delete.delay.ms`.
+    pub(crate) fn remove_topic_now(&mut self, logs: &Logs, topic: Uuid) -> io::Result<()> {
+        segments::remove_topics(logs.disk.as_ref(), &[topic].into())?;
+        logs.sync_failure
+            .record(logs.disk.sync_dir(segments::DIR))?;
+        self.topics.remove(&topic);
+        self.delayed_topics.remove(&topic);
+        Ok(())
     }
 
     /// Replaces the set of files that compaction is writing. Those of an abandoned pass become leftovers.

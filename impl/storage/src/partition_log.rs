@@ -212,6 +212,17 @@ impl PartitionLog {
         }
     }
 
+    /// See [`crate::Reader::leader_epochs`].
+    pub(crate) fn leader_epochs(&self) -> Vec<(LeaderEpoch, Offset)> {
+        let mut epochs = self.stored.epochs.clone();
+        for batch in self.tail.values() {
+            let last = epochs.last().map(|(epoch, _)| *epoch);
+            let new = batch.header().leader_epoch.filter(|it| Some(*it) > last);
+            epochs.extend(new.map(|epoch| (epoch, batch.base_offset())));
+        }
+        epochs
+    }
+
     /// See [`crate::Reader::find_time`].
     pub(crate) fn find_time(
         &self,

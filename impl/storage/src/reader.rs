@@ -86,6 +86,14 @@ impl Reader {
         read(&log).leader_epoch(offset)
     }
 
+    /// The first offset of each leader epoch that has appended a record, in order. This reads no file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn leader_epochs(&self, at: PartitionId) -> Vec<(LeaderEpoch, Offset)> {
+        let log = self.logs.get(at);
+        log.map_or_else(Vec::new, |log| read(&log).leader_epochs())
+    }
+
     /// The size in bytes and the end offset of a partition's segments.
     #[must_use]
     pub fn stored(&self, at: PartitionId) -> (u64, Offset) {

@@ -117,12 +117,18 @@ impl Background {
         Ok(())
     }
 
-    fn follow_journal(&mut self) -> io::Result<()> {
+    /// Applies all journal entries in memory, with the checkpoints that some of them need.
+    pub(crate) fn follow_all(&mut self) -> io::Result<()> {
         while !self.follow()? {
-            // Recovery has no clock, and must not expire producers.
+            // There is no clock here, and producers must not expire.
             let now = Timestamp::from_millis(i64::MIN);
             self.store(now, Scope::All)?;
         }
+        Ok(())
+    }
+
+    fn follow_journal(&mut self) -> io::Result<()> {
+        self.follow_all()?;
         for (at, log) in self.logs.all() {
             if self.defaults.of(&self.metadata, at).compacts() {
                 // Removes the files of an interrupted compaction.

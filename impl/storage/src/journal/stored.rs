@@ -10,6 +10,7 @@ use fencepost::batch::RecordBatch;
 use fencepost::types::Offset;
 
 use super::entry::Entry;
+use crate::logs::remove_topic;
 use crate::metadata::{Metadata, PartitionId};
 
 /// The offset up to which each log is stored in segments.
@@ -46,6 +47,11 @@ impl Stored {
             Entry::Metadata(Metadata::Truncated { at, to }) => {
                 // Later batches reuse the truncated offsets.
                 self.0.entry(*at).and_modify(|end| *end = (*end).min(*to));
+                false
+            }
+            Entry::Metadata(Metadata::TopicDeleted { id }) => {
+                // The topic may return with a recovered controller, and then starts at offset 0.
+                remove_topic(&mut self.0, *id);
                 false
             }
             Entry::Metadata(_) => false,

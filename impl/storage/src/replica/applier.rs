@@ -55,7 +55,7 @@ impl EncodedGroup {
         }
     }
 
-    fn decode(&self) -> Result<Vec<Entry>, FormatError> {
+    pub(super) fn decode(&self) -> Result<Vec<Entry>, FormatError> {
         let mut bytes = self.bytes.clone();
         let entries = (self.previous.0..self.last.0).map(|_| Entry::take(&mut bytes));
         let entries = entries.collect::<Result<_, _>>()?;

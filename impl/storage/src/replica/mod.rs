@@ -8,6 +8,8 @@
 //! disk, the old generation is discarded first: its checkpoint is renamed to `discarded`, and its segments are deleted.
 
 mod applier;
+mod contents;
+mod dry_run;
 mod snapshot;
 mod store;
 mod subdirectory;
@@ -21,14 +23,16 @@ use fencepost::types::Timestamp;
 
 use crate::checkpoint::Checkpoint;
 use crate::directory::{self, UNFINISHED_MEMBER};
-use crate::disk::read_file;
+use crate::disk::{read_file, replace_file};
 use crate::format::{self, Format};
 use crate::settings::Defaults;
 use crate::{Config, Disk, FormatError, Lock, OpenError, Options, Position, Storage, journal};
+use dry_run::DryRun;
 use subdirectory::Subdirectory;
 
 pub use crate::journal::{Address, RecordLog};
 pub use applier::{Applier, EncodedGroup};
+pub use contents::Contents;
 pub use snapshot::Export;
 pub use store::{FollowerState, LeaderState, ReplicaStore};
 
@@ -93,11 +97,7 @@ pub fn convert(
     let write = || {
         let raft = Subdirectory::create(disk, RAFT)?;
         RecordLog::create(raft, options, salt)?.append(&[record])?;
-        let file = disk.create(UNFINISHED_MEMBER)?;
-        file.write_at(identity.as_bytes(), 0)?;
-        file.sync()?;
-        disk.rename(UNFINISHED_MEMBER, MEMBER)?;
-        disk.sync_dir("")
+        replace_file(disk.as_ref(), MEMBER, identity.as_bytes())
     };
     write().map_err(failed)
 }
@@ -132,6 +132,41 @@ impl Directory {
         })
     }
 
+    /// As [`Self::open`], but neither this call nor any later one changes a file.
+    #[doc(hidden)]
+    pub fn open_dry_run(disk: Arc<dyn Disk>, options: Options) -> Result<Self, OpenError> {
+        Self::open(Arc::new(DryRun::new(disk)), options)
+    }
+
+    /// Replaces the text that was given to [`convert`].
+    #[doc(hidden)]
+    pub fn set_identity(&self, identity: &str) -> io::Result<()> {
+        replace_file(self.disk.as_ref(), MEMBER, identity.as_bytes())
+    }
+
+    /// The text that was last given to [`ReplicaStore::fence`].
+    #[doc(hidden)]
+    pub fn fence(&self) -> io::Result<Option<String>> {
+        match read_file(self.disk.as_ref(), store::FENCED) {
+            Ok(text) => Ok(Some(String::from_utf8_lossy(&text).into_owned())),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The contents as of a generation's checkpoint.
+    #[doc(hidden)]
+    pub fn contents(&self, generation: u64) -> Result<Contents, OpenError> {
+        let disk = store::disk_of(&self.disk, generation);
+        Checkpoint::read_existing(disk.as_ref()).map(Contents::new)
+    }
+
+    /// Fsyncs every file and directory. A copy that was just made may exist only in the page cache.
+    #[doc(hidden)]
+    pub fn sync_all(&self) -> io::Result<()> {
+        sync_tree(self.disk.as_ref(), "")
+    }
+
     /// Opens the journal, passing each of its records to `visit`.
     pub fn journal(
         &self,
@@ -160,4 +195,25 @@ impl Directory {
         };
         ReplicaStore::open(self.disk, self.lock, defaults, generation)
     }
+}
+
+fn sync_tree(disk: &dyn Disk, dir: &str) -> io::Result<()> {
+    for name in disk.list(dir)? {
+        let path = format!("{dir}/{name}");
+        let path = path.trim_start_matches('/');
+        let synced = match disk.open(path) {
+            Err(error) if error.kind() == io::ErrorKind::IsADirectory => sync_tree(disk, path),
+            file => file.and_then(|file| file.sync()),
+        };
+        match synced {
+            // It is not the broker's, as `lost+found` is not.
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::PermissionDenied | io::ErrorKind::NotFound
+                ) => {}
+            result => result?,
+        }
+    }
+    disk.sync_dir(dir)
 }

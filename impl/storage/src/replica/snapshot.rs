@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use fencepost::batch::RecordBatch;
@@ -46,10 +47,17 @@ pub struct Export {
     sources: Vec<Source>,
     checkpoint: Bytes,
     _pin: Arc<()>,
+    /// The counter of removals in spite of the pin, and its value at the start.
+    forced_removals: (Arc<AtomicU64>, u64),
 }
 
 impl Export {
-    pub(super) fn new(disk: Arc<dyn Disk>, pin: Arc<()>) -> io::Result<Self> {
+    pub(super) fn new(
+        disk: Arc<dyn Disk>,
+        pin: Arc<()>,
+        forced_removals: Arc<AtomicU64>,
+    ) -> io::Result<Self> {
+        let removals = forced_removals.load(Ordering::Relaxed);
         let checkpoint = Checkpoint::read_existing(disk.as_ref()).map_err(io::Error::other)?;
         Ok(Self {
             checkpoint: checkpoint.encode_without_checksums().into(),
@@ -57,7 +65,15 @@ impl Export {
             sources: Vec::new(),
             disk,
             _pin: pin,
+            forced_removals: (forced_removals, removals),
         })
+    }
+
+    /// Whether some of its files have been removed, so that the transfer must start again.
+    #[doc(hidden)]
+    pub fn is_outdated(&self) -> bool {
+        let (counter, at_start) = &self.forced_removals;
+        counter.load(Ordering::Relaxed) != *at_start
     }
 
     /// Reads about `max_bytes`. Every batch is verified, so that corruption here never replaces another replica's data.

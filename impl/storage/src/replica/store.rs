@@ -12,6 +12,7 @@ use super::applier::Applier;
 use super::snapshot::{Export, Import};
 use super::subdirectory::Subdirectory;
 use crate::checkpoint::{self, Checkpoint};
+use crate::disk::replace_file;
 use crate::journal::{Chunk, FileName, Location, Position, Start};
 use crate::logs::{Logs, write};
 use crate::settings::Defaults;
@@ -23,6 +24,8 @@ use crate::{
 const GENERATION: &str = "snapshot-";
 /// What a generation's checkpoint is renamed to when its data is discarded.
 const DISCARDED: &str = "discarded";
+/// Records why another shard has stopped this member.
+pub(super) const FENCED: &str = "fenced";
 
 /// The state with which a new leader opens its node.
 #[derive(Debug)]
@@ -125,9 +128,7 @@ impl ReplicaStore {
                 "this replica has discarded its data, and waits for a snapshot",
             ));
         }
-        if !self.current.follow()? {
-            return Err(io::Error::other("a committed entry truncates a partition"));
-        }
+        self.current.follow_all()?;
         let storage = &self.current;
         let metadata = storage.metadata().clone();
         Ok(LeaderState {
@@ -154,9 +155,19 @@ impl ReplicaStore {
         }
     }
 
+    /// Stores a text for [`super::Directory::fence`].
+    #[doc(hidden)]
+    pub fn fence(&self, text: &str) -> io::Result<()> {
+        replace_file(self.disk.as_ref(), FENCED, text.as_bytes())
+    }
+
     /// Starts to send the last checkpoint. Its files stay until the result is dropped.
     pub fn export(&self) -> io::Result<Export> {
-        Export::new(self.current.logs.disk.clone(), self.current.pin.clone())
+        Export::new(
+            self.current.logs.disk.clone(),
+            self.current.pin.clone(),
+            self.current.forced_removals.clone(),
+        )
     }
 
     /// Starts to receive a snapshot, discarding any unfinished one.
@@ -255,7 +266,7 @@ fn directory(generation: u64) -> String {
     format!("{GENERATION}{generation}")
 }
 
-fn disk_of(root: &Arc<dyn Disk>, generation: u64) -> Arc<dyn Disk> {
+pub(super) fn disk_of(root: &Arc<dyn Disk>, generation: u64) -> Arc<dyn Disk> {
     match generation {
         0 => root.clone(),
         _ => Subdirectory::open(root, &directory(generation)),

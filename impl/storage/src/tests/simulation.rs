@@ -27,6 +27,7 @@ pub(super) struct Simulation {
     options: Options,
     /// How much memory compaction may take for keys.
     key_bytes: usize,
+    deletes_topic: bool,
     entries: Vec<Entry>,
     acknowledged: usize,
     references: ReferenceLogs,
@@ -62,6 +63,7 @@ impl Simulation {
             options,
             // One key, two of the five that there are, or all.
             key_bytes: [1, 300, usize::MAX][seed as usize % 3],
+            deletes_topic: false,
             entries: Vec::new(),
             acknowledged: 0,
             references: ReferenceLogs::new(),
@@ -114,8 +116,20 @@ impl Simulation {
             1 => return create_compacted(&mut self.random),
             _ => {}
         }
+        let deletion = Entry::Metadata(Metadata::TopicDeleted { id: TOPIC });
+        let mut newest_first = self.entries.iter().rev();
+        let is_deleted =
+            newest_first.find(|it| **it == deletion || **it == create_topic(2)) == Some(&deletion);
         let random = &mut self.random;
-        let at = match random.below(3) {
+        // The topic returns under its old ID, as it does with a recovered controller.
+        if self.deletes_topic && random.chance(if is_deleted { 30 } else { 4 }) {
+            return if is_deleted {
+                create_topic(2)
+            } else {
+                deletion
+            };
+        }
+        let at = match if is_deleted { 2 } else { random.below(3) } {
             2 => PartitionId {
                 topic: COMPACTED,
                 partition: 0,
@@ -426,6 +440,17 @@ fn acknowledged_writes_survive_any_crash() {
     }
     assert!(deferred > 1000, "{deferred}");
     assert!(left_behind > 100, "{left_behind}");
+}
+
+#[test]
+fn a_topic_that_returns_under_its_old_id_has_only_its_new_records() {
+    for seed in 0..500 {
+        let mut life = Simulation::new(seed, Fsync::Group);
+        life.deletes_topic = true;
+        if let Err(what) = life.with_power_cuts() {
+            panic!("seed {seed}: {what}\n{}", life.trace.join("\n"));
+        }
+    }
 }
 
 /// Long enough for several compaction passes.
