@@ -130,9 +130,18 @@ pub(crate) struct ClusterRecover {
     /// This member with its peer address, which may be a new one.
     #[arg(long, value_name = "ID@HOST:PORT", value_parser = parse_members, required_unless_present = "dry_run")]
     pub voters: Option<BTreeMap<i32, String>>,
-    /// Only print the member's last entry, to choose the most recent directory.
+    /// Give the member another cluster ID, so that it and the original cluster ignore each other: for testing a backup.
+    #[arg(long, value_name = "NAME", allow_hyphen_values = true)]
+    pub cluster_id: Option<String>,
+    /// Change no file, and print the member's last entry, topics and log end offsets.
     #[arg(long)]
     pub dry_run: bool,
+    /// With --dry-run: also print the topics and offsets that this running cluster would lose.
+    #[arg(long, value_name = "HOST:PORT,...", requires = "dry_run")]
+    pub bootstrap: Option<String>,
+    /// TLS and SASL for --bootstrap.
+    #[command(flatten)]
+    pub client: ClientArgs,
     /// Confirm that no member of the old cluster runs, and that writes which this member lacks may be lost.
     #[arg(long, required_unless_present = "dry_run")]
     pub accept_data_loss: bool,

@@ -4,12 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use fencepost_storage::{Disk, RealDisk};
+use fencepost_storage::replica::Contents;
+use fencepost_storage::{Disk, PartitionId, RealDisk};
 use serde_json::json;
 
 use crate::args::{Cluster, ClusterAccess, ClusterInit, ClusterRecover};
 use crate::{bootstrap, failure};
-use fencepost_admin::cluster::{Admin, Status};
+use fencepost_admin::cluster::{Admin, Status, StoredTopic, preview};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 
@@ -41,8 +42,12 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
     };
     let status = status.map_err(failure::of)?;
     // A change to one shard has succeeded even if another is down.
-    let covers_all_shards = matches!(args, Cluster::Status { .. } | Cluster::Balance { .. });
-    report(!covers_all_shards || status.has_leaders(), &status, json)
+    let is_ok = match args {
+        Cluster::Status { .. } => status.is_healthy(),
+        Cluster::Balance { .. } => status.has_leaders(),
+        _ => true,
+    };
+    report(is_ok, &status, json)
 }
 
 fn report(is_ok: bool, status: &Status, json: bool) -> Result<Exit, Failure> {
@@ -57,7 +62,9 @@ fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result
     match admin(access)?.await_voters(timeout) {
         Ok((is_done, status)) => {
             if !is_done {
-                eprintln!("not every voter has responded and caught up within {timeout:?}");
+                eprintln!(
+                    "not every voter has responded and caught up, or a warning remains, after {timeout:?}"
+                );
             }
             report(is_done, &status, json)
         }
@@ -129,22 +136,83 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         )));
     }
     let usage = |error: std::io::Error| Failure::Usage(error.to_string());
-    let (identity, last) = fencepost_cluster::inspect(&open(&args.data_dir)?).map_err(usage)?;
+    let unchanged: Arc<dyn Disk> = Arc::new(RealDisk::read_only(&args.data_dir));
+    let (mut identity, last) = fencepost_cluster::inspect(&unchanged).map_err(usage)?;
     let (term, index) = (last.term, last.index);
-    let (identity, next) = match args.voters.as_ref().filter(|_| !args.dry_run) {
-        Some(voters) => (
-            fencepost_cluster::recover(&open(&args.data_dir)?, voters, SystemTime::now())
-                .map_err(usage)?,
-            "It is now the only voter, and fences all transactional producers. Start it with `fencepost serve`, add the other nodes on empty directories, and restart all clients.",
-        ),
-        None => (
-            identity,
-            "Recover the directory with the highest term, and among those the highest index.",
-        ),
-    };
-    let text = format!("Its last entry has term {term} and index {index}. {next}");
-    let fields = json!({ "last_term": term, "last_index": index });
-    report_identity(&args.data_dir, &identity, &text, json.then_some(fields))
+    let mut text = format!("Its last entry has term {term} and index {index}. ");
+    let mut fields = json!({ "last_term": term, "last_index": index });
+    if let Some(voters) = args.voters.as_ref().filter(|_| !args.dry_run) {
+        let disk = open(&args.data_dir)?;
+        // An interruption must not leave a recovered copy with the original's ID.
+        if let Some(cluster) = &args.cluster_id {
+            fencepost_cluster::set_cluster_id(&disk, cluster).map_err(usage)?;
+        }
+        identity = fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(usage)?;
+        text += "It is now the only voter, and fences all transactional producers. Start it with `fencepost serve`, add the other nodes on empty directories, and restart all clients.";
+    } else {
+        let topics = stored_topics(fencepost_cluster::contents(&unchanged).map_err(usage)?);
+        text += "Recover the directory with the highest term, and among those the highest index.\n";
+        text += &describe_topics(&topics);
+        fields["topics"] = json!(topics);
+        if let Some(addresses) = &args.bootstrap {
+            let endpoints = bootstrap::endpoints(addresses, &args.client)?;
+            let preview =
+                preview(endpoints, identity.sharding.shard, &topics).map_err(failure::of)?;
+            text += &format!("\n{preview}");
+            fields["preview"] = json!(preview);
+        }
+    }
+    report_identity(
+        &args.data_dir,
+        &identity,
+        text.trim_end(),
+        json.then_some(fields),
+    )
+}
+
+fn stored_topics(contents: Contents) -> Vec<StoredTopic> {
+    let topics = contents.metadata.topics.into_iter().map(|(id, topic)| {
+        let end = |partition| {
+            let end = contents.ends.get(&PartitionId {
+                topic: id,
+                partition,
+            })?;
+            Some((partition, end.get()))
+        };
+        StoredTopic {
+            end_offsets: (0..topic.partitions).filter_map(end).collect(),
+            name: topic.name,
+            topic_id: id.to_string(),
+            partitions: topic.partitions,
+        }
+    });
+    let mut topics = Vec::from_iter(topics);
+    topics.sort_by(|a, b| a.name.cmp(&b.name));
+    topics
+}
+
+fn describe_topics(topics: &[StoredTopic]) -> String {
+    let width = topics
+        .iter()
+        .map(|topic| topic.name.len())
+        .max()
+        .unwrap_or(0);
+    let mut text = format!(
+        "\n{:width$}  partitions  end offsets in this directory\n",
+        "topic"
+    );
+    for topic in topics {
+        let ends = topic.end_offsets.iter();
+        let ends = Vec::from_iter(ends.map(|(partition, end)| format!("{partition}:{end}")));
+        let line = format!(
+            "{:width$}  {:>10}  {}",
+            topic.name,
+            topic.partitions,
+            ends.join(" ")
+        );
+        text += &format!("{}\n", line.trim_end());
+    }
+    text
 }
 
 /// `json` has further fields of a JSON report.

@@ -89,6 +89,8 @@ pub enum Input {
     },
     /// An operator's command. [`Event::Completed`] returns its result under the same number.
     Command(u64, Command),
+    /// Stops this node for this reason, now and at every start until it is recovered.
+    Fence(String),
     /// Writes and fsyncs the journal. It is due when [`crate::Engine::needs_flush`].
     Flush,
     /// Time has passed, or a [`Task`] has run.

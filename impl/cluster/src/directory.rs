@@ -12,6 +12,7 @@ use openraft::BasicNode;
 use uuid::Uuid;
 
 use crate::api::Config;
+use crate::fence;
 use crate::identity::{Identity, ReplicaId};
 use crate::log::{HardState, Log, Record};
 use crate::sharding::{CONTROLLER, Sharding};
@@ -60,13 +61,7 @@ pub fn init_shard(
     sharding: Sharding,
 ) -> io::Result<Identity> {
     sharding.check(voters).map_err(io::Error::other)?;
-    if !(1..=255).contains(&cluster.len())
-        || cluster.contains(|it: char| it.is_control() || it.is_whitespace())
-    {
-        return Err(io::Error::other(
-            "a cluster ID has 1 to 255 bytes, without spaces or control characters",
-        ));
-    }
+    check_cluster_id(cluster)?;
     let address = voters.get(&node).ok_or_else(|| {
         io::Error::other(format!(
             "the voters must include node {node}, with its peer address"
@@ -90,6 +85,17 @@ pub fn init_shard(
     replica::convert(disk, Options::default(), &identity.text(), first_record)
         .map_err(io::Error::other)?;
     Ok(identity)
+}
+
+pub(crate) fn check_cluster_id(cluster: &str) -> io::Result<()> {
+    if !(1..=255).contains(&cluster.len())
+        || cluster.contains(|it: char| it.is_control() || it.is_whitespace())
+    {
+        return Err(io::Error::other(
+            "a cluster ID has 1 to 255 bytes, without spaces or control characters",
+        ));
+    }
+    Ok(())
 }
 
 fn first_state(
@@ -147,6 +153,7 @@ pub fn open(
     let directory = Directory::open(disk.clone(), options).map_err(describe)?;
     let mut identity = read_identity(&directory, disk.as_ref())?;
     let mut log = Log::open(&directory, config.cache_bytes).map_err(describe)?;
+    fence::check(&directory, log.state().lineage)?;
     // The file has the address that the member started with.
     if let Some(node) = log.membership()?.get_node(&identity.id) {
         identity.address.clone_from(&node.addr);

@@ -23,7 +23,7 @@ use crate::rpc::Rpc;
 use crate::runtime::{Executor, spawn};
 use crate::state_machine::{Raft, StateMachine};
 use crate::status::Reporter;
-use crate::{founding, retention};
+use crate::{fence, founding, retention};
 
 /// After this idle time the end of the journal is marked, so that recovery can tell corruption from a torn write.
 const IDLE: Duration = Duration::from_millis(50);
@@ -118,6 +118,11 @@ impl Engine {
                 spawn(
                     async move { host.emit(Event::Completed(number, admin.execute(command).await)) },
                 );
+            }
+            Input::Fence(reason) => {
+                let host = self.rpc.host.clone();
+                let lineage = self.store.log().state().lineage;
+                spawn(async move { fence::stop(&host, lineage, reason).await });
             }
             Input::Flush => {
                 self.store.flush()?;

@@ -89,6 +89,10 @@ impl Inbound {
                     self.rpc.host.emit(Event::FromShard(sender, payload));
                 }
             }
+            // The only voter probes its own new address, and a response would go to the old one.
+            Body::Request(id, Request::Probe) if from.id == self.rpc.host.identity.id => {
+                self.rpc.complete(from.id, id, self.probe_response())
+            }
             Body::Request(id, request) => {
                 let this = self.clone();
                 spawn(async move {
@@ -170,14 +174,15 @@ impl Inbound {
             .is_some()
     }
 
+    fn probe_response(&self) -> Response {
+        Response::Probe(self.rpc.sender(), self.rpc.host.identity.founders_text())
+    }
+
     /// Returns `None` if the sender must retry.
     async fn serve(&self, from: ReplicaId, request: Request) -> Option<Response> {
         let Self { raft, rpc, .. } = self;
         match request {
-            Request::Probe => Some(Response::Probe(
-                rpc.sender(),
-                rpc.host.identity.founders_text(),
-            )),
+            Request::Probe => Some(self.probe_response()),
             Request::Append(request, needed_from) => {
                 let response = self.discarder.append(raft, request).await?;
                 if !matches!(

@@ -9,7 +9,7 @@
 //! | `log`, `log_store`, `state_machine`, `network`, `runtime` | the interfaces that openraft requires |
 //! | `codec`, `message`, `versions`, `rpc`, `inbound` | encodings, and requests between members |
 //! | `leadership`, `commit_notice` | terms, proposals and quorum confirmation |
-//! | `founding`, `membership`, `recovery` | the first and later sets of voters |
+//! | `founding`, `membership`, `recovery`, `fence` | the first and later sets of voters, and the end of one that was replaced |
 //! | `retention`, `snapshot`, `discard` | purging the log, catching up without it, and making room for that |
 //!
 //! This package is internal to the broker. Its items are not covered by the compatibility promise.
@@ -20,6 +20,7 @@ mod commit_notice;
 mod directory;
 mod discard;
 mod engine;
+mod fence;
 mod founding;
 mod host;
 mod identity;
@@ -51,7 +52,9 @@ pub use codec::Wire;
 pub use directory::{Replica, init, init_shard, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
-pub use recovery::{DATA_LOSS_MARKER, LastEntry, differ_by_recovery, inspect, recover};
+pub use recovery::{
+    DATA_LOSS_MARKER, LastEntry, contents, differ_by_recovery, inspect, recover, set_cluster_id,
+};
 pub use sharding::{
     CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, shard_of_producer,
 };

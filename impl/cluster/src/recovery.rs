@@ -5,21 +5,25 @@ use std::io;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use fencepost_storage::replica::{self, Directory, EncodedGroup};
-use fencepost_storage::{Disk, Metadata, Options, Position};
+use fencepost_storage::replica::{self, Contents, Directory, EncodedGroup};
+use fencepost_storage::{Disk, METADATA_TOPIC_ID, Metadata, OpenError, Options, Position};
 use openraft::{BasicNode, EntryPayload, LogIdOptionExt};
 use uuid::Uuid;
 
-use crate::directory::{describe, read_identity};
+use crate::directory::{check_cluster_id, describe, read_identity};
 use crate::identity::Identity;
 use crate::log::Log;
 use crate::sharding::producer_id_after_recovery;
 use crate::types::{Entry, LogId, Membership, Vote};
 
-/// The lost members may have held later terms, and clients ignore metadata with an older leader epoch than they have seen.
+/// The Unix time of term 0 in [`term_after_recovery`].
+const TERM_ORIGIN: u64 = 1_700_000_000;
+/// It leaves room for 100 million elections in a leader epoch's 31 bits.
+const MAX_TERM_AFTER_RECOVERY: u64 = 2_000_000_000;
+/// How many more terms the lost members may have held, if the clock is of no use.
 const TERM_GAP: u64 = 1000;
 
-/// The name of a topic that asks the next leader to fence all producers and delete it. No client can create or see it.
+/// The name of a topic that tells the next leader that records may be lost. No client can create or see it.
 pub const DATA_LOSS_MARKER: &str = "#data-loss";
 
 /// The end of a member's log. Of two members of one cluster, the greater has every committed entry that the other has.
@@ -32,21 +36,49 @@ pub struct LastEntry {
     pub index: u64,
 }
 
-/// Reads a stopped member's identity and last entry.
+/// Reads a stopped member's identity and last entry. It changes no file.
 pub fn inspect(disk: &Arc<dyn Disk>) -> io::Result<(Identity, LastEntry)> {
-    let (identity, _, last, _directory) = open(disk)?;
+    let (identity, _, last, _directory) = open(disk, Directory::open_dry_run)?;
     Ok((identity, last))
 }
 
+/// What a stopped member would hold after [`recover`]. It changes no file.
+pub fn contents(disk: &Arc<dyn Disk>) -> io::Result<Contents> {
+    let (_, mut log, _, directory) = open(disk, Directory::open_dry_run)?;
+    let mut contents = directory
+        .contents(log.state().base.generation)
+        .map_err(describe)?;
+    for index in log.purged().next_index()..log.last().next_index() {
+        if let Some(EntryPayload::Normal(group)) = log.read(index)?.map(|entry| entry.payload) {
+            contents.apply(&group).map_err(io::Error::other)?;
+        }
+    }
+    // Neither the metadata log nor the marker of an earlier recovery is a topic for clients.
+    let topics = &mut contents.metadata.topics;
+    topics.retain(|id, topic| *id != METADATA_TOPIC_ID && topic.name != DATA_LOSS_MARKER);
+    Ok(contents)
+}
+
+/// Gives a stopped member another cluster ID, so that the members of its former cluster ignore it.
+pub fn set_cluster_id(disk: &Arc<dyn Disk>, cluster: &str) -> io::Result<()> {
+    check_cluster_id(cluster)?;
+    let (mut identity, _, _, directory) = open(disk, Directory::open)?;
+    identity.cluster = cluster.to_owned();
+    directory.set_identity(&identity.text())
+}
+
 /// The directory is locked until it is dropped.
-fn open(disk: &Arc<dyn Disk>) -> io::Result<(Identity, Log, LastEntry, Directory)> {
+fn open(
+    disk: &Arc<dyn Disk>,
+    open_directory: fn(Arc<dyn Disk>, Options) -> Result<Directory, OpenError>,
+) -> io::Result<(Identity, Log, LastEntry, Directory)> {
     if !replica::is_replica(disk.as_ref()).map_err(io::Error::other)? {
         return Err(io::Error::other(format!(
             "{} is not the data directory of a cluster member",
             disk.display("")
         )));
     }
-    let directory = Directory::open(disk.clone(), Options::default()).map_err(describe)?;
+    let directory = open_directory(disk.clone(), Options::default()).map_err(describe)?;
     let identity = read_identity(&directory, disk.as_ref())?;
     let log = Log::open(&directory, 0).map_err(describe)?;
     let generation = log.state().base.generation;
@@ -71,7 +103,7 @@ pub fn recover(
     voters: &BTreeMap<i32, String>,
     now: SystemTime,
 ) -> io::Result<Identity> {
-    let (mut identity, mut log, last, _directory) = open(disk)?;
+    let (mut identity, mut log, last, directory) = open(disk, Directory::open)?;
     let id = identity.id;
     identity.address = match voters.get(&id.node) {
         Some(address) if voters.len() == 1 => address.clone(),
@@ -82,16 +114,13 @@ pub fn recover(
             )));
         }
     };
-    let term = log
-        .state()
-        .vote
-        .map_or(0, |it| it.leader_id.term)
-        .max(last.term)
-        + TERM_GAP;
+    directory.sync_all()?;
     let seconds = now
         .duration_since(UNIX_EPOCH)
         .map_err(io::Error::other)?
         .as_secs();
+    let voted = log.state().vote.map_or(0, |it| it.leader_id.term);
+    let term = term_after_recovery(voted.max(last.term), seconds);
     let producer_ids =
         Metadata::NextProducerId(producer_id_after_recovery(identity.sharding.shard, seconds));
     let membership = Membership::new(
@@ -124,6 +153,17 @@ pub fn recover(
     log.flush()?;
     log.confirm()?;
     Ok(identity)
+}
+
+/// Clients ignore metadata with an older leader epoch than they have seen, so the term must exceed those of the lost members,
+/// and of every earlier recovery from the same backup. A clock that counts seconds outruns all their elections.
+fn term_after_recovery(last_term: u64, unix_seconds: u64) -> u64 {
+    match unix_seconds.checked_sub(TERM_ORIGIN) {
+        Some(clock) if clock < MAX_TERM_AFTER_RECOVERY && last_term < clock + TERM_GAP => {
+            clock.max(last_term + 1)
+        }
+        Some(_) | None => last_term + TERM_GAP,
+    }
 }
 
 /// Whether two lineages of one founding are separated by a recovery. A recovery keeps the first half of the lineage, because a

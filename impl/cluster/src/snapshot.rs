@@ -52,9 +52,14 @@ async fn send_chunks(rpc: &Rpc, peer: &Peer, vote: Vote, base: Base) -> io::Resu
         bytes: Default::default(),
     };
     loop {
-        (chunk.bytes, export) = host
-            .with_store(move |_| Ok((export.next_chunk(config.message_bytes)?, export)))
-            .await?;
+        let read = host.with_store(move |_| match export.is_outdated() {
+            true => Ok(None),
+            false => Ok(Some((export.next_chunk(config.message_bytes)?, export))),
+        });
+        let Some(next) = read.await? else {
+            return Ok(None);
+        };
+        (chunk.bytes, export) = next;
         let mut response = None;
         while response.is_none()
             && rpc.silent_for(peer.id) < Some(config.election_timeout * MAX_SILENCE)

@@ -4,6 +4,7 @@
 
 mod balance;
 mod client;
+mod preview;
 mod status;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use kafka_protocol::messages::{
 
 use crate::error::Error;
 use client::{QuorumClient, check, quorum_topic};
+pub use preview::{Preview, StoredTopic, preview};
 use status::ShardStatus;
 pub use status::Status;
 
@@ -52,14 +54,14 @@ impl Admin {
         Ok(Status { shards })
     }
 
-    /// Waits until every voter has responded to its leader, and has what was committed when the wait began. Returns whether that
-    /// happened in time, and the last status.
+    /// Waits until the cluster [is healthy](Status::is_healthy), and every voter has responded to its leader and has what was
+    /// committed when the wait began. Returns whether that happened in time, and the last status.
     pub fn await_voters(&mut self, timeout: Duration) -> Result<(bool, Status), Error> {
         let (mut backoff, mut goals) = (Backoff::constant(BACKOFF, timeout), BTreeMap::new());
         loop {
             let requested = Instant::now();
             let result = self.status().map(|status| {
-                let mut is_done = status.has_leaders();
+                let mut is_done = status.is_healthy();
                 for shard in status.shards.iter().filter(|it| it.leader.is_some()) {
                     let (entries, since) = *goals
                         .entry(shard.shard)
