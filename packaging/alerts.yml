@@ -26,6 +26,14 @@ groups:
           summary: "{{ $labels.instance }} reaches no leader of shard {{ $labels.shard }}."
           description: Transactions that involve both shards cannot complete. Without shard 0, ACLs and topics may be out of date.
 
+      - alert: FencepostRecoveryBlocked
+        expr: fencepost_cluster_recovery_awaits == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A recovery on {{ $labels.instance }} waits for shard {{ $labels.shard }}."
+          description: Transactions, or writes to the recovered partitions, are rejected until that shard is back.
+
       - alert: FencepostFrequentElections
         expr: delta(fencepost_cluster_term[15m]) > 5
         labels: { severity: warning }

@@ -11,6 +11,7 @@ use super::{
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
 use crate::partition::WriteTxnMarker;
+use crate::records::offset_commit::OffsetCommitKey;
 use crate::types::{GroupId, LeaderEpoch, Offset, RequestId, TopicName, TopicPartition};
 
 /// An input of [`GroupCoordinator::handle`](super::GroupCoordinator::handle).
@@ -137,6 +138,8 @@ pub enum Event {
         /// The IDs.
         topic_ids: TopicIds,
     },
+    /// Lowers each of these committed offsets to its limit, because the partition has lost the records from there on.
+    LowerOffsets(Vec<(OffsetCommitKey, Offset)>),
 }
 
 impl Event {
@@ -159,6 +162,7 @@ impl Event {
             | Self::TopicsChanged(_)
             | Self::TopicDeleted { .. }
             | Self::TopicsDeleted(_)
+            | Self::LowerOffsets(_)
             | Self::Replicated { .. }
             | Self::AppendFailed { .. }
             | Self::BecomeLeader { .. }

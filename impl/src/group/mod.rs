@@ -19,6 +19,7 @@ mod generation;
 mod group_record;
 mod initial_delay;
 mod load;
+mod lower_offsets;
 mod markers;
 mod membership;
 mod offset_commit;
@@ -233,6 +234,7 @@ impl GroupCoordinator {
             Event::TopicsDeleted(topics) => {
                 self.delete_topic_offsets(&topics, now).unwrap_or_default()
             }
+            Event::LowerOffsets(limits) => self.lower_offsets(&limits, now),
             Event::Replicated { up_to } => {
                 let moved = self
                     .partition

@@ -121,7 +121,10 @@ impl Shard {
         self.term += 1;
         self.report_status()?;
         let state = self.replica.lead(self.term as i32).map_err(text)?;
-        self.notify(engine::Event::Elected(self.term, Box::new(state)))
+        self.notify(engine::Event::Elected(self.term, Box::new(state)))?;
+        // The model lets a new leader serve at once, as the broker does if the controller is unreachable.
+        self.member.stop_holding();
+        self.poll()
     }
 
     /// The engine's periodic report, on which a leader sends its heartbeats.
@@ -156,6 +159,10 @@ impl Shard {
 
     fn step(&mut self, input: Input) -> Result<(), String> {
         self.member.step(input, self.clock).map_err(text)?;
+        self.poll()
+    }
+
+    fn poll(&mut self) -> Result<(), String> {
         let mut done = Vec::new();
         for output in self.member.poll() {
             match output {

@@ -20,6 +20,8 @@ pub(super) struct ShardStatus {
     pub(super) term: i32,
     pub(super) committed_entries: i64,
     members: Vec<Member>,
+    /// The broken links and the unfinished recoveries that its leader reports.
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -38,6 +40,11 @@ impl Status {
     /// Whether every shard has a leader.
     pub fn has_leaders(&self) -> bool {
         self.shards.iter().all(|it| it.leader.is_some())
+    }
+
+    /// Whether every shard has a leader, and none reports a broken link or an unfinished recovery.
+    pub fn is_healthy(&self) -> bool {
+        self.has_leaders() && self.shards.iter().all(|shard| shard.warnings.is_empty())
     }
 }
 
@@ -115,12 +122,17 @@ impl ShardStatus {
                     silent_ms: behind(now, replica.last_fetch_timestamp),
                 }
             });
+        let message = quorum.error_message.iter().filter(|_| leader.is_some());
+        let warnings = message.flat_map(|text| text.lines());
         Self {
             shard,
             leader,
             term: quorum.leader_epoch,
             committed_entries: quorum.high_watermark,
             members: members.collect(),
+            warnings: warnings
+                .map(|line| line.replace(char::is_control, " "))
+                .collect(),
         }
     }
 
@@ -176,6 +188,9 @@ impl fmt::Display for ShardStatus {
                 "no leader in term {}: a majority of the voters must run and reach each other",
                 self.term
             )?,
+        }
+        for warning in &self.warnings {
+            writeln!(out, "warning: {warning}")?;
         }
         writeln!(out, "node  role          lag  last response  peer address")?;
         for it in &self.members {

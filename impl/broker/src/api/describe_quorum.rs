@@ -1,6 +1,6 @@
 //! DescribeQuorum (KIP-595, KIP-836, KIP-853). Offsets count Raft entries, and the epoch is the Raft term. A single node
 //! reports itself as the only voter of an empty log, since health checks run `kafka-metadata-quorum.sh`. The partition index selects
-//! the shard.
+//! the shard, and the error message has the node's warnings, one on each line.
 
 use fencepost_cluster::{ReplicaStatus, ShardId};
 use itertools::Itertools;
@@ -67,7 +67,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
             .map(|it| replica(&cx, cluster, it, it.id.node == topology.node))
             .collect()
     };
-    let partition = PartitionData::default()
+    let mut partition = PartitionData::default()
         .with_partition_index(shard.into())
         .with_error_code(
             topology
@@ -79,8 +79,8 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
         .with_high_watermark(status.committed.cast_signed())
         .with_current_voters(replicas(true))
         .with_observers(replicas(false));
-    response.topics.push(metadata_topic(partition));
     if cx.version() >= ENDPOINTS_VERSION {
+        partition.error_message = Some(topology.warnings().join("\n").into());
         response.nodes.extend(
             status
                 .replicas
@@ -89,6 +89,7 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
                 .filter_map(|it| node(shard, it.id.node, &it.address)),
         );
     }
+    response.topics.push(metadata_topic(partition));
     cx.respond(&response)
 }
 

@@ -176,8 +176,13 @@ fn admit(
     if is_internal(at.topic.as_str()) {
         return Err(ResponseError::InvalidTopicException.into());
     }
-    if !store.accepts_writes(topics.partition_id(&at)) {
+    let id = topics.partition_id(&at);
+    if !store.accepts_writes(id) {
         return Err(ResponseError::KafkaStorageError.into());
+    }
+    // A group whose committed offset lies beyond the end of the log would skip these records.
+    if id.is_some_and(|id| topics.losses.affects(id.topic)) {
+        return Err(ResponseError::LeaderNotAvailable.into());
     }
     let records = topics
         .get(&at)

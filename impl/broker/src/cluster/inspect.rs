@@ -23,6 +23,8 @@ pub enum Content {
     UpdateMetadata,
     /// To the controller.
     UpdateMetadataResponse,
+    /// A request or response that follows a recovery, which the model does not have.
+    LogEnds,
 }
 
 /// A packet with one message.
@@ -79,5 +81,6 @@ fn content(message: &ShardMessage) -> Content {
         ShardMessage::WriteMarkerResponse(_, code) => Content::MarkerResponse(*code),
         ShardMessage::UpdateMetadata(_) => Content::UpdateMetadata,
         ShardMessage::UpdateMetadataResponse(..) => Content::UpdateMetadataResponse,
+        ShardMessage::LogEnds(..) | ShardMessage::LogEndsResponse(_) => Content::LogEnds,
     }
 }

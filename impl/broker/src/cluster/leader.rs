@@ -66,6 +66,11 @@ pub(super) struct Leader {
     pub(super) node: Node,
     /// Whether the term began with the marker of `cluster recover`.
     is_recovered: bool,
+    /// Whether it has applied a complete metadata update that is not committed yet. An incremental one proves nothing: it may have
+    /// waited in a socket or at the gate during the whole outage.
+    is_copying: bool,
+    /// Whether it has committed one, or on the controller, another shard has. [`Self::take_confirmation`] resets it.
+    is_confirmed: bool,
     progress: Progress,
     gate: CommitGate<RaftJournal, (), Held>,
     streams: Streams,
@@ -123,6 +128,8 @@ impl Leader {
             gate: CommitGate::new(journal, node.recovered()),
             node,
             is_recovered,
+            is_copying: false,
+            is_confirmed: false,
             streams: Streams::default(),
             held_bytes: 0,
             forwarded: BTreeMap::new(),
@@ -192,10 +199,11 @@ impl Leader {
         committed: &State,
         status: &Status,
         brokers: Brokers,
+        is_holding: bool,
     ) -> Heartbeat {
         Heartbeat {
             origin: self.node.state().metadata.registry().origin(),
-            is_serving: !committed.awaits_metadata(),
+            is_serving: !committed.awaits_metadata() && !is_holding,
             is_recovered: self.is_recovered,
             fenced_below: committed.metadata.registry().fencing().fenced_below,
             members: members(status),
@@ -215,6 +223,8 @@ impl Leader {
                 lineage: from.lineage,
                 term: packet.term,
             };
+            self.is_copying |= packet.messages.iter().any(is_complete_update);
+            self.is_confirmed |= packet.messages.iter().any(confirms_metadata);
             let outgoing = self.node.receive(from, packet.messages, clock);
             self.hold(outgoing, clock);
         }
@@ -247,11 +257,24 @@ impl Leader {
         for ((), held) in self.gate.commit(position) {
             match held {
                 Held::Response(recipient, action) => released.push((recipient, action)),
-                Held::Message(to, message) => self.streams.push(to, message),
+                Held::Message(to, message) => {
+                    self.is_confirmed |=
+                        confirms_metadata(&message) && std::mem::take(&mut self.is_copying);
+                    self.streams.push(to, message)
+                }
             }
         }
         self.held_bytes -= released.iter().map(|(_, it)| size(it)).sum::<usize>();
         released
+    }
+
+    /// The update that awaits its commit confirms nothing.
+    pub(super) fn distrust_update(&mut self) {
+        self.is_copying = false;
+    }
+
+    pub(super) fn take_confirmation(&mut self) -> bool {
+        std::mem::take(&mut self.is_confirmed)
     }
 
     pub(super) fn is_idle(&self) -> bool {
@@ -262,6 +285,14 @@ impl Leader {
         self.node
             .limit_fetches(max_bytes.saturating_sub(self.held_bytes));
     }
+}
+
+fn is_complete_update(message: &ShardMessage) -> bool {
+    matches!(message, ShardMessage::UpdateMetadata(update) if update.is_complete)
+}
+
+fn confirms_metadata(message: &ShardMessage) -> bool {
+    matches!(message, ShardMessage::UpdateMetadataResponse(..))
 }
 
 fn size(action: &Action) -> usize {

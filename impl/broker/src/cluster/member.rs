@@ -1,33 +1,33 @@
-//! Passes each client request to this node's leader, to its follower or to another node, as leadership moves.
+//! Follows the replication engine and the other brokers, and opens and drops this node's leader as leadership moves.
 
-use std::collections::BTreeMap;
-use std::io;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencepost_cluster::{self as engine, Command, Identity, ShardSender, Status, Wire};
+use fencepost_cluster::{
+    self as engine, CONTROLLER, Command, Identity, Lane, ShardId, ShardSender, Status, Wire,
+};
 use fencepost_storage::Random;
 use fencepost_storage::replica::FollowerState;
 use tracing::{info, warn};
 
-use super::clients::{Client, Clients};
+use super::clients::Clients;
+use super::dispatcher::{Dispatcher, Role};
 use super::forwarded::ForwardedRequests;
 use super::interface::{Input, NodeTag, Output};
 use super::lag::Lag;
 use super::leader::{Leader, Recipient};
-use super::peer::{Announcement, Announcements, Envelope, PeerMessage};
-use super::routing::{Action, Situation, route};
-use super::shard_directory::ShardDirectory;
+use super::peer::{Announcement, Announcements, PeerMessage};
+use super::shard_directory::{Admission, ShardDirectory};
+use super::shard_freshness::Freshness;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
 use super::shard_progress::Progress;
-use super::shard_routing;
 use super::watchdog::Watchdog;
 use crate::metadata_log::registry::Registry;
-use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Reply, StartError};
+use crate::node::{Clock, Event, Node, NodeConfig, StartError};
+use crate::security::credentials::ScramMechanism;
 use crate::state::connections;
 use crate::state::topology::{Brokers, LeaderId, Topology};
 
-/// How long the leader may take to respond to a forwarded request.
-const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 const LEADER_CHANGED: &str = "the leader changed while a request was in progress";
 
 /// The purpose of a pending [`Command`].
@@ -36,6 +36,8 @@ enum Purpose {
     /// The operation with this token in the leader's node.
     Request(u64),
     ShutDown,
+    /// A hand-over to a follower that reaches more shards.
+    Reconnect,
 }
 
 /// One broker of a cluster.
@@ -50,6 +52,9 @@ pub struct Member {
     lag: Lag,
     announcements: Announcements,
     shards: ShardDirectory,
+    freshness: Freshness,
+    /// When a leader that misses a shard next asks its followers.
+    next_link_check: Duration,
     follower: Node,
     /// It is kept while the quorum is unreachable, because the term may continue.
     leader: Option<Leader>,
@@ -84,6 +89,8 @@ impl Member {
             lag: Lag::default(),
             announcements: Announcements::default(),
             shards: ShardDirectory::new(identity.sharding.clone(), timeouts.unreachable_after()),
+            freshness: Freshness::new(&timeouts),
+            next_link_check: Duration::ZERO,
             leader: None,
             is_leading: false,
             clients: Clients::default(),
@@ -96,7 +103,13 @@ impl Member {
 
     /// Handles one input. After an error this replica's data is unusable, and the node must stop.
     pub fn step(&mut self, input: Input, clock: Clock) -> Result<(), StartError> {
+        let gap = clock.elapsed.saturating_sub(self.clock.elapsed);
         self.clock = clock;
+        // The process was paused or busy for so long that the controller may have stopped waiting for it.
+        if self.freshness.is_lapse(gap) && !self.config.topology.is_in_controller() {
+            self.resume();
+            self.refresh();
+        }
         if self.watchdog.has_expired(clock.elapsed) && self.status.leader.is_some() {
             warn!(
                 "replication is stalled, probably by the disk; this node serves no clients until it resumes"
@@ -108,7 +121,8 @@ impl Member {
         match input {
             Input::Client(Event::Opened { connection, host }) => {
                 self.clients.open(connection, host);
-                self.step_nodes(|| Event::Opened { connection, host });
+                self.dispatcher()
+                    .step_nodes(|| Event::Opened { connection, host });
             }
             Input::Client(Event::Request {
                 connection,
@@ -116,20 +130,20 @@ impl Member {
             }) => {
                 if let Some(client) = self.clients.get(connection) {
                     client.queued.push_back((request, clock.elapsed));
-                    self.dispatch(connection);
+                    self.dispatcher().dispatch(connection);
                 }
             }
-            Input::Client(Event::Closed { connection }) => self.forget(connection),
+            Input::Client(Event::Closed { connection }) => self.dispatcher().forget(connection),
             Input::Client(Event::Wake) => {
-                self.step_nodes(|| Event::Wake);
+                self.dispatcher().step_nodes(|| Event::Wake);
                 // A stalled engine sends no status, on which waiting requests would time out.
                 if self.watchdog.has_expired(clock.elapsed) {
-                    self.dispatch_all();
+                    self.dispatcher().dispatch_all();
                 }
             }
             Input::Client(Event::Done(done)) | Input::Done(NodeTag(None), done) => {
-                self.step_follower(Event::Done(done));
-                self.dispatch_all();
+                self.dispatcher().step_follower(Event::Done(done));
+                self.dispatcher().dispatch_all();
             }
             Input::Done(NodeTag(Some(term)), done) => {
                 if let Some(leader) = self.leader.as_mut().filter(|it| it.term == term) {
@@ -151,6 +165,9 @@ impl Member {
                 self.stop_by.get_or_insert(clock.elapsed + handover);
                 self.announce();
             }
+        }
+        if self.leader.as_mut().is_some_and(Leader::take_confirmation) {
+            self.stop_holding();
         }
         // Copied metadata may name a new shard, which the next response must not omit.
         let state = self.node().state();
@@ -239,6 +256,22 @@ impl Member {
         self.leader.as_mut().map(|it| &mut it.node)
     }
 
+    /// Lets a new leader serve clients. A test can call it in place of the timeout for the controller's metadata.
+    pub fn stop_holding(&mut self) {
+        if self.freshness.is_holding() || !self.freshness.is_current(self.clock.elapsed) {
+            self.freshness.release();
+            self.announce();
+            self.refresh();
+            self.send_heartbeats();
+        }
+    }
+
+    /// Whether a connection would find SCRAM-SHA-256 credentials for a user now, or `None` if it would have to wait.
+    pub fn has_credentials(&self, user: &str) -> Option<bool> {
+        let store = &self.config.credentials;
+        (!store.may_be_stale()).then(|| store.get(user, ScramMechanism::Sha256).is_some())
+    }
+
     /// As [`Node::limit_fetches`].
     pub fn limit_fetches(&mut self, max_bytes: usize) {
         self.leader
@@ -250,9 +283,26 @@ impl Member {
         self.announcements.leader(&self.status)
     }
 
+    /// Whether this node has a leader's state, in a cluster with shards that it has exchanged metadata with.
+    fn has_joined(&self) -> bool {
+        let leader = self.leader.as_ref();
+        leader.is_some_and(|leader| leader.node.state().metadata.registry().origin().is_some())
+    }
+
     /// Whether this node's credentials and ACLs are current. The first leader commits the initial credentials with the cluster ID.
     fn is_in_sync(&self) -> bool {
-        self.status.is_in_sync && self.follower.state().controller.is_founded()
+        self.status.is_in_sync && self.follower.state().controller.is_founded() && self.is_fresh()
+    }
+
+    /// Whether this node has the changes that its shard has missed, or has given up on them.
+    fn is_fresh(&self) -> bool {
+        match self.leader {
+            Some(_) => !self.freshness.is_holding(),
+            None => {
+                self.config.topology.is_in_controller()
+                    || self.freshness.has_caught_up(self.clock.elapsed)
+            }
+        }
     }
 
     fn handle(&mut self, event: engine::Event) -> Result<(), StartError> {
@@ -265,16 +315,17 @@ impl Member {
                     .map(Leader::committed)
                     .unwrap_or_default()
                 {
-                    self.deliver(recipient, action);
+                    self.dispatcher().deliver(recipient, action);
                 }
             }
             engine::Event::Applied(entries) => self.follower.follow(entries)?,
             engine::Event::FromShard(from, payload) => match ShardPeerMessage::decode(payload) {
-                Ok(message) => self.receive_from_shard(from, message)?,
+                Ok(message) => self.receive_from_shard(from, message),
                 Err(error) => warn!(from = from.node, %error, "ignoring a broker's message"),
             },
             engine::Event::Installed(state) => {
-                self.close_where(|it| it.in_progress > 0, "the node has installed a snapshot");
+                self.dispatcher()
+                    .close_where(|it| it.in_progress > 0, "the node has installed a snapshot");
                 self.follower = Node::follower(self.config.clone(), clock, *state)?;
                 self.refresh();
             }
@@ -285,6 +336,14 @@ impl Member {
                 self.clients
                     .opened()
                     .for_each(|event| leader.step(event, clock));
+                leader.node.inherit(&self.follower);
+                // A fail-over of the controller must not depend on other shards, and only a start can be from a backup.
+                let is_fail_over =
+                    self.config.topology.is_in_controller() && self.freshness.has_followed();
+                if self.has_joined() && !is_fail_over {
+                    self.freshness.hold(clock.elapsed);
+                }
+                self.next_link_check = clock.elapsed + self.timeouts.unreachable_after();
                 info!(node, term, "leading the cluster");
                 self.announce();
                 self.refresh();
@@ -293,6 +352,7 @@ impl Member {
             engine::Event::Deposed => {
                 self.leader = None;
                 self.commands.clear();
+                self.freshness.release();
                 self.follower.publish_metadata();
                 self.refresh();
             }
@@ -311,6 +371,8 @@ impl Member {
                         let outgoing = leader.node.complete_command(token, result);
                         leader.hold(outgoing, clock);
                     }
+                    // The next check retries a failure.
+                    (Some(Purpose::Reconnect), _) => drop(self.commands.remove(&id)),
                     (Some(Purpose::ShutDown), _) if result.is_err() => {
                         self.stop_by = Some(clock.elapsed)
                     }
@@ -331,9 +393,10 @@ impl Member {
                 }
                 None => {}
             }
-            self.close_where(|it| it.forwarded.is_some(), LEADER_CHANGED);
+            self.dispatcher()
+                .close_where(|it| it.forwarded.is_some(), LEADER_CHANGED);
         }
-        self.close_where(
+        self.dispatcher().close_where(
             |it| {
                 it.forwarded
                     .is_some_and(|(_, deadline)| deadline <= clock.elapsed)
@@ -346,10 +409,71 @@ impl Member {
                 "this node is 30 s behind the leader, and leaves the ISR until it has caught up"
             );
         }
+        // The controller sends nothing to a leader without a quorum, although its term may continue.
+        let resumes = status.leader == Some(node) && self.status.leader != Some(node);
+        if resumes && !self.config.topology.is_in_controller() {
+            self.resume();
+        }
         self.status = status;
+        self.freshness.update(
+            self.status.is_in_sync,
+            self.other_leader().is_some(),
+            clock.elapsed,
+        );
         self.announce();
         self.refresh();
         self.send_heartbeats();
+        self.check_links();
+    }
+
+    /// Distrusts the metadata after an interruption.
+    fn resume(&mut self) {
+        self.freshness.resume(self.has_joined(), self.clock.elapsed);
+        self.leader.iter_mut().for_each(Leader::distrust_update);
+    }
+
+    /// A leader that misses a shard asks its followers whether the fault is in its own links.
+    fn check_links(&mut self) {
+        let now = self.clock.elapsed;
+        if self.is_leading && now >= self.next_link_check {
+            self.next_link_check = now + self.timeouts.unreachable_after();
+            let reachable = self.shards.reachable(Duration::ZERO, now);
+            if reachable.len() < self.node().state().config.topology.others.len() {
+                self.broadcast(&PeerMessage::Reaches(reachable.into_iter().collect()));
+            }
+        }
+    }
+
+    /// Leadership moves only to a member that reaches strictly more shards, so it cannot move back and forth.
+    fn compare_links(&mut self, from: i32, theirs: BTreeSet<ShardId>) {
+        let now = self.clock.elapsed;
+        let exceeds = |more: &BTreeSet<_>, fewer| more != fewer && more.is_superset(fewer);
+        if self.other_leader() == Some(from) {
+            // The first heartbeats of a new leader do not reach all members at the same moment.
+            let own = self
+                .shards
+                .reachable(self.timeouts.unreachable_after(), now);
+            if exceeds(&own, &theirs) {
+                self.send(from, &PeerMessage::Reaches(own.into_iter().collect()));
+            }
+        } else if self.is_leading
+            && self.commands.is_empty()
+            && self
+                .status
+                .replicas
+                .iter()
+                .any(|replica| replica.id.node == from && replica.is_voter)
+            && exceeds(&theirs, &self.shards.reachable(Duration::ZERO, now))
+        {
+            warn!(
+                node = self.config.topology.node,
+                "node {from} reaches a shard that this leader does not, so it is asked to lead"
+            );
+            let id = self.ids.number();
+            self.commands.insert(id, Purpose::Reconnect);
+            let transfer = engine::Input::Command(id, Command::TransferLeadership(Some(from)));
+            self.outputs.push(Output::Engine(transfer));
+        }
     }
 
     fn receive(&mut self, from: i32, message: PeerMessage) {
@@ -370,32 +494,67 @@ impl Member {
                 self.announcements.remove(from);
                 self.refresh();
             }
-            PeerMessage::Forward(id, envelope) => {
-                self.serve_forwarded((from, id), Recipient::Follower(from, id), envelope)
-            }
-            PeerMessage::Reply(id, reply) => self.relay(id, &reply),
+            PeerMessage::Forward(id, envelope) => self.dispatcher().serve_forwarded(
+                (from, id),
+                Recipient::Follower(from, id),
+                envelope,
+            ),
+            PeerMessage::Reply(id, reply) => self.dispatcher().relay(id, &reply),
+            PeerMessage::Reaches(shards) => self.compare_links(from, shards.into_iter().collect()),
         }
     }
 
-    fn receive_from_shard(
-        &mut self,
-        from: ShardSender,
-        message: ShardPeerMessage,
-    ) -> io::Result<()> {
+    fn receive_from_shard(&mut self, from: ShardSender, message: ShardPeerMessage) {
+        let now = self.clock.elapsed;
+        if !matches!(message, ShardPeerMessage::Probe) && self.shards.confirm_address() {
+            self.send_heartbeats();
+        }
         match message {
+            ShardPeerMessage::Probe => {
+                let response = ShardPeerMessage::ProbeResponse(self.is_leading);
+                self.outputs
+                    .push(Output::Engine(response.to(&from.address)));
+                // The sender has just started, and drops this shard's packets until it has a heartbeat.
+                self.send_heartbeats();
+            }
+            ShardPeerMessage::ProbeResponse(true) => self.contact(from.shard),
+            ShardPeerMessage::ProbeResponse(false) => {}
+            ShardPeerMessage::Unheard => {
+                if self.shards.knows(&from) {
+                    self.freshness.doubt(now);
+                }
+            }
             ShardPeerMessage::Heartbeat(progress, heartbeat) => {
                 let registry = newest_registry(&self.leader, &self.follower);
-                if let Some(input) = self.shards.fence(&from, &progress, registry) {
-                    self.outputs.push(Output::Engine(input));
-                } else if !self.shards.is_stale(&from, &progress) {
-                    self.receive_heartbeat(from, progress, heartbeat);
+                match self
+                    .shards
+                    .admit(&from, (&progress, &heartbeat), registry, now)
+                {
+                    Admission::Admit => self.receive_heartbeat(from, progress, heartbeat),
+                    Admission::Ignore => {}
+                    Admission::Respond(response) => {
+                        // A recovered shard is worth waiting for, but a copy must not pass for a controller that is cut off.
+                        if self.freshness.is_holding() {
+                            self.contact(from.shard);
+                        }
+                        self.outputs
+                            .push(Output::Engine(response.to(&from.address)))
+                    }
                 }
             }
             ShardPeerMessage::Fenced(id, reason) => {
-                if self.leader.as_ref().and_then(Leader::id) == Some(id) {
-                    return Err(io::Error::other(reason));
+                if self
+                    .leader
+                    .take_if(|leader| leader.id() == Some(id))
+                    .is_some()
+                {
+                    self.outputs
+                        .push(Output::Engine(engine::Input::Fence(reason)));
+                    self.refresh();
                 }
             }
+            ShardPeerMessage::Stream(packet)
+                if packet.lane() == Lane::ShardBulk && self.freshness.is_draining(now) => {}
             ShardPeerMessage::Stream(packet) => {
                 if let Some(leader) = self.leader.as_mut().filter(|_| self.shards.knows(&from)) {
                     leader.receive(&from, packet, self.clock);
@@ -407,16 +566,27 @@ impl Member {
                 // A restart clears the record of served requests, so a late copy could delete a topic again.
                 let is_for_this_term = self.leader.as_ref().is_some_and(|it| it.term == to.term);
                 match is_for_this_term && lineages.last() == Some(&from.lineage) {
-                    true => self.serve_forwarded((from.node, id), recipient, envelope),
-                    false => self.deliver(recipient, connections::Action::Close),
+                    true => self
+                        .dispatcher()
+                        .serve_forwarded((from.node, id), recipient, envelope),
+                    false => self
+                        .dispatcher()
+                        .deliver(recipient, connections::Action::Close),
                 }
             }
-            ShardPeerMessage::Reply(id, reply) => self.relay(id, &reply),
-            ShardPeerMessage::Rejected(reason) => self
-                .shards
-                .log_rejection(self.config.topology.shard(), &reason),
+            ShardPeerMessage::Reply(id, reply) => self.dispatcher().relay(id, &reply),
+            ShardPeerMessage::Rejected(reason) => {
+                self.contact(from.shard);
+                self.shards
+                    .log_rejection(self.config.topology.shard(), &reason)
+            }
         }
-        Ok(())
+    }
+
+    fn contact(&mut self, shard: ShardId) {
+        if shard == CONTROLLER || self.config.topology.is_in_controller() {
+            self.freshness.contact(self.clock.elapsed);
+        }
     }
 
     fn receive_heartbeat(&mut self, from: ShardSender, progress: Progress, heartbeat: Heartbeat) {
@@ -430,14 +600,26 @@ impl Member {
         }
         let registry = newest_registry(&self.leader, &self.follower);
         let is_new = !self.shards.knows(&from);
-        if self
-            .shards
-            .insert(from, (progress, heartbeat), registry, self.clock.elapsed)
-        {
+        let has_changed = self.shards.insert(
+            from.clone(),
+            (progress, heartbeat),
+            registry,
+            self.clock.elapsed,
+        );
+        if self.shards.knows(&from) {
+            self.contact(from.shard);
+        }
+        if has_changed {
             self.refresh();
             // It drops this shard's packets until it has a heartbeat.
             if is_new {
                 self.send_heartbeats();
+            }
+            // A new leader holds its clients' requests until the controller publishes.
+            if let Some(leader) = &mut self.leader
+                && self.config.topology.is_in_controller()
+            {
+                leader.step(Event::Wake, self.clock);
             }
         }
     }
@@ -447,14 +629,17 @@ impl Member {
         let has_shards = registry.is_sharded() || !self.config.topology.is_in_controller();
         if has_shards
             && self.is_leading
+            && !self.freshness.is_draining(self.clock.elapsed)
             && let Some(leader) = &self.leader
         {
+            let (committed, is_holding) = (self.follower.state(), self.freshness.is_holding());
             let heartbeat =
-                leader.heartbeat(self.follower.state(), &self.status, self.own_brokers());
+                leader.heartbeat(committed, &self.status, self.own_brokers(), is_holding);
             let now = self.clock.elapsed;
-            let inputs = self
-                .shards
-                .broadcast((leader.progress(), heartbeat), registry, now);
+            let is_current = self.freshness.is_current(now);
+            let inputs =
+                self.shards
+                    .broadcast((leader.progress(), heartbeat), is_current, registry, now);
             self.outputs.extend(inputs.into_iter().map(Output::Engine));
         }
     }
@@ -467,70 +652,27 @@ impl Member {
         brokers
     }
 
-    fn serve_forwarded(
-        &mut self,
-        (from, id): (i32, u64),
-        recipient: Recipient,
-        envelope: Envelope,
-    ) {
-        if !self.forwarded.insert((from, id)) {
-            return;
-        }
-        match self.leader.as_mut().filter(|_| self.stop_by.is_none()) {
-            Some(leader) => leader.serve_forwarded(recipient, envelope.into_request(), self.clock),
-            None => self.deliver(recipient, connections::Action::Close),
-        }
-    }
-
-    /// Passes the response to a forwarded request to its client.
-    fn relay(&mut self, id: u64, reply: &Reply) {
-        for connection in self
-            .clients
-            .select(|it| it.forwarded.is_some_and(|(pending, _)| pending == id))
-        {
-            self.deliver(Recipient::Client(connection), reply.clone().into());
-        }
-    }
-
-    fn deliver(&mut self, recipient: Recipient, action: connections::Action) {
-        match recipient {
-            Recipient::Client(connection) => {
-                self.respond(connection, action);
-                self.dispatch(connection);
-            }
-            Recipient::Follower(to, id) => {
-                self.send(to, &PeerMessage::Reply(id, Reply::from(&action)))
-            }
-            Recipient::OtherShard(address, id) => {
-                let reply = ShardPeerMessage::Reply(id, Reply::from(&action));
-                self.outputs.push(Output::Engine(reply.to(&address)));
-            }
-        }
-    }
-
     fn announce(&mut self) {
-        let node = self.config.topology.node;
         if self.status.has_caught_up {
-            let others: Vec<_> = self
-                .status
-                .replicas
-                .iter()
-                .map(|it| it.id.node)
-                .filter(|it| *it != node)
-                .collect();
             let message = match self.leader.as_ref().map(|it| it.term) {
                 None if self.stop_by.is_some() || self.lag.is_excessive() => PeerMessage::Leave,
-                term => PeerMessage::Announce(self.config.endpoints(), term),
+                term => PeerMessage::Announce(
+                    self.config.endpoints(),
+                    term.filter(|_| !self.freshness.is_holding()),
+                ),
             };
-            others.into_iter().for_each(|to| self.send(to, &message));
+            self.broadcast(&message);
         }
+    }
+
+    fn broadcast(&mut self, message: &PeerMessage) {
+        let members = self.status.replicas.iter().map(|replica| replica.id.node);
+        let others = Vec::from_iter(members.filter(|node| *node != self.config.topology.node));
+        others.into_iter().for_each(|to| self.send(to, message));
     }
 
     fn send(&mut self, to: i32, message: &PeerMessage) {
-        self.outputs.push(Output::Engine(engine::Input::Send {
-            to,
-            payload: message.encode(),
-        }));
+        self.outputs.push(Output::Engine(message.to(to)));
     }
 
     /// Brings the nodes and the connections up to date with the state of the cluster.
@@ -539,7 +681,8 @@ impl Member {
         let is_leading = self.leader.is_some() && self.status.leader == Some(node);
         if is_leading != std::mem::replace(&mut self.is_leading, is_leading) {
             // Never an error response: the next leader may still commit what these requests appended (Redpanda #3616).
-            self.close_where(|it| it.in_progress > 0, LEADER_CHANGED);
+            self.dispatcher()
+                .close_where(|it| it.in_progress > 0, LEADER_CHANGED);
         }
         self.config.credentials.set_may_be_stale(!self.is_in_sync());
         let mut brokers = self.own_brokers();
@@ -552,163 +695,48 @@ impl Member {
                 .get(&id.shard)
                 .is_some_and(|it| it.elected == Some(id))
         };
-        self.close_where(
+        self.dispatcher().close_where(
             |it| it.forwarded_to.is_some_and(|id| !leads(id)),
             LEADER_CHANGED,
         );
-        self.follower
-            .update_topology(&self.status, self.other_leader(), &brokers, &others);
+        let is_fresh = self.is_fresh();
+        self.follower.update_topology(
+            &self.status,
+            self.other_leader(),
+            &brokers,
+            &others,
+            is_fresh,
+        );
         if let Some(leader) = &mut self.leader {
             leader
                 .node
-                .update_topology(&self.status, Some(node), &brokers, &others);
+                .update_topology(&self.status, Some(node), &brokers, &others, is_fresh);
         }
-        self.dispatch_all();
+        self.dispatcher().dispatch_all();
     }
 
-    fn dispatch_all(&mut self) {
-        for connection in self.clients.select(|it| !it.queued.is_empty()) {
-            self.dispatch(connection);
-        }
-    }
-
-    /// Starts the connection's queued requests, as far as they need not wait.
-    fn dispatch(&mut self, connection: ConnectionId) {
-        let (now, other_leader) = (self.clock.elapsed, self.other_leader());
-        let is_in_sync = self.is_in_sync();
-        while let Some(client) = self.clients.get(connection)
-            && let Some((request, arrived)) = client.queued.pop_front()
-        {
-            let has_timed_out = now >= arrived + self.timeouts.unreachable_after();
-            let serving = self
-                .leader
-                .as_ref()
-                .filter(|_| self.is_leading)
-                .map_or(&self.follower, |it| &it.node);
-            let elsewhere = match client.forwarded_to {
-                Some(_) => Some(Action::Wait),
-                None => shard_routing::decide(
-                    &request.frame,
-                    serving.state(),
-                    client.in_progress == 0,
-                    has_timed_out,
-                ),
-            };
-            let action = elsewhere.unwrap_or_else(|| match self.is_leading {
-                // During a hand-over, requests wait to be redirected.
-                true if self.stop_by.is_some() => Action::Wait,
-                true => Action::Serve,
-                false if client.in_progress > 0 => Action::Wait,
-                false => {
-                    let state = self.follower.state();
-                    let situation = Situation {
-                        leader: other_leader,
-                        has_caught_up: self.status.has_caught_up && !self.lag.is_excessive(),
-                        can_authorize: is_in_sync
-                            || self
-                                .config
-                                .authorizer
-                                .allows_everything(&request.session.principal),
-                        has_timed_out,
-                        is_member: !self.status.replicas.is_empty()
-                            && state.controller.is_founded(),
-                        may_report_no_leader: !client.saw_no_leader,
-                        knows_brokers: state.config.topology.knows_other_brokers(),
-                    };
-                    situation.decide(route(&request.frame, &state.replicas.topics))
-                }
-            });
-            client.in_progress += usize::from(action != Action::Wait);
-            client.saw_no_leader |= action == Action::ReportNoLeader;
-            match (action, self.leader.as_mut().filter(|_| self.is_leading)) {
-                (Action::Wait, _) => return client.queued.push_front((request, arrived)),
-                (Action::Close, _) => self.close(
-                    connection,
-                    "this node is not in sync with a leader".to_owned(),
-                ),
-                (Action::Forward(to), _) => {
-                    let id = self.ids.number();
-                    client.forwarded = Some((id, now + FORWARD_TIMEOUT));
-                    self.send(to, &PeerMessage::Forward(id, request.into()));
-                }
-                (Action::ForwardToShard(to), _) => {
-                    let id = self.ids.number();
-                    (client.forwarded, client.forwarded_to) =
-                        (Some((id, now + FORWARD_TIMEOUT)), Some(to));
-                    let input = self
-                        .shards
-                        .send(to.shard, &ShardPeerMessage::Forward(to, id, request.into()));
-                    self.outputs.extend(input.map(Output::Engine));
-                }
-                (Action::Serve | Action::ReportNoLeader, Some(leader)) => leader.step(
-                    Event::Request {
-                        connection,
-                        request,
-                    },
-                    self.clock,
-                ),
-                (Action::Serve | Action::ReportNoLeader, None) => {
-                    self.step_follower(Event::Request {
-                        connection,
-                        request,
-                    })
-                }
-            }
-        }
-    }
-
-    fn step_nodes(&mut self, event: impl Fn() -> Event) {
-        self.step_follower(event());
-        if let Some(leader) = &mut self.leader {
-            leader.step(event(), self.clock);
-        }
-    }
-
-    /// A follower knows only committed state, so its responses pass no gate.
-    fn step_follower(&mut self, event: Event) {
-        for output in self.follower.handle(event, self.clock) {
-            self.respond(output.connection, output.action);
-        }
-    }
-
-    fn respond(&mut self, connection: ConnectionId, action: connections::Action) {
-        let Some(client) = self.clients.get(connection) else {
-            return;
+    fn dispatcher(&mut self) -> Dispatcher<'_> {
+        let role = Role {
+            is_leading: self.is_leading,
+            is_holding: self.freshness.is_holding(),
+            is_stopping: self.stop_by.is_some(),
+            is_member: !self.status.replicas.is_empty(),
+            has_caught_up: self.status.has_caught_up && !self.lag.is_excessive(),
+            is_in_sync: self.is_in_sync(),
+            other_leader: self.other_leader(),
+            max_wait: self.timeouts.unreachable_after(),
         };
-        client.in_progress -= 1;
-        (client.forwarded, client.forwarded_to) = (None, None);
-        match action {
-            connections::Action::Send(frame) => {
-                self.outputs.push(Output::Respond(connection, Some(frame)))
-            }
-            connections::Action::Nothing => self.outputs.push(Output::Respond(connection, None)),
-            connections::Action::Close => {
-                let reason = self.node().state().connections.close_reason(connection);
-                self.close(
-                    connection,
-                    reason.map_or_else(
-                        || "the leader did not serve a forwarded request".to_owned(),
-                        ToString::to_string,
-                    ),
-                );
-            }
+        Dispatcher {
+            role,
+            clock: self.clock,
+            clients: &mut self.clients,
+            forwarded: &mut self.forwarded,
+            follower: &mut self.follower,
+            leader: &mut self.leader,
+            shards: &self.shards,
+            ids: &mut self.ids,
+            outputs: &mut self.outputs,
         }
-    }
-
-    fn close_where(&mut self, matches: impl Fn(&Client) -> bool, reason: &str) {
-        for connection in self.clients.select(matches) {
-            self.close(connection, reason.to_owned());
-        }
-    }
-
-    fn close(&mut self, connection: ConnectionId, reason: String) {
-        self.outputs.push(Output::Close(connection, reason));
-        self.forget(connection);
-    }
-
-    fn forget(&mut self, connection: ConnectionId) {
-        self.clients.remove(connection);
-        self.step_nodes(|| Event::Closed { connection });
     }
 }
 

@@ -5,6 +5,7 @@
 //! redirects clients.
 
 mod clients;
+mod dispatcher;
 mod forwarded;
 pub mod inspect;
 mod interface;
@@ -14,10 +15,12 @@ mod member;
 mod peer;
 mod routing;
 mod shard_directory;
+mod shard_freshness;
 mod shard_peer;
 mod shard_progress;
 mod shard_routing;
 mod shard_streams;
+mod shard_succession;
 mod watchdog;
 
 pub use crate::faults::timers::Timer;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fencepost_cluster::{Status, wire};
+use fencepost_cluster::{Input, ShardId, Status, Wire, wire};
 
 use crate::node::{Reply, Request};
 use crate::security::session::{Endpoint, Session};
@@ -20,6 +20,8 @@ pub(super) enum PeerMessage {
     Reply(u64, Reply),
     /// The sender shuts down, or lags too far behind.
     Leave,
+    /// The other shards that the sender reaches: from a leader that misses one, and in response from a follower that reaches more.
+    Reaches(Vec<ShardId>),
 }
 
 #[derive(Debug)]
@@ -42,7 +44,18 @@ wire!(enum PeerMessage {
     1 => Forward(id, envelope),
     2 => Reply(id, reply),
     3 => Leave,
+    4 => Reaches(shards),
 });
+
+impl PeerMessage {
+    /// The engine's input that sends this message to a member.
+    pub(super) fn to(&self, node: i32) -> Input {
+        Input::Send {
+            to: node,
+            payload: self.encode(),
+        }
+    }
+}
 
 impl From<Request> for Envelope {
     fn from(Request { frame, session, .. }: Request) -> Self {

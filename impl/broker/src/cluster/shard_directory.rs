@@ -8,17 +8,34 @@ use fencepost_cluster::{CONTROLLER, Input, ShardId, ShardSender, Sharding};
 use super::peer::FORMER_LEADER_RETENTION;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
 use super::shard_progress::Progress;
+use super::shard_succession::{Candidates, Succession};
 use crate::metadata_log::registry::Registry;
 use crate::state::topology::{Brokers, LeaderId, OtherShard};
 
 /// About 5 s, with the default election timeout.
 const HEARTBEATS_UNTIL_WARNING: u64 = 30;
 
+const REPLACED: &str = "its shard was replaced by `fencepost cluster recover`. Stop all the old members, and delete their directories";
+const OUTDATED: &str = "it is older than what its shard has committed. To restore a backup, run `fencepost cluster recover` on it";
+const CONTESTED: &str = "it was recovered while its shard still runs. To replace that shard, stop all its members and recover this \
+                         directory again. To test a backup, recover it with another --cluster-id";
+const PENDING: &str = "it was recovered, and is admitted once the members that it replaces have been silent for a few seconds";
+
+/// What to do about a heartbeat.
+pub(super) enum Admission {
+    Admit,
+    /// A later heartbeat has overtaken it.
+    Ignore,
+    Respond(ShardPeerMessage),
+}
+
 #[derive(Debug)]
 struct Received {
     from: ShardSender,
     progress: Progress,
     heartbeat: Heartbeat,
+    /// Since when heartbeats have arrived without a timeout.
+    since: Duration,
     expires: Duration,
 }
 
@@ -28,6 +45,10 @@ pub(super) struct ShardDirectory {
     /// A shard has no leader after this time without a heartbeat.
     timeout: Duration,
     last: BTreeMap<ShardId, Received>,
+    candidates: Candidates,
+    /// Whether another shard has sent this process anything but a probe. A copy of a member that listens elsewhere than its peer
+    /// address never receives that. Its heartbeats would pass for the original's, and the responses would stop the original.
+    owns_address: bool,
     heartbeats_sent: u64,
     /// The last reason for which each shard was rejected.
     rejections: BTreeMap<ShardId, String>,
@@ -39,39 +60,59 @@ impl ShardDirectory {
             own,
             timeout,
             last: BTreeMap::new(),
+            candidates: Candidates::default(),
+            owns_address: false,
             heartbeats_sent: 0,
             rejections: BTreeMap::new(),
         }
     }
 
-    /// Whether a later heartbeat has overtaken this one.
-    pub(super) fn is_stale(&self, from: &ShardSender, progress: &Progress) -> bool {
-        self.of(from)
-            .is_some_and(|it| !progress.is_after(&it.progress))
+    /// Notes that a message has reached this process. Returns whether it may send heartbeats only now.
+    pub(super) fn confirm_address(&mut self) -> bool {
+        !std::mem::replace(&mut self.owns_address, true)
     }
 
-    /// The engine's input that stops the sender of a heartbeat, if it would acknowledge writes on an outdated directory.
-    pub(super) fn fence(
-        &self,
+    /// Fences a sender that would acknowledge writes on an outdated directory, or take over from a shard that still runs.
+    pub(super) fn admit(
+        &mut self,
         from: &ShardSender,
-        progress: &Progress,
+        (progress, heartbeat): (&Progress, &Heartbeat),
         registry: &Registry,
-    ) -> Option<Input> {
-        let reason = match (registry.lineages(from.shard), self.of(from)) {
-            ([former @ .., _], _) if former.contains(&from.lineage) => {
-                "its shard was replaced by `fencepost cluster recover`. Stop all the old members, and delete their directories"
-            }
-            (_, Some(known)) if progress.contradicts(&known.progress) => {
-                "it is older than what its shard has committed. To restore a backup, run `fencepost cluster recover` on it"
-            }
-            _ => return None,
+        now: Duration,
+    ) -> Admission {
+        let fence = |reason: &str| {
+            let leader = LeaderId {
+                shard: from.shard,
+                lineage: from.lineage,
+                term: progress.term,
+            };
+            Admission::Respond(ShardPeerMessage::Fenced(leader, reason.to_owned()))
         };
-        let leader = LeaderId {
-            shard: from.shard,
-            lineage: from.lineage,
-            term: progress.term,
+        // Registration rejects every other unknown lineage, with a more useful reason.
+        let may_succeed = match heartbeat.origin {
+            Some(origin) => Some(origin) == registry.origin(),
+            None => heartbeat.is_recovered,
         };
-        Some(ShardPeerMessage::Fenced(leader, reason.to_owned()).to(&from.address))
+        match (registry.lineages(from.shard), self.of(from)) {
+            ([former @ .., _], _) if former.contains(&from.lineage) => fence(REPLACED),
+            (_, Some(known)) if progress.contradicts(&known.progress) => fence(OUTDATED),
+            (_, Some(known)) if !progress.is_after(&known.progress) => Admission::Ignore,
+            ([.., current], None) if *current != from.lineage && may_succeed => {
+                let predecessor = self.last.get(&from.shard);
+                let heard = predecessor.map(|received| received.expires - self.timeout);
+                match self
+                    .candidates
+                    .observe(from.lineage, heard, self.timeout, now)
+                {
+                    Succession::Due => Admission::Admit,
+                    Succession::Pending => {
+                        Admission::Respond(ShardPeerMessage::Rejected(PENDING.to_owned()))
+                    }
+                    Succession::Contested => fence(CONTESTED),
+                }
+            }
+            _ => Admission::Admit,
+        }
     }
 
     /// Notes a heartbeat if its shard is registered. Returns whether anything has changed but its age.
@@ -85,7 +126,9 @@ impl ShardDirectory {
         let is_same = self.of(&from).is_some_and(|it| {
             now < it.expires && it.progress.term == progress.term && it.heartbeat == heartbeat
         });
+        let unexpired = self.of(&from).filter(|known| now < known.expires);
         let received = Received {
+            since: unexpired.map_or(now, |known| known.since),
             from,
             progress,
             heartbeat,
@@ -103,6 +146,14 @@ impl ShardDirectory {
         self.of(from).is_some()
     }
 
+    /// The shards whose heartbeats have been arriving for at least `duration`.
+    pub(super) fn reachable(&self, duration: Duration, now: Duration) -> BTreeSet<ShardId> {
+        let lasts =
+            |received: &Received| (received.since + duration..received.expires).contains(&now);
+        let reachable = self.last.iter().filter(|(_, received)| lasts(received));
+        reachable.map(|(shard, _)| *shard).collect()
+    }
+
     fn of(&self, from: &ShardSender) -> Option<&Received> {
         self.last
             .get(&from.shard)
@@ -114,38 +165,72 @@ impl ShardDirectory {
         self.last.get(&shard).map(|it| message.to(&it.from.address))
     }
 
-    /// The engine's inputs that send a heartbeat to every known member of the other shards.
+    /// The engine's inputs that send a heartbeat to every known member of the other shards. The controller's members are told that
+    /// this shard serves only if it `is_current`, so they name its leader for no topic that it has missed.
     pub(super) fn broadcast(
         &mut self,
         (mut progress, heartbeat): (Progress, Heartbeat),
+        is_current: bool,
         registry: &Registry,
         now: Duration,
     ) -> Vec<Input> {
         let registered = registry
             .shards()
             .iter()
-            .filter(|(id, _)| **id != self.own.shard);
-        let registered = registered.flat_map(|(_, it)| &it.members);
-        let reported = self.last.values().flat_map(|it| &it.heartbeat.members);
-        let mut addresses: BTreeSet<_> = registered.chain(reported).map(|it| &it.address).collect();
+            .map(|(shard, it)| (*shard, &it.members));
+        let reported = self
+            .last
+            .iter()
+            .map(|(shard, it)| (*shard, &it.heartbeat.members));
+        let mut addresses = BTreeMap::new();
+        for (shard, members) in registered.chain(reported) {
+            if shard != self.own.shard {
+                addresses.extend(members.iter().map(|member| (&member.address, shard)));
+            }
+        }
         if self.own.shard != CONTROLLER
             && self
                 .last
                 .get(&CONTROLLER)
                 .is_none_or(|it| it.expires <= now)
         {
-            addresses.extend(self.own.controllers.values());
+            let controllers = self.own.controllers.values();
+            addresses.extend(controllers.map(|address| (address, CONTROLLER)));
             if self.heartbeats_sent == HEARTBEATS_UNTIL_WARNING && self.rejections.is_empty() {
                 tracing::warn!(
-                    ?addresses,
+                    addresses = ?addresses.keys(),
                     "no leader of shard 0 responds; check --controllers, the cluster ID and the logs of shard 0"
                 );
             }
         }
         self.heartbeats_sent += 1;
         progress.number = self.heartbeats_sent;
-        let message = ShardPeerMessage::Heartbeat(progress, heartbeat);
-        addresses.into_iter().map(|it| message.to(it)).collect()
+        // A new shard has no original, and a controller of the previous release responds to no probe.
+        let probes = !self.owns_address && heartbeat.origin.is_some();
+        let message = |is_serving| match probes {
+            true => ShardPeerMessage::Probe,
+            false => ShardPeerMessage::Heartbeat(
+                progress,
+                Heartbeat {
+                    is_serving,
+                    ..heartbeat.clone()
+                },
+            ),
+        };
+        let to_controller = message(heartbeat.is_serving && is_current);
+        let to_others = message(heartbeat.is_serving);
+        let send = |(address, shard): (&String, ShardId)| match shard {
+            CONTROLLER => to_controller.to(address),
+            _ => to_others.to(address),
+        };
+        let has_expired = |shard: &ShardId| self.last.get(shard).is_none_or(|it| it.expires <= now);
+        let publishes = self.own.shard == CONTROLLER && !probes;
+        let unheard = addresses
+            .iter()
+            .filter(|(_, shard)| publishes && has_expired(shard));
+        let unheard =
+            Vec::from_iter(unheard.map(|(address, _)| ShardPeerMessage::Unheard.to(address)));
+        addresses.into_iter().map(send).chain(unheard).collect()
     }
 
     /// Describes the other shards, and adds their brokers to `brokers`.
@@ -173,10 +258,10 @@ impl ShardDirectory {
         others.collect()
     }
 
-    /// Logs why the controller rejects a shard, unless that was the last reason too.
+    /// Logs why a shard is not admitted, unless that was the last reason too.
     pub(super) fn log_rejection(&mut self, shard: ShardId, reason: &str) {
         if self.rejections.insert(shard, reason.to_owned()).as_deref() != Some(reason) {
-            tracing::warn!(shard, reason, "the controller rejects a shard");
+            tracing::warn!(shard, reason, "a shard is not admitted");
         }
     }
 }
@@ -201,14 +286,17 @@ impl Received {
             heartbeat,
             expires,
             progress,
+            ..
         } = self;
         let is_serving = now < *expires && heartbeat.is_serving;
-        if is_serving {
+        // The brokers of a shard that only waits for an update stay listed, so that clients can reach them without the controller.
+        let has_joined = heartbeat.is_serving || heartbeat.origin.is_some();
+        if has_joined && now < *expires {
             brokers.live.extend(heartbeat.live.clone());
             brokers
                 .former_leaders
                 .extend(heartbeat.former_leaders.clone());
-        } else if heartbeat.is_serving && now < *expires + FORMER_LEADER_RETENTION {
+        } else if has_joined && now < *expires + FORMER_LEADER_RETENTION {
             let leader = heartbeat.live.iter().find(|(node, _)| *node == from.node);
             brokers.former_leaders.extend(leader.cloned());
         }

@@ -21,10 +21,16 @@ pub(super) enum ShardPeerMessage {
     /// A client's request for the leader of this term, which authorizes it.
     Forward(LeaderId, u64, Envelope),
     Reply(u64, Reply),
-    /// Why the controller does not register the receiver's shard.
+    /// Why the receiver's shard is not admitted, or not yet.
     Rejected(String),
     /// Why this leader must stop.
     Fenced(LeaderId, String),
+    /// In place of a heartbeat, from a leader that has not received a message at its peer address yet.
+    Probe,
+    /// Whether the sender leads.
+    ProbeResponse(bool),
+    /// From the controller to a shard whose heartbeats do not arrive, and which therefore gets no metadata.
+    Unheard,
 }
 
 /// The state of the sender's shard.
@@ -32,7 +38,7 @@ pub(super) enum ShardPeerMessage {
 pub(super) struct Heartbeat {
     /// The controller's first lineage, once the shard has metadata.
     pub(super) origin: Option<Uuid>,
-    /// Whether it has committed a complete copy of the metadata.
+    /// Whether clients, markers and verifications may be sent to it, because its copy of the metadata is recent enough.
     pub(super) is_serving: bool,
     /// Whether it began this term with the marker of `cluster recover`.
     pub(super) is_recovered: bool,
@@ -71,10 +77,10 @@ impl Packet {
     }
 }
 
-/// Metadata can be large, so it has its own connection and its own order.
+/// Metadata and log ends can be large, so they have their own connection and their own order.
 pub(super) fn lane_of(message: &ShardMessage) -> Lane {
     match message {
-        ShardMessage::UpdateMetadata(_) => Lane::ShardBulk,
+        ShardMessage::UpdateMetadata(_) | ShardMessage::LogEnds(..) => Lane::ShardBulk,
         _ => Lane::Shard,
     }
 }
@@ -89,13 +95,21 @@ wire!(enum ShardPeerMessage {
     3 => Reply(id, reply),
     4 => Rejected(reason),
     5 => Fenced(leader, reason),
+    6 => Probe,
+    7 => ProbeResponse(is_leader),
+    8 => Unheard,
 });
 
 impl ShardPeerMessage {
     /// The engine's input that sends this message to a peer address.
     pub(super) fn to(&self, address: &str) -> Input {
         let lane = match self {
-            Self::Heartbeat(..) | Self::Rejected(_) | Self::Fenced(..) => Lane::Shard,
+            Self::Heartbeat(..)
+            | Self::Rejected(_)
+            | Self::Fenced(..)
+            | Self::Probe
+            | Self::ProbeResponse(_)
+            | Self::Unheard => Lane::Shard,
             Self::Stream(packet) => packet.lane(),
             Self::Forward(..) | Self::Reply(..) => Lane::ShardBulk,
         };

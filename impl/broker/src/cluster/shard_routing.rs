@@ -26,6 +26,7 @@ enum Otherwise {
 pub(super) fn decide(
     frame: &Bytes,
     state: &State,
+    is_holding: bool,
     is_next: bool,
     has_timed_out: bool,
 ) -> Option<Action> {
@@ -35,7 +36,7 @@ pub(super) fn decide(
     } else {
         Action::Wait
     };
-    if state.awaits_metadata() {
+    if is_holding || state.awaits_metadata() {
         return Some(wait);
     }
     if !state.is_sharded() {

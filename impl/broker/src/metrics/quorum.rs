@@ -15,6 +15,7 @@ pub(super) struct QuorumMetrics {
     shard: Gauge,
     shard_leaders: ById<Gauge>,
     shard_requests: Gauge,
+    recovery_awaits: ById<Gauge>,
     leader: Gauge,
     term: Gauge,
     committed: Gauge,
@@ -71,6 +72,11 @@ impl QuorumMetrics {
             "Markers and verifications that await a response from another shard",
             this.shard_requests.clone(),
         );
+        registry.register(
+            "fencepost_cluster_recovery_awaits",
+            "1 for each shard without which this leader cannot complete a recovery",
+            this.recovery_awaits.clone(),
+        );
         this
     }
 
@@ -82,6 +88,9 @@ impl QuorumMetrics {
             self.shard_leaders
                 .get_or_create(&[("shard", shard.into())])
                 .set(leader.into());
+            self.recovery_awaits
+                .get_or_create(&[("shard", shard.into())])
+                .set(topology.recovery_awaits.contains(&shard).into());
         }
         self.leader.set(topology.leader_id().0.into());
         let Some(status) = topology.cluster.as_ref().map(|it| &it.status) else {

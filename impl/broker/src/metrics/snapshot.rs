@@ -59,12 +59,15 @@ pub(crate) struct OpenTransactions {
 impl Measured {
     pub(crate) fn of(state: &State) -> Self {
         let Replicas { topics, groups, .. } = &state.replicas;
+        // The outbox lacks the markers for a shard without a leader, so those are counted in the transactions.
+        let requests = state.outbox.tokens();
+        let verifications = requests.filter(|token| state.pending.is_verification(*token));
         Self {
             topics: topics.iter().filter(|(name, _)| !is_internal(name)).count(),
             partitions: own_partitions(topics),
             lags: lags(topics),
             topology: state.config.topology.clone(),
-            shard_requests: state.outbox.outstanding(),
+            shard_requests: state.remote_markers().count() + verifications.count(),
             groups: groups_by_state(groups),
             usage: Usage::of(state),
             acls: state.metadata.authorizer().acls().len(),

@@ -30,6 +30,7 @@ use crate::state::fetches::Progress;
 use crate::state::fetches::read::Logs;
 use crate::state::jobs::{SegmentRead, Task, TaskResult};
 use crate::state::leadership::lead_all;
+use crate::state::losses::Losses;
 use crate::state::offset_search::Lookup;
 use crate::state::pending::Outcome;
 use crate::state::router::Router;
@@ -95,17 +96,18 @@ impl Node {
         (journal, reader): (Journal, Reader),
         mut recovered: Recovered,
     ) -> Result<Self, StartError> {
-        let markers = data_loss::take_markers(&mut recovered.metadata);
+        let losses = Losses::take_from(&mut recovered.metadata);
         recovery::adopt_settings(&mut config, &recovered.metadata)?;
         let mut state = State::new(config, clock, watch);
         state.store = Store::new(journal, reader, state.config.held_bytes);
+        state.replicas.topics.losses = losses;
         recovery::recover(&mut state, recovered)?;
         let mut node = Self::lead(state);
         // Saves the first producer a retry.
         node.router()
             .apply(coordinator::Effect::AllocateProducerIds);
         node.router().run();
-        data_loss::fence_producers(&mut node.router(), markers);
+        data_loss::fence_producers(&mut node.router());
         node.state.store.report_findings(&node.state.replicas, None);
         Ok(node)
     }
@@ -154,6 +156,7 @@ impl Node {
         leader: Option<i32>,
         brokers: &Brokers,
         others: &BTreeMap<ShardId, OtherShard>,
+        is_fresh: bool,
     ) {
         let now = self.state.timers.now();
         self.state
@@ -161,6 +164,7 @@ impl Node {
             .topology
             .update(status, leader, brokers, now);
         self.state.config.topology.others.clone_from(others);
+        self.state.config.topology.is_fresh = is_fresh;
         registration::register_controller(&mut self.state);
         let topics = &mut self.state.replicas.topics;
         if let Ok(term) = i32::try_from(status.term)
@@ -169,6 +173,12 @@ impl Node {
         {
             topics.leader_epoch = recovery::epoch_of_term(term);
         }
+    }
+
+    /// Takes over what only the member's follower remembers.
+    pub(crate) fn inherit(&mut self, follower: &Self) {
+        let former = &follower.state.replicas.topics.former_placements;
+        self.state.replicas.topics.former_placements = former.clone();
     }
 
     /// See [`registration::register`].

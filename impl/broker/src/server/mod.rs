@@ -359,6 +359,12 @@ async fn render(
             text.await.ok().and_then(Result::ok).ok_or(STOPPING)
         }
         Page::Live => Ok("ok\n".to_owned()),
-        Page::Ready => node.topology.readiness().map(|()| "ok\n".to_owned()),
+        Page::Ready => {
+            node.topology.readiness()?;
+            let lines = ["ok".to_owned()]
+                .into_iter()
+                .chain(node.topology.warnings());
+            Ok(lines.map(|line| line + "\n").collect())
+        }
     }
 }

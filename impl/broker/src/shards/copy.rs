@@ -2,12 +2,12 @@
 //!
 //! An election can keep any prefix of these entries. The next leader then gets a complete update, and records the rest.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use fencepost::coordinator::Input;
 use fencepost::types::TransactionVersion;
-use fencepost_cluster::ShardId;
+use fencepost_cluster::{CONTROLLER, ShardId};
 use fencepost_storage::{Config, Metadata};
 use itertools::Itertools;
 use tracing::info;
@@ -20,9 +20,14 @@ use crate::state::leadership::{lead_all, reset_coordinator};
 use crate::state::router::Router;
 use crate::state::shard_message::{MetadataUpdate, ShardMessage, TopicImage};
 use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::state::topology::LeaderId;
 
 /// Returns the response, or `None`, with nothing changed, if a part of the update is unknown to this release.
-pub(super) fn apply(router: &mut Router<'_>, update: MetadataUpdate) -> Option<ShardMessage> {
+pub(super) fn apply(
+    router: &mut Router<'_>,
+    from: LeaderId,
+    update: MetadataUpdate,
+) -> Option<ShardMessage> {
     let state = &mut *router.state;
     let version = TransactionVersion::from_level(update.transaction_version)?;
     let records = changed_records(state, update.records, update.is_complete)?;
@@ -31,6 +36,10 @@ pub(super) fn apply(router: &mut Router<'_>, update: MetadataUpdate) -> Option<S
         for (_, topic) in state.replicas.topics.iter() {
             topics.entry(topic.id).or_default();
         }
+    }
+    let registered = state.metadata.registry().lineages(CONTROLLER).last();
+    if registered.is_some_and(|lineage| *lineage != from.lineage) {
+        mark_returned_topics(state, &topics);
     }
     // Deletions come first, because another topic may have taken the name.
     for (id, _) in topics.iter().filter(|(_, image)| image.is_none()) {
@@ -58,6 +67,21 @@ pub(super) fn apply(router: &mut Router<'_>, update: MetadataUpdate) -> Option<S
         update.version,
         larger.into_iter().collect(),
     ))
+}
+
+/// A recovered controller brings back the topics that were deleted after its backup, with their committed offsets but without
+/// this shard's records.
+fn mark_returned_topics(state: &mut State, images: &BTreeMap<Uuid, Option<TopicImage>>) {
+    let topics = &mut state.replicas.topics;
+    let existing = images.iter().filter(|(_, image)| image.is_some());
+    let returned = existing
+        .map(|(id, _)| *id)
+        .filter(|id| topics.name(*id).is_none());
+    let returned = BTreeSet::from_iter(returned);
+    if !returned.is_empty() {
+        let marker = topics.losses.insert(state.ids.uuid(), returned);
+        state.store.record(marker);
+    }
 }
 
 /// A complete update has no tombstones, because compaction removes them, so it is compared with the whole image.

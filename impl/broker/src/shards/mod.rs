@@ -6,18 +6,22 @@
 //! | `registration` | on the controller, admits shards and records their members |
 //! | `publisher`, `copy` | send the controller's metadata, and record it in another shard's journal |
 //! | `fencing` | ends all transactions after a shard was recovered |
+//! | `log_ends` | lowers the committed offsets that lie beyond the recovered logs |
 //!
 //! `cluster` finds the other shards' leaders, and orders the messages between them.
 
 mod copy;
 mod fencing;
+mod log_ends;
 mod publisher;
 pub(crate) mod registration;
 mod transactions;
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use fencepost::error_code::ErrorCode;
-use tracing::warn;
+use tracing::{info, warn};
 
 use crate::protocol::rejection::response_error;
 use crate::state::State;
@@ -26,6 +30,7 @@ use crate::state::router::Router;
 use crate::state::shard_message::ShardMessage;
 use crate::state::topology::LeaderId;
 use fencing::Fencer;
+use log_ends::Reporter;
 use publisher::Publisher;
 use transactions::Verifications;
 
@@ -35,6 +40,9 @@ pub(crate) struct ShardLeader {
     verifications: Verifications,
     publisher: Publisher,
     fencer: Fencer,
+    log_ends: Reporter,
+    /// The warnings that were logged last, and when to compare them with the current ones.
+    logged: (Vec<String>, Option<Duration>),
 }
 
 impl ShardLeader {
@@ -66,7 +74,7 @@ impl ShardLeader {
                 ShardMessage::UpdateMetadata(update) => {
                     // Queued inputs name their topics, which the update may replace.
                     router.run();
-                    match copy::apply(router, update) {
+                    match copy::apply(router, from, update) {
                         Some(response) => router.state.outbox.send(from, response),
                         None => warn!(
                             "ignoring the controller's metadata, which is from a later release"
@@ -78,6 +86,18 @@ impl ShardLeader {
                     self.publisher.acknowledged(from, version);
                     publisher::restore_partitions(router.state, larger);
                 }
+                ShardMessage::LogEnds(token, ends) => {
+                    // Queued markers may commit offsets.
+                    router.run();
+                    if log_ends::lower_offsets(router, from.shard, ends) {
+                        let response = ShardMessage::LogEndsResponse(token);
+                        router.state.outbox.send(from, response);
+                    }
+                }
+                ShardMessage::LogEndsResponse(token) => {
+                    let topics = &router.state.replicas.topics;
+                    self.log_ends.responded(topics, from.shard, token);
+                }
             }
         }
         router.run();
@@ -88,7 +108,31 @@ impl ShardLeader {
         if router.state.is_sharded() && router.state.replicas.topics.is_leader {
             self.verifications.retry(router.state);
             self.fencer.tick(router);
+            let mut awaited = self.log_ends.tick(router);
+            let state = &mut *router.state;
+            if state.metadata.registry().needs_fencing() {
+                awaited.extend(state.remote_markers());
+            }
+            state.config.topology.recovery_awaits = awaited;
+            self.log_warnings(state);
         }
+    }
+
+    /// Samples them, so that an election or a start rarely causes one.
+    fn log_warnings(&mut self, state: &State) {
+        let (now, topology) = (state.timers.clock().elapsed, &state.config.topology);
+        let (logged, due) = &mut self.logged;
+        if now < *due.get_or_insert(now + topology.shard_timeout) {
+            return;
+        }
+        let (shard, warnings) = (topology.shard(), topology.warnings());
+        for warning in warnings.iter().filter(|warning| !logged.contains(warning)) {
+            warn!(shard, "{warning}");
+        }
+        for warning in logged.iter().filter(|warning| !warnings.contains(warning)) {
+            info!(shard, "resolved: {warning}");
+        }
+        self.logged = (warnings, None);
     }
 
     /// Responds to a client. If its request has changed the metadata, that waits until the other shards have the change.

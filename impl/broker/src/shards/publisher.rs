@@ -91,9 +91,12 @@ impl Publisher {
         });
         for id in topology.others.values().filter_map(|it| it.elected) {
             let subscriber = self.subscribers.entry(id).or_default();
-            let acknowledged = subscriber.acknowledged;
-            if acknowledged < Some(self.version) && subscriber.resend_at.is_none_or(|it| it <= now)
-            {
+            // A leader that has lost touch with the controller asks for a complete update by not serving.
+            let is_serving = topology.serving(id.shard).is_some();
+            let acknowledged = subscriber.acknowledged.filter(|_| is_serving);
+            if acknowledged == Some(self.version) {
+                (subscriber.resend_at, subscriber.attempts) = (None, 0);
+            } else if subscriber.resend_at.is_none_or(|it| it <= now) {
                 subscriber.resend_at =
                     Some(now + topology.shard_timeout * (1 << subscriber.attempts.min(2)));
                 subscriber.attempts += 1;

@@ -2,35 +2,23 @@
 
 use fencepost::coordinator::{Coordinator, Effects};
 use fencepost::types::Timestamp;
-use fencepost_cluster::DATA_LOSS_MARKER;
-use fencepost_storage::{Metadata, MetadataImage};
 use tracing::warn;
-use uuid::Uuid;
 
 use super::router::Router;
 
-/// Removes the markers of recoveries from the image, and returns their topic IDs.
-pub(crate) fn take_markers(image: &mut MetadataImage) -> Vec<Uuid> {
-    let markers = image
-        .topics
-        .extract_if(.., |_, it| it.name == DATA_LOSS_MARKER);
-    markers.map(|(id, _)| id).collect()
-}
-
-/// The markers are deleted last, so the next leader repeats this after a crash.
-pub(crate) fn fence_producers(router: &mut Router<'_>, markers: Vec<Uuid>) {
-    if markers.is_empty() || router.state.awaits_metadata() {
+/// The markers of the recovery are deleted last, so the next leader repeats this after a crash.
+pub(crate) fn fence_producers(router: &mut Router<'_>) {
+    let state = &*router.state;
+    // Shards must wait for each other, so they do this in `shards::fencing` and `shards::log_ends`.
+    if state.replicas.topics.losses.is_empty() || state.is_sharded() || state.awaits_metadata() {
         return;
     }
-    // Shards must wait for each other's markers, so they do this in `shards::fencing`.
-    if !router.state.is_sharded() {
-        warn!(
-            "the cluster was recovered: aborting all open transactions and fencing all transactional producers"
-        );
-        remove_transactional_ids(router);
-    }
-    for id in markers {
-        router.state.store.record(Metadata::TopicDeleted { id });
+    warn!(
+        "the cluster was recovered: aborting all open transactions and fencing all transactional producers"
+    );
+    remove_transactional_ids(router);
+    for entry in router.state.replicas.topics.losses.clear() {
+        router.state.store.record(entry);
     }
 }
 

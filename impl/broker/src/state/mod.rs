@@ -9,12 +9,14 @@ pub(crate) mod controller;
 pub(crate) mod data_loss;
 pub(crate) mod fetches;
 pub(crate) mod following;
+mod former_placements;
 pub(crate) mod group_log;
 mod held;
 pub(crate) mod hooks;
 pub(crate) mod ids;
 pub(crate) mod jobs;
 pub(crate) mod leadership;
+pub(crate) mod losses;
 pub(crate) mod metadata_writer;
 pub(crate) mod offset_search;
 pub(crate) mod pending;
@@ -35,7 +37,9 @@ pub(crate) mod txn_log;
 pub(crate) mod verification;
 pub(crate) mod watch;
 
-use fencepost::coordinator::Coordinator;
+use fencepost::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
+use fencepost::coordinator::{Coordinator, Ownership, Slot};
+use fencepost_cluster::ShardId;
 
 use crate::clock::Clock;
 use crate::metadata_log::image::Image;
@@ -160,9 +164,27 @@ impl State {
 
     /// Whether the transaction coordinator is out of service, because a shard may have lost acknowledged writes.
     fn is_recovering(&self) -> bool {
+        self.metadata.registry().needs_fencing() || self.awaits_registration()
+    }
+
+    /// Whether this shard was recovered, and its metadata does not show that yet.
+    pub(crate) fn awaits_registration(&self) -> bool {
         let (registry, topology) = (self.metadata.registry(), &self.config.topology);
         let registered = registry.lineages(topology.shard()).last();
-        registry.needs_fencing() || registered.is_some_and(|it| Some(*it) != topology.lineage())
+        registered.is_some_and(|it| Some(*it) != topology.lineage())
+    }
+
+    /// The shard of each marker that a decided transaction still has to write on another shard.
+    pub(crate) fn remote_markers(&self) -> impl Iterator<Item = ShardId> {
+        let led = self.coordinator.partitions().values();
+        let led = led.filter_map(|ownership| match ownership {
+            Ownership::Led(led) if self.is_sharded() => Some(led),
+            Ownership::Led(_) | Ownership::Loading(_) => None,
+        });
+        led.flat_map(|led| led.transactions().values().map(Slot::current))
+            .filter(|transaction| matches!(transaction.state, PrepareCommit | PrepareAbort))
+            .flat_map(|transaction| transaction.partitions.as_slice())
+            .filter_map(|at| self.replicas.topics.other_shard(at))
     }
 
     pub(crate) fn topic_admin(&mut self) -> TopicAdmin<'_> {

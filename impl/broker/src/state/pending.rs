@@ -197,6 +197,10 @@ impl Pending {
         matches!(self.waiters.get(&token), Some(Waiter::Operation { .. }))
     }
 
+    pub(crate) fn is_verification(&self, token: u64) -> bool {
+        matches!(self.waiters.get(&token), Some(Waiter::Verification(_)))
+    }
+
     pub(crate) fn take_waiter(&mut self, token: u64) -> Option<Waiter> {
         self.waiters.remove(&token)
     }

@@ -3,8 +3,9 @@
 use std::io;
 
 use fencepost::partition::{Checkpoint, Partition, Recovery, RecoveryError};
-use fencepost::types::{LeaderEpoch, TransactionVersion};
+use fencepost::types::{LeaderEpoch, TopicPartition, TransactionVersion};
 use fencepost_storage::{Metadata, MetadataImage, PartitionId, Recovered, RecoveredPartition};
+use itertools::Itertools;
 use thiserror::Error;
 
 use super::State;
@@ -104,6 +105,16 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
             TRANSACTIONS_TOPIC => replicas.txn_log = TxnLog::new(partitions, epoch),
             OFFSETS_TOPIC => replicas.groups = Groups::new(&state.config, partitions),
             name => replicas.topics.add_partitions(name, partitions),
+        }
+        for (partition, reader) in (0..topic.partitions).cartesian_product(state.store.reader()) {
+            let epochs = reader.leader_epochs(PartitionId {
+                topic: *id,
+                partition,
+            });
+            if !epochs.is_empty() {
+                let at = TopicPartition::new(&topic.name, partition);
+                replicas.topics.set_earlier_epochs(&at, epochs);
+            }
         }
     }
     // The other shards copy all this from the controller.

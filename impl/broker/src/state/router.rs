@@ -3,7 +3,7 @@
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::{
     self, AppendOutcome, AppendTicket, Correlation, Input, LogRecord, MarkerOutcome, MarkerTicket,
-    Then,
+    Request, Then,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::group;
@@ -128,7 +128,9 @@ impl<'a> Router<'a> {
                 Some(Work::Coordinator(Input::Request(to, request))) if self.state.is_sharded() => {
                     let state = &mut *self.state;
                     let elapsed = state.timers.clock().elapsed;
-                    if state.is_recovering() {
+                    // An idempotent producer needs only a new producer ID, which no recovery can invalidate.
+                    let is_transactional = !matches!(&request, Request::InitProducerId(init) if init.transactional_id.is_none());
+                    if is_transactional && state.is_recovering() {
                         self.complete(
                             to.0,
                             Outcome::Rejected(ResponseError::CoordinatorLoadInProgress),

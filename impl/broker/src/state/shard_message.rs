@@ -22,6 +22,9 @@ pub(crate) enum ShardMessage {
     UpdateMetadata(MetadataUpdate),
     /// The version that the shard has copied, and the placement of each topic of which it has more partitions than the update.
     UpdateMetadataResponse(u64, Vec<(Uuid, Vec<ShardId>)>),
+    LogEnds(u64, LogEnds),
+    /// No group of the sender has an offset beyond those ends.
+    LogEndsResponse(u64),
 }
 
 impl ShardMessage {
@@ -34,7 +37,9 @@ impl ShardMessage {
             | Self::WriteMarker(_)
             | Self::WriteMarkerResponse(..)
             | Self::UpdateMetadata(_)
-            | Self::UpdateMetadataResponse(..) => true,
+            | Self::UpdateMetadataResponse(..)
+            | Self::LogEnds(..)
+            | Self::LogEndsResponse(_) => true,
         }
     }
 }
@@ -81,6 +86,15 @@ pub(crate) struct TopicImage {
     pub(crate) config: Vec<(String, String)>,
 }
 
+/// The log end offsets of the sender's partitions that may have lost records.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LogEnds {
+    /// `None` for all topics.
+    pub(crate) topics: Option<Vec<Uuid>>,
+    /// The partitions that it omits are empty.
+    pub(crate) ends: Vec<(PartitionId, i64)>,
+}
+
 wire!(enum ShardMessage {
     0 => Verify(token, verification),
     1 => VerifyResponse(token, codes),
@@ -88,7 +102,10 @@ wire!(enum ShardMessage {
     3 => WriteMarkerResponse(token, code),
     4 => UpdateMetadata(update),
     5 => UpdateMetadataResponse(version, larger),
+    6 => LogEnds(token, ends),
+    7 => LogEndsResponse(token),
 });
+wire!(struct LogEnds { topics, ends });
 wire!(struct Verification { transaction, partitions });
 wire!(struct MetadataUpdate { version, is_complete, cluster, transaction_version, features_epoch, topics, records });
 wire!(struct TopicImage { name, partitions, config });
@@ -204,6 +221,14 @@ mod tests {
                 records: vec![("key".into(), None)],
             }),
             ShardMessage::UpdateMetadataResponse(9, vec![(topic, vec![1, 0])]),
+            ShardMessage::LogEnds(
+                11,
+                LogEnds {
+                    topics: Some(vec![topic]),
+                    ends: vec![(partition, 12)],
+                },
+            ),
+            ShardMessage::LogEndsResponse(11),
         ]
     }
 

@@ -44,10 +44,6 @@ impl ShardOutbox {
         self.outstanding.remove(&token).is_some()
     }
 
-    pub(crate) fn outstanding(&self) -> usize {
-        self.outstanding.len()
-    }
-
     /// The outstanding requests, oldest first.
     pub(crate) fn tokens(&self) -> impl DoubleEndedIterator<Item = u64> {
         self.outstanding.keys().copied()

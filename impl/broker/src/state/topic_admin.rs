@@ -210,7 +210,13 @@ impl<'a> TopicAdmin<'a> {
             .and_then(|()| self.check_count(0, partitions))
             .inspect_err(|error| self.log_rejection(name, error))?;
         let id = self.ids.uuid();
-        self.place(id, Vec::new(), partitions, assigned, self.min_isr(&config));
+        self.place(
+            (id, name),
+            Vec::new(),
+            partitions,
+            assigned,
+            self.min_isr(&config),
+        );
         self.log.store.record(Metadata::TopicCreated {
             id,
             name: name.to_owned(),
@@ -236,7 +242,7 @@ impl<'a> TopicAdmin<'a> {
         self.check_count(current, partitions)?;
         if !validate_only {
             self.place(
-                id,
+                (id, name),
                 self.topics.shards_of(topic),
                 partitions - current,
                 assigned,
@@ -261,7 +267,7 @@ impl<'a> TopicAdmin<'a> {
 
     fn place(
         &mut self,
-        id: Uuid,
+        (id, name): (Uuid, &str),
         mut shards: Vec<ShardId>,
         added: i32,
         assigned: Option<Vec<ShardId>>,
@@ -274,9 +280,28 @@ impl<'a> TopicAdmin<'a> {
         };
         let registry = self.log.image.registry();
         if registry.is_sharded() {
-            shards.extend(
-                assigned.unwrap_or_else(|| registry.choose(&shards, added as usize, is_suitable)),
-            );
+            let epoch = |shard| {
+                self.config
+                    .topology
+                    .epoch_of(shard, self.topics.leader_epoch)
+            };
+            let former = Vec::from_iter(self.topics.former_placements.of(name));
+            // A recreated partition stays where it was unless its leader epoch is at least as high elsewhere.
+            let keep_epoch = |(index, chosen): (usize, ShardId)| {
+                let predecessors = former
+                    .iter()
+                    .filter_map(|shards| shards.get(index).copied());
+                let candidates = predecessors.filter(|shard| is_suitable(*shard));
+                candidates
+                    .chain([chosen])
+                    .max_by_key(|shard| epoch(*shard))
+                    .unwrap_or(chosen)
+            };
+            let added = assigned.unwrap_or_else(|| {
+                let chosen = registry.choose(&shards, added as usize, is_suitable);
+                (shards.len()..).zip(chosen).map(keep_epoch).collect()
+            });
+            shards.extend(added);
             self.record_placement(id, Some(shards));
         }
     }

@@ -12,6 +12,8 @@ use kafka_protocol::ResponseError;
 use uuid::Uuid;
 
 use super::checks::{Checks, ValidatedProduce};
+use super::former_placements::FormerPlacements;
+use super::losses::Losses;
 use crate::metadata_log::registry::Placements;
 use crate::protocol::compression::CompressionConfig;
 use crate::protocol::limits::config_bytes;
@@ -48,6 +50,8 @@ pub(crate) struct Topic {
     pub(crate) partitions: Vec<Partition>,
     /// The start offset of the current leader epoch in each partition.
     epoch_starts: Vec<Offset>,
+    /// The start offset of each earlier leader epoch that has records, by partition.
+    earlier_epochs: BTreeMap<i32, Vec<(LeaderEpoch, Offset)>>,
 }
 
 impl Topic {
@@ -67,6 +71,9 @@ pub(crate) struct Topics {
     pub(crate) shard: ShardId,
     /// A copy from the metadata log, which must be renewed before partitions are added.
     pub(crate) placements: Placements,
+    pub(crate) former_placements: FormerPlacements,
+    /// The affected partitions accept no records.
+    pub(crate) losses: Losses,
     /// Each topic's record validation rules, shared with the network threads.
     pub(crate) checks: Checks,
     partition_config: PartitionConfig,
@@ -93,6 +100,8 @@ impl Topics {
             is_leader: true,
             shard: CONTROLLER,
             placements: Placements::default(),
+            former_placements: FormerPlacements::default(),
+            losses: Losses::default(),
             checks: Checks::default(),
             partition_config,
             defaults,
@@ -116,6 +125,7 @@ impl Topics {
             config: Config::new(),
             partitions: Vec::new(),
             epoch_starts: Vec::new(),
+            earlier_epochs: BTreeMap::new(),
         };
         self.names.insert(id, name.to_owned());
         self.collision_keys
@@ -203,6 +213,9 @@ impl Topics {
     /// Removes a topic. Its committed offsets go with it (KAFKA-16168).
     pub(crate) fn remove(&mut self, name: &str) {
         if let Some(topic) = self.take(name) {
+            if self.placements.contains(topic.id) {
+                self.former_placements.insert(name, self.shards_of(&topic));
+            }
             let (name, id) = (types::TopicName::new(name), Some(topic.id.into_bytes()));
             self.deleted.insert(name, id);
             let writes = topic.partitions.iter().flat_map(Partition::parked);
@@ -339,6 +352,32 @@ impl Topics {
             .epoch_starts
             .get(usize::try_from(at.partition).ok()?)
             .copied()
+    }
+
+    pub(crate) fn set_earlier_epochs(
+        &mut self,
+        at: &TopicPartition,
+        epochs: Vec<(LeaderEpoch, Offset)>,
+    ) {
+        if let Some(topic) = self.by_name.get_mut(at.topic.as_str()) {
+            topic.earlier_epochs.insert(at.partition, epochs);
+        }
+    }
+
+    /// The start offset of the first leader epoch after an earlier one, among the current epoch and those that have records.
+    pub(crate) fn next_epoch_start(
+        &self,
+        at: &TopicPartition,
+        epoch: LeaderEpoch,
+    ) -> Option<Offset> {
+        let topic = self.topic(at.topic.as_str())?;
+        let mut earlier = topic
+            .earlier_epochs
+            .get(&at.partition)
+            .into_iter()
+            .flatten();
+        let next = earlier.find(|(later, _)| *later > epoch);
+        next.map(|(_, start)| *start).or(self.epoch_start(at))
     }
 
     /// The shard of each partition of a topic.

@@ -1,6 +1,6 @@
 //! The brokers of the cluster and its leaders, as this node reports them. Every voter is a replica of every partition of its shard.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fencepost::types::{LeaderEpoch, Timestamp};
@@ -30,6 +30,10 @@ pub(crate) struct Topology {
     pub(crate) others: BTreeMap<ShardId, OtherShard>,
     /// How long another shard may take to respond.
     pub(crate) shard_timeout: Duration,
+    /// False while this node waits for changes that its shard may have missed.
+    pub(crate) is_fresh: bool,
+    /// The shards without which this leader cannot complete a recovery.
+    pub(crate) recovery_awaits: BTreeSet<ShardId>,
 }
 
 /// One term of a shard.
@@ -100,6 +104,8 @@ impl Default for Topology {
             sharding: Sharding::default(),
             others: BTreeMap::new(),
             shard_timeout: Duration::ZERO,
+            is_fresh: true,
+            recovery_awaits: BTreeSet::new(),
         }
     }
 }
@@ -117,8 +123,8 @@ impl Topology {
             leader: None,
             cluster: Some(cluster),
             sharding: identity.sharding.clone(),
-            others: BTreeMap::new(),
             shard_timeout,
+            ..Self::default()
         }
     }
 
@@ -217,19 +223,24 @@ impl Topology {
     pub(crate) fn leadership(&self, shard: ShardId, own_epoch: LeaderEpoch) -> Leadership {
         let replicas = self.replicas_of(shard);
         let (online, offline) = replicas.iter().partition(|it| self.is_online(**it));
+        Leadership {
+            leader: BrokerId(self.leader_of(shard).unwrap_or(-1)),
+            epoch: self.epoch_of(shard, own_epoch),
+            replicas,
+            online,
+            offline,
+        }
+    }
+
+    /// The last known leader epoch of a shard's partitions, or -1.
+    pub(crate) fn epoch_of(&self, shard: ShardId, own_epoch: LeaderEpoch) -> i32 {
         let term = self
             .others
             .get(&shard)
             .and_then(|it| i32::try_from(it.term).ok());
-        Leadership {
-            leader: BrokerId(self.leader_of(shard).unwrap_or(-1)),
-            epoch: match shard == self.shard() {
-                true => own_epoch.get(),
-                false => term.unwrap_or(0) - 1,
-            },
-            replicas,
-            online,
-            offline,
+        match shard == self.shard() {
+            true => own_epoch.get(),
+            false => term.unwrap_or(0) - 1,
         }
     }
 
@@ -278,8 +289,26 @@ impl Topology {
             }
             Some(_) if self.leader.is_none() => Err("no leader is reachable"),
             Some(it) if !it.status.is_in_sync => Err("this node has not caught up with the leader"),
+            Some(_) if !self.is_fresh => {
+                Err("this node waits for changes that its shard has missed")
+            }
             Some(_) | None => Ok(()),
         }
+    }
+
+    /// What impairs this node without making it unready: a supervisor must not stop it for another shard's outage.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let unavailable = self
+            .others
+            .iter()
+            .filter(|(_, other)| other.leader.is_none());
+        let unavailable = unavailable.map(|(shard, other)| match other.elected {
+            None => format!("no heartbeats arrive from shard {shard}"),
+            Some(_) => format!("shard {shard} waits until its metadata is confirmed"),
+        });
+        let awaited = self.recovery_awaits.iter();
+        let awaited = awaited.map(|shard| format!("a recovery waits for shard {shard}"));
+        unavailable.chain(awaited).collect()
     }
 
     pub(crate) fn knows_other_brokers(&self) -> bool {

@@ -8,7 +8,7 @@ use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition};
 use fencepost_tests::cluster::eventually;
 
 use super::support::{SIX_BROKERS, assert_fails, client, commit_twice, ids, start};
-use crate::cluster::support::{SLOW_ELECTIONS, expect};
+use crate::cluster::support::{SLOW_ELECTIONS, expect, http_get, metric};
 
 /// Node `down + 1` is the only voter of the shard that goes down.
 fn outage(down: usize) {
@@ -47,7 +47,18 @@ fn outage(down: usize) {
     client.commit(&ids[up], producers[up]);
     eventually(|| expect(client.leader_id(&orders[down]), Some(-1)));
     assert_inconclusive();
-    assert_fails(&cluster, &["status"], 1, "shards");
+    let warning = format!("no heartbeats arrive from shard {down}");
+    assert_fails(&cluster, &["status"], 1, &warning);
+    let probe = http_get(&cluster, up as i32 + 1, "/readyz").unwrap();
+    assert!(
+        probe.starts_with("HTTP/1.1 200") && probe.contains(&warning),
+        "{probe}"
+    );
+    // The commit marker waits for the other shard.
+    assert_eq!(
+        metric(&cluster, up as i32 + 1, "shard_requests").unwrap(),
+        1.0
+    );
     let pending = client.expect(0, &format!("describe {}", ids[up]));
     assert!(pending.to_string().contains("PrepareCommit"), "{pending}");
 

@@ -2,17 +2,23 @@
 
 use std::fs;
 use std::net::TcpStream;
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition, TransactionResult};
 use fencepost_harness::wait::poll_until;
 use fencepost_tests::cluster::{Cluster, eventually};
+use fencepost_tests::port::free_address;
+use fencepost_tests::program::program;
+use fencepost_tests::serve::Serve;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::support::{client, commit_twice, ids, start};
 use crate::cluster::recovery::recover;
 use crate::cluster::support::{expect, metric};
+use crate::txn::fixture::Fixture;
 
 fn back_up(cluster: &mut Cluster, node: i32) -> TempDir {
     let (backup, process) = (TempDir::new().unwrap(), cluster.process(node));
@@ -102,6 +108,57 @@ fn recovering_shard_0_leaves_no_hanging_transaction() {
 #[test]
 fn recovering_shard_1_leaves_no_hanging_transaction() {
     leaves_no_hanging_transaction(2);
+}
+
+/// Runs `cluster recover` with these arguments, and returns its report.
+fn recover_with(directory: &Path, arguments: &[&str]) -> Value {
+    let mut command = Command::new(program());
+    command
+        .args(["cluster", "recover", "--json"])
+        .args(arguments);
+    let output = command.arg("--data-dir").arg(directory).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+#[test]
+fn a_backup_is_previewed_and_tested_beside_the_running_cluster() {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 2);
+    let orders = client.topic_on("orders", &[1, 2]);
+    client.topic_on("returns", &[2]);
+    commit_twice(client, &orders);
+    let backup = back_up(&mut cluster, 1);
+    cluster.await_replicas();
+    commit_twice(client, &orders);
+    client.topic_on("stock", &[2]);
+    let deleted = client.connect().delete_topic("returns").unwrap();
+    assert_eq!(deleted, ErrorCode::NONE);
+
+    let bootstrap = cluster.bootstrap();
+    let report = recover_with(backup.path(), &["--dry-run", "--bootstrap", &bootstrap]);
+    let preview = &report["preview"];
+    assert_eq!(preview["deleted_topics"], json!(["stock"]));
+    assert_eq!(preview["returning_topics"], json!(["returns"]));
+    // Each call of `commit_twice` appends two records and two markers. The other partition is on shard 1.
+    let lost = preview["lost_offsets"].as_array().unwrap().iter();
+    let of_orders = lost.filter(|lost| lost["partition"].as_str().unwrap().starts_with("orders"));
+    let expected = json!({ "partition": "orders-0", "first": 4, "last": 7 });
+    assert_eq!(Vec::from_iter(of_orders), [&expected]);
+
+    let peer = format!("1@{}", free_address());
+    let drill = [
+        "--voters",
+        &peer,
+        "--cluster-id",
+        "drill",
+        "--accept-data-loss",
+    ];
+    assert_eq!(recover_with(backup.path(), &drill)["cluster_id"], "drill");
+    let copy = Serve::start_at(program(), &["--orders"], backup, free_address()).unwrap();
+    assert_eq!(Fixture(copy.address()).markers(&orders[0]), [true, true]);
+    cluster.await_replicas();
+    assert_eq!(client.markers(&orders[0]), [true; 4]);
 }
 
 #[test]
@@ -195,6 +252,10 @@ fn a_shard_stops_on_a_backup_that_was_not_recovered_and_on_a_replaced_directory(
         put_back(&mut cluster, node, stale);
         cluster.process(node).restart().unwrap();
         await_exit(&cluster, node);
+        // This waits for the end of the process, which holds the directory's lock.
+        let _ = cluster.process(node).kill();
+        let restarted = cluster.process(node).restart();
+        assert!(restarted.is_err(), "a fenced member starts again");
         assert_eq!(eventually(|| Ok(client.connect().list_topics()?)), topics);
 
         restore(&mut cluster, node, recovered);

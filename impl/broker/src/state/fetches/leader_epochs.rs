@@ -1,6 +1,6 @@
 //! Where a leader epoch ends in a log, which clients use to detect truncation (KIP-320).
 
-use fencepost::types::{Offset, TopicPartition};
+use fencepost::types::{LeaderEpoch, Offset, TopicPartition};
 
 use crate::state::replicas::Replicas;
 
@@ -14,10 +14,8 @@ pub(crate) fn epoch_end_offset(
     if epoch == current {
         return Some(log.end_offset());
     }
-    // No leader truncates anything that a consumer has seen, so one bound serves all earlier epochs.
-    let start = replicas
-        .topics
-        .epoch_start(at)
-        .filter(|_| (0..current).contains(&epoch))?;
+    // A recovery may have lost the end of any earlier epoch, however many elections have followed it.
+    let earlier = LeaderEpoch::from_wire(epoch).filter(|_| epoch < current)?;
+    let start = replicas.topics.next_epoch_start(at, earlier)?;
     Some(start.max(log.start_offset()))
 }

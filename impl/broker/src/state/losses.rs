@@ -1,0 +1,66 @@
+//! The topics of this shard that may have lost records, as long as groups on any shard may have offsets beyond their ends.
+//!
+//! The journal records each loss as a topic named [`DATA_LOSS_MARKER`]. The keys of its config are the IDs of the affected topics.
+//! `fencepost cluster recover` writes one without a config, which stands for all topics.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencepost_cluster::DATA_LOSS_MARKER;
+use fencepost_storage::{Metadata, MetadataImage};
+use uuid::Uuid;
+
+/// The affected topics, by the topic ID of the marker.
+#[derive(Debug, Default)]
+pub(crate) struct Losses(BTreeMap<Uuid, BTreeSet<Uuid>>);
+
+impl Losses {
+    /// Removes the markers from the image.
+    pub(crate) fn take_from(image: &mut MetadataImage) -> Self {
+        let markers = image
+            .topics
+            .extract_if(.., |_, topic| topic.name == DATA_LOSS_MARKER);
+        let losses = markers.map(|(id, marker)| {
+            let topics = marker.config.keys().filter_map(|key| key.parse().ok());
+            (id, topics.collect())
+        });
+        Self(losses.collect())
+    }
+
+    /// Adds a loss in some topics, and returns its journal entry.
+    pub(crate) fn insert(&mut self, marker: Uuid, topics: BTreeSet<Uuid>) -> Metadata {
+        let config = topics.iter().map(|id| (id.to_string(), String::new()));
+        let entry = Metadata::TopicCreated {
+            id: marker,
+            name: DATA_LOSS_MARKER.to_owned(),
+            partitions: 1,
+            config: config.collect(),
+        };
+        self.0.insert(marker, topics);
+        entry
+    }
+
+    /// Ends all losses, and returns the journal entries for that.
+    pub(crate) fn clear(&mut self) -> impl Iterator<Item = Metadata> + use<> {
+        let markers = std::mem::take(&mut self.0).into_keys();
+        markers.map(|id| Metadata::TopicDeleted { id })
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn affects(&self, topic: Uuid) -> bool {
+        let mut losses = self.0.values();
+        losses.any(|topics| topics.is_empty() || topics.contains(&topic))
+    }
+
+    /// The affected topics, or `None` for all.
+    pub(crate) fn topics(&self) -> Option<Vec<Uuid>> {
+        let is_partial = self.0.values().all(|topics| !topics.is_empty());
+        is_partial.then(|| self.0.values().flatten().copied().collect())
+    }
+}
