@@ -28,6 +28,7 @@ mod panics;
 mod plan;
 mod reference;
 mod report;
+mod requests;
 mod shrink;
 pub mod single;
 mod swarm;

@@ -16,9 +16,11 @@ mod operator;
 mod outcome;
 mod peers;
 mod plan;
-pub(crate) mod process;
+mod procedures;
+mod process;
 mod run;
 mod sharded;
+pub(crate) mod testbed;
 
 pub use outcome::{Outcome, ReplicationCounts, Violation};
 pub use plan::Plan;
@@ -32,6 +34,19 @@ const TRIES: usize = 150;
 /// Removes the faults and clients that a violation does not need, and describes the remaining run line by line.
 #[must_use]
 pub fn explain(plan: &Plan, property: &str) -> Vec<String> {
+    // The procedures depend on the seed alone, and their evidence lists them.
+    if property == procedures::PROPERTY {
+        let violation = procedures::check(plan, &mut Default::default()).err();
+        return Vec::from_iter(
+            violation
+                .iter()
+                .flat_map(|it| it.evidence.lines().map(str::to_owned)),
+        );
+    }
+    let plan = &Plan {
+        has_procedures: false,
+        ..plan.clone()
+    };
     let fails = |plan: &Plan| {
         simulate(plan)
             .violations

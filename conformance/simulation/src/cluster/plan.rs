@@ -28,6 +28,10 @@ pub struct Plan {
     /// The speed of each node's Raft timers, in percent.
     pub(crate) clock_rates: Vec<u32>,
     pub(super) faults: Vec<Fault>,
+    /// Whether a second cluster of this size then undergoes an operator's procedures.
+    pub(super) has_procedures: bool,
+    /// Whether the clients are subject to the ACLs of the resources that have any.
+    pub(super) enforces_acls: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -303,6 +307,8 @@ impl Plan {
             late_shards: (1, Duration::ZERO),
             swarm: Swarm::default(),
             degradation: None,
+            has_procedures: false,
+            enforces_acls: false,
             engine,
             workload,
         }

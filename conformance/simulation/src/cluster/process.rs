@@ -96,6 +96,10 @@ impl Process {
         let mut random = Random::new(number);
         (node_config.seed, engine_config.seed) = (random.number(), random.number());
         node_config.advertised.0 = format!("node-{node}");
+        if plan.enforces_acls {
+            node_config.enable_authorizer("User:admin");
+            node_config.allow_everyone_without_acl();
+        }
         if plan.topology.is_sharded() && plan.swarm.sizes.is_none() && plan.migrates_after.is_none()
         {
             node_config.coordinator.transaction_log_partitions = plan.topology.shards as i32;

@@ -9,6 +9,7 @@ use super::injector::Injector;
 use super::nodes::Nodes;
 use super::outcome::{Outcome, Violation};
 use super::plan::{DEGRADATIONS, Degradation, Fault, FaultKind, Plan, Trigger};
+use super::procedures;
 use crate::coverage::Category;
 use crate::history::{self, Event, Property, What};
 use crate::observer::NoObserver;
@@ -67,6 +68,10 @@ pub fn simulate(plan: &Plan) -> Outcome {
         outcome
             .violations
             .insert(0, Violation { property, evidence });
+    }
+    if plan.has_procedures && outcome.violations.is_empty() {
+        let result = procedures::check(plan, &mut outcome.coverage);
+        outcome.violations.extend(result.err());
     }
     outcome
 }

@@ -28,6 +28,7 @@ impl Plan {
         };
         let (random, time) = (&mut plan.workload.random(9), plan.workload.time);
         plan.topology = topology;
+        plan.has_procedures = true;
         plan.clock_rates = topology
             .nodes()
             .map(|_| pick(random, &plan.clock_rates))

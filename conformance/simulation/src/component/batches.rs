@@ -2,12 +2,13 @@
 
 use bytes::Bytes;
 use fencepost::batch::Compression::{self, Gzip, Lz4, Snappy, Zstd};
-use fencepost::batch::{NewBatch, NewHeader, NewRecord, RecordBatch};
-use fencepost::types::{LeaderEpoch, Offset, Timestamp};
+use fencepost::batch::{NewHeader, NewRecord, RecordBatch};
+use fencepost::types::Timestamp;
 use fencepost_storage::Random;
 use kafka_protocol::records::RecordBatchDecoder;
 
 use crate::client::records::convert;
+pub(super) use crate::requests::new_batch;
 use crate::swarm::pick;
 
 pub(super) const CODECS: [Compression; 5] = [Compression::None, Gzip, Snappy, Lz4, Zstd];
@@ -31,17 +32,6 @@ pub(super) fn random_records(random: &mut Random, time: i64) -> Vec<NewRecord> {
             value: field(random),
         })),
     }))
-}
-
-pub(super) fn new_batch(offset: i64, records: Vec<NewRecord>) -> NewBatch {
-    NewBatch {
-        base_offset: Offset::new(offset),
-        leader_epoch: Some(LeaderEpoch::new(1)),
-        producer: None,
-        is_transactional: false,
-        is_control: false,
-        records,
-    }
 }
 
 pub(super) fn encode(offset: i64, records: Vec<NewRecord>, codec: Compression) -> RecordBatch {

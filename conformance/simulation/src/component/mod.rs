@@ -9,7 +9,6 @@ mod group_rollback;
 mod node;
 mod producer;
 mod quorum;
-mod requests;
 mod storage;
 
 use fencepost_storage::Random;

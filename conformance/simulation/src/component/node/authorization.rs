@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::fixture::Fixture;
 use super::permissions::Operation::*;
 use super::permissions::{CLUSTER, Client, GROUP, OPERATIONS, TOPIC, TXN};
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 pub(in crate::component) fn check(random: &mut Random) {

@@ -9,7 +9,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::classic_model::{Group, Member, State};
 use super::fixture::{Fixture, TICK_MS};
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const PROTOCOLS: [&[&str]; 4] = [&["a", "b"], &["b", "a"], &["a"], &["b"]];

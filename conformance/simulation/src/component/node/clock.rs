@@ -5,7 +5,7 @@ use std::time::Duration;
 use fencepost_storage::Random;
 
 use super::fixture::{Fixture, TICK_MS};
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const GRACE_MS: i64 = 10_000;

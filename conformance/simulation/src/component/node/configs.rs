@@ -7,7 +7,7 @@ use kafka_protocol::ResponseError::*;
 use kafka_protocol::messages::*;
 
 use super::fixture::Fixture;
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const DELETE: i8 = 1;

@@ -10,7 +10,7 @@ use kafka_protocol::messages::*;
 use uuid::Uuid;
 
 use super::fixture::{CLIENT_ID, Fixture, TICK_MS};
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const TOPICS: [&str; 2] = ["a", "b"];

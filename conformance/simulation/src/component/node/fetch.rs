@@ -9,7 +9,7 @@ use kafka_protocol::messages::*;
 
 use super::fixture::Fixture;
 use crate::component::batches::encode;
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const PARTITIONS: i32 = 4;

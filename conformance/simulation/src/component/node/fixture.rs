@@ -14,8 +14,8 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::Request;
 use uuid::Uuid;
 
-use crate::component::requests::{self, first_error};
 use crate::event_queue::BEGIN;
+use crate::requests::{self, first_error};
 
 pub(super) const CLIENT_ID: &str = "component";
 /// The resolution of the node's timers.

@@ -8,7 +8,7 @@ use kafka_protocol::messages::*;
 use kafka_protocol::protocol::Request;
 
 use super::fixture::Fixture;
-use crate::component::requests::*;
+use crate::requests::*;
 
 // The documented estimates, plus the names: IDs have three characters here, and topics one.
 const OFFSET: usize = 400 + 3 + 1;

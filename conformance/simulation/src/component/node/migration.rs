@@ -11,7 +11,7 @@ use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 use super::fixture::{Fixture, TICK_MS};
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const SESSION_MS: i64 = 900;

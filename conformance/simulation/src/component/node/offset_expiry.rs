@@ -6,7 +6,7 @@ use fencepost_storage::Random;
 use kafka_protocol::messages::*;
 
 use super::fixture::{Fixture, TICK_MS};
-use crate::component::requests::*;
+use crate::requests::*;
 
 const RETENTION_MS: i64 = 500;
 const TOPICS: [&str; 2] = ["s", "other"];

@@ -8,7 +8,7 @@ use kafka_protocol::ResponseError::{self, *};
 use kafka_protocol::protocol::Request;
 
 use super::fixture::Fixture;
-use crate::component::requests::first_error;
+use crate::requests::first_error;
 use crate::swarm::pick;
 use Operation::*;
 

@@ -9,8 +9,8 @@ use kafka_protocol::messages::DescribeLogDirsRequest;
 
 use super::fixture::Fixture;
 use crate::component::batches::{CODECS, decode, edited, encode, random_records};
-use crate::component::requests::*;
 use crate::event_queue::BEGIN;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const TOPIC: ConfigResource<'_> = (TOPIC_CONFIG, "t");

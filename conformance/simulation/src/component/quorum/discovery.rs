@@ -7,7 +7,7 @@ use kafka_protocol::ResponseError::*;
 use kafka_protocol::messages::*;
 
 use super::fixture::{Cluster, ELECTION_TIMEOUT, NODES};
-use crate::component::requests::*;
+use crate::requests::*;
 use crate::swarm::pick;
 
 /// `former_leader` has stopped, but stays listed for producers and consumers.
@@ -232,7 +232,7 @@ pub(super) fn check_departure(cluster: &mut Cluster, random: &mut Random) {
 /// An isolated node names no leader, lists the brokers that it knew, and then makes the client try one of them.
 pub(super) fn check_isolation(cluster: &mut Cluster, random: &mut Random) {
     let node = pick(random, &[cluster.leader, cluster.followers()[0]]);
-    cluster.isolated = Some(node);
+    cluster.separate(&[node], &NODES);
     let (connection, start) = (cluster.connect(node), cluster.now);
     assert_eq!(
         cluster.call(connection, 4, &create_topic("lost", 1)),

@@ -8,8 +8,8 @@ use kafka_protocol::messages::*;
 use uuid::Uuid;
 
 use super::fixture::{CLUSTER_ID, Cluster};
-use crate::component::requests::*;
 use crate::event_queue::BEGIN;
+use crate::requests::*;
 use crate::swarm::pick;
 
 const MIN_ISR: &str = "min.insync.replicas";

@@ -5,8 +5,8 @@ use fencepost_storage::Random;
 
 use super::fixture::{Cluster, NODES};
 use crate::component::batches::encode;
-use crate::component::requests::*;
 use crate::event_queue::BEGIN;
+use crate::requests::*;
 
 const BATCH_BYTES: u64 = 20_000;
 const BATCHES: u64 = 8;

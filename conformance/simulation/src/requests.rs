@@ -3,13 +3,12 @@
 use std::fmt::Debug;
 
 use bytes::Bytes;
-use fencepost::batch::{BatchProducer, NewRecord, RecordBatch};
-use fencepost::types::{self, ProducerEpoch, Sequence};
+use fencepost::batch::{BatchProducer, NewBatch, NewRecord, RecordBatch};
+use fencepost::types::{self, LeaderEpoch, Offset, ProducerEpoch, Sequence};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::StrBytes;
 
-use crate::component::batches::new_batch;
 use crate::event_queue::BEGIN;
 
 /// A message with defaults for the omitted fields. The codec's structs are non-exhaustive, so they have no literals.
@@ -20,27 +19,38 @@ macro_rules! message {
         message
     }};
 }
-pub(super) use message;
+pub(crate) use message;
 
 /// The type and name of a config resource.
-pub(super) type ConfigResource<'a> = (i8, &'a str);
-pub(super) const TOPIC_CONFIG: i8 = 2;
-pub(super) const BROKER_CONFIG: i8 = 4;
-pub(super) const GROUP_CONFIG: i8 = 32;
+pub(crate) type ConfigResource<'a> = (i8, &'a str);
+pub(crate) const TOPIC_CONFIG: i8 = 2;
+pub(crate) const BROKER_CONFIG: i8 = 4;
+pub(crate) const GROUP_CONFIG: i8 = 32;
 
-pub(super) fn name<T: From<StrBytes>>(text: &str) -> T {
+pub(crate) fn name<T: From<StrBytes>>(text: &str) -> T {
     StrBytes::from_string(text.to_owned()).into()
 }
 
 /// The first error at any level of a response. Responses have no common trait for their error codes.
-pub(super) fn first_error(response: &impl Debug) -> Option<ResponseError> {
+pub(crate) fn first_error(response: &impl Debug) -> Option<ResponseError> {
     let text = format!("{response:?}").replace("config_error_code", "");
     let mut fields = text.split("error_code: ").skip(1);
     fields.find_map(|it| ResponseError::try_from_code(it.split_once([',', ' '])?.0.parse().ok()?))
 }
 
+pub(crate) fn new_batch(offset: i64, records: Vec<NewRecord>) -> NewBatch {
+    NewBatch {
+        base_offset: Offset::new(offset),
+        leader_epoch: Some(LeaderEpoch::new(1)),
+        producer: None,
+        is_transactional: false,
+        is_control: false,
+        records,
+    }
+}
+
 /// A producer's first batch.
-pub(super) fn first_batch(producer_id: Option<i64>, is_transactional: bool) -> RecordBatch {
+pub(crate) fn first_batch(producer_id: Option<i64>, is_transactional: bool) -> RecordBatch {
     let mut batch = new_batch(0, vec![NewRecord::new(BEGIN, None, None)]);
     batch.producer = producer_id.map(|it| BatchProducer {
         producer_id: types::ProducerId::new(it),
@@ -51,7 +61,7 @@ pub(super) fn first_batch(producer_id: Option<i64>, is_transactional: bool) -> R
     batch.write().expect("the record fits")
 }
 
-pub(super) fn create_topic(topic: &str, partitions: i32) -> CreateTopicsRequest {
+pub(crate) fn create_topic(topic: &str, partitions: i32) -> CreateTopicsRequest {
     let topic = message!(create_topics_request::CreatableTopic {
         name: name(topic),
         num_partitions: partitions,
@@ -60,7 +70,7 @@ pub(super) fn create_topic(topic: &str, partitions: i32) -> CreateTopicsRequest 
     CreateTopicsRequest::default().with_topics(vec![topic])
 }
 
-pub(super) fn create_partitions(topic: &str, count: i32) -> CreatePartitionsRequest {
+pub(crate) fn create_partitions(topic: &str, count: i32) -> CreatePartitionsRequest {
     let topic = message!(create_partitions_request::CreatePartitionsTopic {
         name: name(topic),
         count: count,
@@ -69,16 +79,16 @@ pub(super) fn create_partitions(topic: &str, count: i32) -> CreatePartitionsRequ
     CreatePartitionsRequest::default().with_topics(vec![topic])
 }
 
-pub(super) fn delete_topic(topic: &str) -> DeleteTopicsRequest {
+pub(crate) fn delete_topic(topic: &str) -> DeleteTopicsRequest {
     DeleteTopicsRequest::default().with_topic_names(vec![name(topic)])
 }
 
-pub(super) fn metadata(topic: &str) -> MetadataRequest {
+pub(crate) fn metadata(topic: &str) -> MetadataRequest {
     let topic = metadata_request::MetadataRequestTopic::default().with_name(Some(name(topic)));
     MetadataRequest::default().with_topics(Some(vec![topic]))
 }
 
-pub(super) fn produce(topic: &str, partition: i32, batch: &RecordBatch) -> ProduceRequest {
+pub(crate) fn produce(topic: &str, partition: i32, batch: &RecordBatch) -> ProduceRequest {
     let data = message!(produce_request::PartitionProduceData {
         index: partition,
         records: Some(batch.bytes().clone())
@@ -93,7 +103,7 @@ pub(super) fn produce(topic: &str, partition: i32, batch: &RecordBatch) -> Produ
     })
 }
 
-pub(super) fn fetch(topic: &str, partitions: std::ops::Range<i32>, offset: i64) -> FetchRequest {
+pub(crate) fn fetch(topic: &str, partitions: std::ops::Range<i32>, offset: i64) -> FetchRequest {
     let partition = message!(fetch_request::FetchPartition {
         fetch_offset: offset,
         partition_max_bytes: i32::MAX
@@ -106,7 +116,7 @@ pub(super) fn fetch(topic: &str, partitions: std::ops::Range<i32>, offset: i64) 
     FetchRequest::default().with_topics(vec![topic])
 }
 
-pub(super) fn list_offsets(topic: &str, timestamp: i64) -> ListOffsetsRequest {
+pub(crate) fn list_offsets(topic: &str, timestamp: i64) -> ListOffsetsRequest {
     let partition = list_offsets_request::ListOffsetsPartition::default().with_timestamp(timestamp);
     let topic = message!(list_offsets_request::ListOffsetsTopic {
         name: name(topic),
@@ -115,7 +125,7 @@ pub(super) fn list_offsets(topic: &str, timestamp: i64) -> ListOffsetsRequest {
     ListOffsetsRequest::default().with_topics(vec![topic])
 }
 
-pub(super) fn delete_records(topic: &str, offset: i64) -> DeleteRecordsRequest {
+pub(crate) fn delete_records(topic: &str, offset: i64) -> DeleteRecordsRequest {
     let partition = delete_records_request::DeleteRecordsPartition::default().with_offset(offset);
     let topic = message!(delete_records_request::DeleteRecordsTopic {
         name: name(topic),
@@ -124,7 +134,7 @@ pub(super) fn delete_records(topic: &str, offset: i64) -> DeleteRecordsRequest {
     DeleteRecordsRequest::default().with_topics(vec![topic])
 }
 
-pub(super) fn describe_producers(topic: &str) -> DescribeProducersRequest {
+pub(crate) fn describe_producers(topic: &str) -> DescribeProducersRequest {
     let topic = message!(describe_producers_request::TopicRequest {
         name: name(topic),
         partition_indexes: vec![0]
@@ -132,7 +142,7 @@ pub(super) fn describe_producers(topic: &str) -> DescribeProducersRequest {
     DescribeProducersRequest::default().with_topics(vec![topic])
 }
 
-pub(super) fn set_config(
+pub(crate) fn set_config(
     resource: ConfigResource<'_>,
     key: &str,
     value: &str,
@@ -149,7 +159,7 @@ pub(super) fn set_config(
     IncrementalAlterConfigsRequest::default().with_resources(vec![resource])
 }
 
-pub(super) fn describe_config(resource: ConfigResource<'_>, key: &str) -> DescribeConfigsRequest {
+pub(crate) fn describe_config(resource: ConfigResource<'_>, key: &str) -> DescribeConfigsRequest {
     let resource = message!(describe_configs_request::DescribeConfigsResource {
         resource_type: resource.0,
         resource_name: name(resource.1),
@@ -158,7 +168,7 @@ pub(super) fn describe_config(resource: ConfigResource<'_>, key: &str) -> Descri
     DescribeConfigsRequest::default().with_resources(vec![resource])
 }
 
-pub(super) fn commit_offset(group: &str, topic: &str, partition: i32) -> OffsetCommitRequest {
+pub(crate) fn commit_offset(group: &str, topic: &str, partition: i32) -> OffsetCommitRequest {
     let partition = offset_commit_request::OffsetCommitRequestPartition::default()
         .with_partition_index(partition);
     let topic = message!(offset_commit_request::OffsetCommitRequestTopic {
@@ -171,7 +181,7 @@ pub(super) fn commit_offset(group: &str, topic: &str, partition: i32) -> OffsetC
     })
 }
 
-pub(super) fn fetch_offset(group: &str, topic: &str) -> OffsetFetchRequest {
+pub(crate) fn fetch_offset(group: &str, topic: &str) -> OffsetFetchRequest {
     let topic = message!(offset_fetch_request::OffsetFetchRequestTopic {
         name: name(topic),
         partition_indexes: vec![0]
@@ -182,7 +192,7 @@ pub(super) fn fetch_offset(group: &str, topic: &str) -> OffsetFetchRequest {
     })
 }
 
-pub(super) fn delete_offset(group: &str, topic: &str) -> OffsetDeleteRequest {
+pub(crate) fn delete_offset(group: &str, topic: &str) -> OffsetDeleteRequest {
     let topic = message!(offset_delete_request::OffsetDeleteRequestTopic {
         name: name(topic),
         partitions: vec![Default::default()]
@@ -193,7 +203,7 @@ pub(super) fn delete_offset(group: &str, topic: &str) -> OffsetDeleteRequest {
     })
 }
 
-pub(super) fn join_classic(group: &str, protocols: &[&str], metadata: &Bytes) -> JoinGroupRequest {
+pub(crate) fn join_classic(group: &str, protocols: &[&str], metadata: &Bytes) -> JoinGroupRequest {
     let protocol =
         join_group_request::JoinGroupRequestProtocol::default().with_metadata(metadata.clone());
     let protocols = protocols
@@ -208,7 +218,7 @@ pub(super) fn join_classic(group: &str, protocols: &[&str], metadata: &Bytes) ->
     })
 }
 
-pub(super) fn join_consumer(
+pub(crate) fn join_consumer(
     group: &str,
     member: &str,
     topic: &str,
@@ -222,7 +232,7 @@ pub(super) fn join_consumer(
     })
 }
 
-pub(super) fn leave_group(
+pub(crate) fn leave_group(
     group: &str,
     member: &str,
     instance: Option<StrBytes>,
@@ -237,26 +247,26 @@ pub(super) fn leave_group(
     })
 }
 
-pub(super) fn describe_classic(group: &str) -> DescribeGroupsRequest {
+pub(crate) fn describe_classic(group: &str) -> DescribeGroupsRequest {
     DescribeGroupsRequest::default().with_groups(vec![name(group)])
 }
 
-pub(super) fn describe_consumer(group: &str) -> ConsumerGroupDescribeRequest {
+pub(crate) fn describe_consumer(group: &str) -> ConsumerGroupDescribeRequest {
     ConsumerGroupDescribeRequest::default().with_group_ids(vec![name(group)])
 }
 
-pub(super) fn delete_group(group: &str) -> DeleteGroupsRequest {
+pub(crate) fn delete_group(group: &str) -> DeleteGroupsRequest {
     DeleteGroupsRequest::default().with_groups_names(vec![name(group)])
 }
 
-pub(super) fn init_producer(id: &str) -> InitProducerIdRequest {
+pub(crate) fn init_producer(id: &str) -> InitProducerIdRequest {
     message!(InitProducerIdRequest {
         transactional_id: Some(name(id)),
         transaction_timeout_ms: 900_000
     })
 }
 
-pub(super) fn add_partition(
+pub(crate) fn add_partition(
     id: &str,
     producer: ProducerId,
     topic: &str,
@@ -273,7 +283,7 @@ pub(super) fn add_partition(
     })
 }
 
-pub(super) fn add_offsets(id: &str, producer: ProducerId, group: &str) -> AddOffsetsToTxnRequest {
+pub(crate) fn add_offsets(id: &str, producer: ProducerId, group: &str) -> AddOffsetsToTxnRequest {
     message!(AddOffsetsToTxnRequest {
         transactional_id: name(id),
         producer_id: producer,
@@ -281,7 +291,7 @@ pub(super) fn add_offsets(id: &str, producer: ProducerId, group: &str) -> AddOff
     })
 }
 
-pub(super) fn commit_txn_offset(
+pub(crate) fn commit_txn_offset(
     id: &str,
     producer: ProducerId,
     group: &str,
@@ -299,14 +309,14 @@ pub(super) fn commit_txn_offset(
     })
 }
 
-pub(super) fn abort(id: &str, producer: ProducerId) -> EndTxnRequest {
+pub(crate) fn abort(id: &str, producer: ProducerId) -> EndTxnRequest {
     message!(EndTxnRequest {
         transactional_id: name(id),
         producer_id: producer
     })
 }
 
-pub(super) fn abort_marker(producer: i64, topic: &str) -> WriteTxnMarkersRequest {
+pub(crate) fn abort_marker(producer: i64, topic: &str) -> WriteTxnMarkersRequest {
     let topic = message!(write_txn_markers_request::WritableTxnMarkerTopic {
         name: name(topic),
         partition_indexes: vec![0]
@@ -318,11 +328,11 @@ pub(super) fn abort_marker(producer: i64, topic: &str) -> WriteTxnMarkersRequest
     WriteTxnMarkersRequest::default().with_markers(vec![marker])
 }
 
-pub(super) fn describe_transaction(id: &str) -> DescribeTransactionsRequest {
+pub(crate) fn describe_transaction(id: &str) -> DescribeTransactionsRequest {
     DescribeTransactionsRequest::default().with_transactional_ids(vec![name(id)])
 }
 
-pub(super) fn allow(resource_type: i8, resource: &str, operation: i8) -> CreateAclsRequest {
+pub(crate) fn allow(resource_type: i8, resource: &str, operation: i8) -> CreateAclsRequest {
     const LITERAL: i8 = 3;
     const ALLOW: i8 = 3;
     let acl = message!(create_acls_request::AclCreation {
@@ -337,7 +347,7 @@ pub(super) fn allow(resource_type: i8, resource: &str, operation: i8) -> CreateA
     CreateAclsRequest::default().with_creations(vec![acl])
 }
 
-pub(super) fn upsert_credential(user: &str) -> AlterUserScramCredentialsRequest {
+pub(crate) fn upsert_credential(user: &str) -> AlterUserScramCredentialsRequest {
     let credential = message!(
         alter_user_scram_credentials_request::ScramCredentialUpsertion {
             name: name(user),

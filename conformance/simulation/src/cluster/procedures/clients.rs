@@ -1,0 +1,421 @@
+//! Producers, consumer groups and an administrator, which assert what they may rely on across any procedure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencepost::batch::{NewRecord, RecordBatch};
+use kafka_protocol::ResponseError::{
+    ResourceNotFound, TopicAlreadyExists, TopicAuthorizationFailed, UnknownTopicOrPartition,
+};
+use kafka_protocol::messages::*;
+use kafka_protocol::records::RecordBatchDecoder;
+
+use super::deployment::Deployment;
+use crate::event_queue::BEGIN;
+use crate::requests::*;
+use crate::swarm::pick;
+use crate::topology::CONTROLLER;
+
+/// The ACLs of this topic change. It has a partition on each founding shard.
+const GUARDED: &str = "guarded";
+pub(super) const USER: &str = "user";
+const TOPIC_RESOURCE: i8 = 2;
+const DESCRIBE: i8 = 8;
+
+/// A topic of one partition.
+#[derive(Clone, Debug)]
+pub(super) struct Topic {
+    /// Distinguishes it from the other topics of its name.
+    number: u64,
+    pub shard: usize,
+    /// The acknowledged records that must be readable.
+    pub values: BTreeSet<u64>,
+}
+
+/// What the cluster has acknowledged, and has not been allowed to lose.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Expected {
+    pub topics: BTreeMap<String, Topic>,
+    is_guarded: bool,
+    pub has_user: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Clients {
+    pub expected: Expected,
+    /// One for each founding shard, with the records that it has consumed.
+    groups: BTreeMap<String, BTreeSet<u64>>,
+    /// The last acknowledged offset of a group for a topic, unless a recovery or a transaction may have changed it.
+    offsets: BTreeMap<(String, u64), i64>,
+    /// The highest leader epoch that each topic has had.
+    epochs: BTreeMap<u64, i32>,
+    producer_ids: BTreeSet<i64>,
+    open_transactions: Vec<(String, ProducerId)>,
+    /// Numbers topics, records and transactional IDs.
+    counter: u64,
+}
+
+impl Clients {
+    pub(super) fn start(&mut self, cluster: &mut Deployment) {
+        let shards = Vec::from_iter(0..cluster.shards.len());
+        create(cluster, GUARDED, &shards);
+        for shard in shards {
+            let mut names = (0..).map(|number| format!("group-{number}"));
+            let group = names.find(|group| {
+                let host = coordinator(cluster, group, false);
+                cluster.hosts(shard).contains(&host)
+            });
+            self.groups
+                .extend(group.map(|group| (group, BTreeSet::new())));
+            self.create_topic(cluster, &format!("topic-{shard}"), Some(shard));
+        }
+    }
+
+    fn next_number(&mut self) -> u64 {
+        self.counter += 1;
+        self.counter
+    }
+
+    pub(super) fn topics(&self) -> Vec<String> {
+        self.expected.topics.keys().cloned().collect()
+    }
+
+    /// Without a shard, the controller chooses one.
+    pub(super) fn create_topic(
+        &mut self,
+        cluster: &mut Deployment,
+        name: &str,
+        shard: Option<usize>,
+    ) {
+        create(cluster, name, shard.as_slice());
+        let shard = shard.unwrap_or_else(|| {
+            let (host, _) = leader(cluster, name, &cluster.hosts(CONTROLLER));
+            let mut shards = 0..cluster.shards.len();
+            shards
+                .find(|shard| cluster.hosts(*shard).contains(&host))
+                .expect("a member")
+        });
+        let topic = Topic {
+            number: self.next_number(),
+            shard,
+            values: BTreeSet::new(),
+        };
+        self.expected.topics.insert(name.to_owned(), topic);
+    }
+
+    pub(super) fn delete_topic(&mut self, cluster: &mut Deployment, name: &str) {
+        cluster.administer(5, &delete_topic(name), Some(UnknownTopicOrPartition));
+        self.expected.topics.remove(name);
+    }
+
+    /// Grants or revokes the right to write to the guarded topic, and creates or deletes the user.
+    pub(super) fn change_access(&mut self, cluster: &mut Deployment) {
+        let expected = &mut self.expected;
+        expected.is_guarded ^= true;
+        expected.has_user ^= true;
+        if expected.is_guarded {
+            cluster.administer(2, &allow(TOPIC_RESOURCE, GUARDED, DESCRIBE), None);
+            return cluster.administer(0, &upsert_credential(USER), None);
+        }
+        const ANY: i8 = 1;
+        let filter = message!(delete_acls_request::DeleteAclsFilter {
+            resource_type_filter: ANY,
+            resource_name_filter: None,
+            pattern_type_filter: ANY,
+            principal_filter: None,
+            host_filter: None,
+            operation: ANY,
+            permission_type: ANY,
+        });
+        cluster.administer(
+            2,
+            &DeleteAclsRequest::default().with_filters(vec![filter]),
+            None,
+        );
+        let deletion = message!(
+            alter_user_scram_credentials_request::ScramCredentialDeletion {
+                name: name(USER),
+                mechanism: 1,
+            }
+        );
+        let request = AlterUserScramCredentialsRequest::default().with_deletions(vec![deletion]);
+        cluster.administer(0, &request, Some(ResourceNotFound));
+    }
+
+    /// The first definite response of a founding shard follows the current ACLs.
+    pub(super) fn check_access(&self, cluster: &mut Deployment, shard: usize) {
+        let write = produce(GUARDED, shard as i32, &first_batch(None, false));
+        let is_denied = cluster.retry("a write to the guarded topic", |cluster| {
+            let host = cluster.any_host(shard);
+            match first_error(&cluster.bed.request(host, 9, &write)?) {
+                None => Some(false),
+                Some(error) => (error == TopicAuthorizationFailed).then_some(true),
+            }
+        });
+        assert_eq!(
+            is_denied, self.expected.is_guarded,
+            "shard {shard} authorizes from outdated ACLs"
+        );
+    }
+
+    /// Writes a record to the leader that one of these hosts names.
+    pub(super) fn write(&mut self, cluster: &mut Deployment, name: &str, bootstrap: &[i32]) {
+        let value = self.next_number();
+        let epoch = cluster.retry("a write", |cluster| {
+            let (host, epoch) = leader(cluster, name, bootstrap);
+            cluster.succeed(host, 9, &produce(name, 0, &record(value)))?;
+            // Another host may be behind the leader.
+            Some(epoch.max(leader(cluster, name, &[host]).1))
+        });
+        let topic = self
+            .expected
+            .topics
+            .get_mut(name)
+            .expect("the topic exists");
+        topic.values.insert(value);
+        let seen = self.epochs.entry(topic.number).or_insert(epoch);
+        assert!(
+            epoch >= *seen,
+            "the leader epoch of {name} goes back from {seen} to {epoch}"
+        );
+        *seen = epoch;
+    }
+
+    /// Whether a host acknowledges a record at the first attempt.
+    pub(super) fn try_write(&mut self, cluster: &mut Deployment, name: &str, host: i32) -> bool {
+        let write = produce(name, 0, &record(self.next_number()));
+        cluster.succeed(host, 9, &write).is_some()
+    }
+
+    /// Some groups, or all, read a topic from their committed offsets to its end.
+    pub(super) fn consume(&mut self, cluster: &mut Deployment, name: &str, percent: u64) {
+        let number = self.expected.topics[name].number;
+        for (group, consumed) in &mut self.groups {
+            if !cluster.random.chance(percent) {
+                continue;
+            }
+            let from = committed(cluster, group, name, false);
+            let acknowledged = self.offsets.get(&(group.clone(), number));
+            assert!(
+                acknowledged.is_none_or(|offset| *offset == from),
+                "{group} resumes {name} at {from}, not {acknowledged:?}"
+            );
+            let (values, end) = read(cluster, name, from.max(0), &cluster.all_hosts());
+            consumed.extend(values);
+            let mut commit = commit_offset(group, name, 0);
+            commit.topics[0].partitions[0].committed_offset = end;
+            cluster.retry("an offset commit", |cluster| {
+                let host = coordinator(cluster, group, false);
+                cluster.succeed(host, 8, &commit)
+            });
+            self.offsets.insert((group.clone(), number), end);
+        }
+    }
+
+    /// Leaves a transaction open, with a record and a pending offset. A recovery that has not reached every shard yet may end it.
+    pub(super) fn begin_transaction(&mut self, cluster: &mut Deployment, name: &str) -> Option<()> {
+        let id = format!("transaction-{}", self.next_number());
+        let host = coordinator(cluster, &id, true);
+        let producer = cluster.succeed(host, 4, &init_producer(&id))?.producer_id;
+        assert!(
+            self.producer_ids.insert(producer.0),
+            "{producer:?} is issued twice"
+        );
+        self.open_transactions.push((id.clone(), producer));
+        cluster.succeed(host, 3, &add_partition(&id, producer, name, 0))?;
+        let write = produce(name, 0, &first_batch(Some(producer.0), true));
+        let (leader, _) = leader(cluster, name, &[host]);
+        cluster.succeed(
+            leader,
+            9,
+            &write.with_transactional_id(Some(crate::requests::name(&id))),
+        )?;
+
+        let groups = Vec::from_iter(self.groups.keys());
+        let group = pick(&mut cluster.random, &groups);
+        let mut commit = commit_txn_offset(&id, producer, group, name);
+        commit.topics[0].partitions[0].committed_offset =
+            committed(cluster, group, name, false).max(0);
+        cluster.succeed(host, 3, &add_offsets(&id, producer, group))?;
+        let host = coordinator(cluster, group, false);
+        cluster.succeed(host, 3, &commit).map(drop)
+    }
+
+    /// An idempotent producer gets a new ID from every shard, whatever a recovery waits for.
+    pub(super) fn init_idempotent_producer(&mut self, cluster: &mut Deployment, shard: usize) {
+        let request = init_producer("").with_transactional_id(None);
+        let response = cluster.retry("an idempotent producer's InitProducerId", |cluster| {
+            let host = cluster.any_host(shard);
+            cluster.succeed(host, 4, &request)
+        });
+        let producer = response.producer_id;
+        assert!(
+            self.producer_ids.insert(producer.0),
+            "{producer:?} is issued twice"
+        );
+    }
+
+    /// Allows the loss of whatever a shard's backup lacks. The producers are gone, so only the cluster can end their transactions.
+    pub(super) fn roll_back(&mut self, shard: usize, backup: &Expected) {
+        let current = std::mem::take(&mut self.expected);
+        let of_number = |expected: &Expected, number| {
+            let topic = expected
+                .topics
+                .values()
+                .find(|topic| topic.number == number);
+            topic.map(|topic| topic.values.clone()).unwrap_or_default()
+        };
+        self.expected = if shard == CONTROLLER {
+            backup
+        } else {
+            &current
+        }
+        .clone();
+        for topic in self.expected.topics.values_mut() {
+            let source = if topic.shard == shard {
+                backup
+            } else {
+                &current
+            };
+            topic.values = of_number(source, topic.number);
+        }
+        self.offsets.clear();
+        self.open_transactions.clear();
+    }
+
+    /// Every acknowledged record is readable, every group has consumed it, and no transaction or offset is pending.
+    pub(super) fn conclude(&mut self, cluster: &mut Deployment) {
+        for (id, producer) in std::mem::take(&mut self.open_transactions) {
+            cluster.retry("an abort", |cluster| {
+                let host = coordinator(cluster, &id, true);
+                let error = first_error(&cluster.bed.request(host, 3, &abort(&id, producer))?);
+                error
+                    .is_none_or(|error| !error.is_retriable())
+                    .then_some(())
+            });
+        }
+        for (name, topic) in self.expected.topics.clone() {
+            let hosts = cluster.all_hosts();
+            cluster.retry(
+                &format!("the end of every transaction in {name}"),
+                |cluster| {
+                    let (host, _) = leader(cluster, &name, &hosts);
+                    let response = cluster.succeed(host, 12, &fetch(&name, 0..1, 0))?;
+                    let log = &response.responses[0].partitions[0];
+                    (log.last_stable_offset == log.high_watermark).then_some(())
+                },
+            );
+            let lost = &topic.values - &read(cluster, &name, 0, &hosts).0;
+            assert!(
+                lost.is_empty(),
+                "{name} has lost the acknowledged records {lost:?}"
+            );
+            self.consume(cluster, &name, 100);
+            for (group, consumed) in &self.groups {
+                committed(cluster, group, &name, true);
+                let skipped = &topic.values - consumed;
+                assert!(
+                    skipped.is_empty(),
+                    "{group} has skipped the records {skipped:?} of {name}"
+                );
+            }
+        }
+    }
+}
+
+fn record(value: u64) -> RecordBatch {
+    let record = NewRecord::new(BEGIN, None, Some(value.to_string().into()));
+    new_batch(0, vec![record]).write().expect("the record fits")
+}
+
+/// One partition on each of the shards, or without any, one wherever the controller chooses.
+fn create(cluster: &mut Deployment, name: &str, shards: &[usize]) {
+    let mut request = create_topic(name, if shards.is_empty() { 1 } else { -1 });
+    for (partition, shard) in (0..).zip(shards) {
+        let assignment = message!(create_topics_request::CreatableReplicaAssignment {
+            partition_index: partition,
+            broker_ids: vec![cluster.bed.plan.topology.member(*shard, 0).into()],
+        });
+        request.topics[0].assignments.push(assignment);
+    }
+    cluster.administer(4, &request, Some(TopicAlreadyExists));
+}
+
+/// The host and the epoch of a topic's leader, according to one of these hosts.
+pub(super) fn leader(cluster: &mut Deployment, name: &str, bootstrap: &[i32]) -> (i32, i32) {
+    let request = metadata(name).with_allow_auto_topic_creation(false);
+    cluster.retry(&format!("Metadata for {name}"), |cluster| {
+        let host = pick(&mut cluster.random, bootstrap);
+        let response = cluster.succeed(host, 12, &request)?;
+        let partition = &response.topics[0].partitions[0];
+        Some((
+            cluster.host_of(partition.leader_id)?,
+            partition.leader_epoch,
+        ))
+    })
+}
+
+fn coordinator(cluster: &mut Deployment, key: &str, is_transactional: bool) -> i32 {
+    let request = message!(FindCoordinatorRequest {
+        key: name(key),
+        key_type: is_transactional.into(),
+    });
+    cluster.retry("FindCoordinator", |cluster| {
+        let host = cluster.any_host(CONTROLLER);
+        let response = cluster.succeed(host, 3, &request)?;
+        cluster.host_of(response.node_id)
+    })
+}
+
+/// -1 if the group has none.
+fn committed(cluster: &mut Deployment, group: &str, topic: &str, is_stable: bool) -> i64 {
+    let request = fetch_offset(group, topic).with_require_stable(is_stable);
+    cluster.retry(&format!("OffsetFetch of {group} for {topic}"), |cluster| {
+        let host = coordinator(cluster, group, false);
+        Some(cluster.succeed(host, 7, &request)?.topics[0].partitions[0].committed_offset)
+    })
+}
+
+/// The values from an offset on, and the end offset. An offset beyond the end never succeeds.
+fn read(
+    cluster: &mut Deployment,
+    name: &str,
+    from: i64,
+    bootstrap: &[i32],
+) -> (BTreeSet<u64>, i64) {
+    read_from(cluster, name, from, |cluster| {
+        leader(cluster, name, bootstrap).0
+    })
+}
+
+/// As [`read`], from the host that `locate` returns.
+pub(super) fn read_from(
+    cluster: &mut Deployment,
+    name: &str,
+    mut from: i64,
+    locate: impl Fn(&mut Deployment) -> i32,
+) -> (BTreeSet<u64>, i64) {
+    let mut values = BTreeSet::new();
+    loop {
+        let mut response =
+            cluster.retry(&format!("a fetch of {name} at offset {from}"), |cluster| {
+                let host = locate(cluster);
+                cluster.succeed(host, 12, &fetch(name, 0..1, from))
+            });
+        let log = response.responses[0].partitions.remove(0);
+        let batches = RecordBatchDecoder::decode_all(&mut log.records.unwrap_or_default());
+        for record in batches
+            .expect("valid batches")
+            .into_iter()
+            .flat_map(|batch| batch.records)
+        {
+            from = record.offset + 1;
+            let value = record
+                .value
+                .and_then(|bytes| str::from_utf8(&bytes).ok()?.parse::<u64>().ok());
+            values.extend(value);
+        }
+        if from >= log.high_watermark {
+            return (values, from);
+        }
+    }
+}

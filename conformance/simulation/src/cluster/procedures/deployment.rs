@@ -1,0 +1,244 @@
+//! Which hosts form which shard, and the commands that an operator runs on them.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use fencepost_cluster::{self as engine, Sharding};
+use fencepost_storage::{Disk, Random};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::*;
+use kafka_protocol::protocol::Request;
+
+use crate::cluster::peers::address;
+use crate::cluster::testbed::Testbed;
+use crate::requests::{first_error, message, name};
+use crate::swarm::pick;
+use crate::topology::CONTROLLER;
+use crate::workload::DEADLINE;
+
+pub(super) const CLUSTER_ID: &str = "simulated";
+const MAX_BACKOFF: Duration = Duration::from_millis(200);
+
+/// The contents of each file of a data directory.
+pub(super) type Files = BTreeMap<String, Vec<u8>>;
+
+pub(super) struct Deployment {
+    pub bed: Testbed,
+    /// For each shard, the host of each node. A node starts on the host with its own number.
+    pub shards: Vec<BTreeMap<i32, i32>>,
+    pub random: Random,
+    /// Spare hosts are numbered after all nodes.
+    last_host: i32,
+}
+
+impl Deployment {
+    pub(super) fn new(bed: Testbed, random: Random) -> Self {
+        Self {
+            bed,
+            shards: Vec::new(),
+            random,
+            last_host: 900,
+        }
+    }
+
+    pub(super) fn spare_host(&mut self) -> i32 {
+        self.last_host += 1;
+        self.last_host
+    }
+
+    pub(super) fn hosts(&self, shard: usize) -> Vec<i32> {
+        self.shards[shard].values().copied().collect()
+    }
+
+    /// The hosts of every shard but one.
+    pub(super) fn other_hosts(&self, except: usize) -> Vec<i32> {
+        let others = (0..self.shards.len()).filter(|shard| *shard != except);
+        others.flat_map(|shard| self.hosts(shard)).collect()
+    }
+
+    pub(super) fn all_hosts(&self) -> Vec<i32> {
+        self.other_hosts(usize::MAX)
+    }
+
+    pub(super) fn any_host(&mut self, shard: usize) -> i32 {
+        let hosts = self.hosts(shard);
+        pick(&mut self.random, &hosts)
+    }
+
+    pub(super) fn any_shard(&mut self) -> usize {
+        self.random.below(self.shards.len() as u64) as usize
+    }
+
+    pub(super) fn shard_of(&self, node: i32) -> usize {
+        self.bed.plan.topology.shard_of(node)
+    }
+
+    /// The host of a node that a response names.
+    pub(super) fn host_of(&self, node: BrokerId) -> Option<i32> {
+        self.shards
+            .iter()
+            .find_map(|hosts| hosts.get(&node.0).copied())
+    }
+
+    /// Initialises and starts the founders of the next shard.
+    pub(super) fn found_shard(&mut self) {
+        let (shard, topology) = (self.shards.len(), self.bed.plan.topology);
+        self.shards
+            .push(topology.members(shard).map(|node| (node, node)).collect());
+        for node in topology.members(shard) {
+            self.init(node, false);
+        }
+    }
+
+    /// `cluster init` on an empty disk, and a start.
+    pub(super) fn init(&mut self, node: i32, joins: bool) {
+        let shard = self.shard_of(node);
+        let voters = |shard: usize| {
+            self.shards[shard]
+                .iter()
+                .map(|(node, host)| (*node, address(*host)))
+                .collect()
+        };
+        let mut sharding = Sharding::default();
+        match shard {
+            CONTROLLER => sharding.shards = self.bed.plan.topology.shards as u16,
+            _ => (sharding.shard, sharding.controllers) = (shard as u16, voters(CONTROLLER)),
+        }
+        let (voters, host) = (voters(shard), self.shards[shard][&node]);
+        let disk = self.bed.replace_disk(host);
+        engine::init_shard(&disk, CLUSTER_ID, node, &voters, joins, sharding)
+            .expect("the disk is empty");
+        self.bed.start(host);
+    }
+
+    /// `cluster add`, through a host of the node's shard.
+    pub(super) fn add(&mut self, node: i32, through: i32) {
+        let shard = self.shard_of(node);
+        let listener = message!(add_raft_voter_request::Listener {
+            name: name(&format!("SHARD_{shard}")),
+            host: name("node"),
+            port: self.shards[shard][&node] as u16,
+        });
+        let request = message!(AddRaftVoterRequest {
+            cluster_id: None,
+            timeout_ms: 3000,
+            voter_id: node,
+            listeners: vec![listener],
+        });
+        self.retry("`cluster add`", |this| this.succeed(through, 0, &request));
+    }
+
+    pub(super) fn read_files(&self, host: i32) -> Files {
+        let disk = &self.bed.disks[&host];
+        let read = |(path, length): (String, u64)| {
+            let bytes = disk
+                .open(&path)
+                .and_then(|file| file.read_vec(length as usize, 0));
+            (path, bytes.expect("the disk works"))
+        };
+        disk.files().into_iter().map(read).collect()
+    }
+
+    /// Copies files to an empty disk. Like `cp`, it fsyncs nothing.
+    pub(super) fn write_files(&mut self, host: i32, files: &Files) -> Arc<dyn Disk> {
+        let disk = self.bed.replace_disk(host);
+        for (path, bytes) in files {
+            let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
+            let written = disk
+                .create_dir(directory)
+                .and_then(|()| disk.create(path)?.write_at(bytes, 0));
+            written.expect("the disk works");
+        }
+        disk
+    }
+
+    /// `cluster recover`, after a dry run and before a power loss.
+    pub(super) fn recover(&mut self, node: i32, host: i32) {
+        let (disk, before) = (self.bed.disk(host), self.read_files(host));
+        engine::inspect(&disk)
+            .and_then(|_| engine::contents(&disk))
+            .expect("a dry run reads a backup");
+        assert!(
+            self.read_files(host) == before,
+            "a dry run changes the directory"
+        );
+        let now = UNIX_EPOCH + Duration::from_millis(self.bed.clock().now.as_millis() as u64);
+        engine::recover(&disk, &[(node, address(host))].into(), now)
+            .expect("a backup can be recovered");
+        self.bed.disks[&host].lose_power();
+    }
+
+    /// The leader's host, if it responds and has no warning, as `cluster status` requires.
+    pub(super) fn healthy_leader(&mut self, shard: usize) -> Option<i32> {
+        let partition =
+            describe_quorum_request::PartitionData::default().with_partition_index(shard as i32);
+        let topic = message!(describe_quorum_request::TopicData {
+            topic_name: name("__cluster_metadata"),
+            partitions: vec![partition],
+        });
+        let host = self.any_host(shard);
+        let response = self.succeed(
+            host,
+            2,
+            &DescribeQuorumRequest::default().with_topics(vec![topic]),
+        )?;
+        let quorum = &response.topics[0].partitions[0];
+        let has_warning = quorum
+            .error_message
+            .as_ref()
+            .is_some_and(|text| !text.is_empty());
+        self.host_of(quorum.leader_id).filter(|_| !has_warning)
+    }
+
+    /// `cluster status --wait`.
+    pub(super) fn await_health(&mut self) {
+        self.retry("`cluster status --wait`", |this| {
+            (0..this.shards.len()).try_for_each(|shard| this.healthy_leader(shard).map(drop))
+        });
+    }
+
+    /// The response, unless it has an error.
+    pub(super) fn succeed<R: Request<Response: Debug>>(
+        &mut self,
+        host: i32,
+        version: i16,
+        request: &R,
+    ) -> Option<R::Response> {
+        self.bed
+            .request(host, version, request)
+            .filter(|response| first_error(response).is_none())
+    }
+
+    /// Repeats an admin request at the controller until it succeeds, or fails as the retry of a success does.
+    pub(super) fn administer<R: Request<Response: Debug>>(
+        &mut self,
+        version: i16,
+        request: &R,
+        on_retry: Option<ResponseError>,
+    ) {
+        self.retry(std::any::type_name::<R>(), |this| {
+            let host = this.any_host(CONTROLLER);
+            let error = first_error(&this.bed.request(host, version, request)?);
+            (error.is_none() || error == on_retry).then_some(())
+        });
+    }
+
+    /// The first attempts follow each other quickly, so they fall into the first moments after a start.
+    pub(super) fn retry<T>(
+        &mut self,
+        what: &str,
+        mut attempt: impl FnMut(&mut Self) -> Option<T>,
+    ) -> T {
+        let (deadline, mut backoff) = (self.bed.now + DEADLINE, Duration::from_millis(1));
+        loop {
+            if let Some(result) = attempt(self) {
+                return result;
+            }
+            assert!(self.bed.now < deadline, "{what} does not succeed");
+            self.bed.run_at_most(backoff, |_| false);
+            backoff = (backoff * 3 / 2).min(MAX_BACKOFF);
+        }
+    }
+}

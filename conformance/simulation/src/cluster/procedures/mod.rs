@@ -1,0 +1,94 @@
+//! The procedures of the operator's guides, in a seeded order, on a cluster with shards.
+//!
+//! A recovery loses acknowledged writes by design, so the reference model of the other runs does not apply. Here the [`clients`]
+//! know what each backup holds, and require everything else.
+
+mod clients;
+mod deployment;
+mod operator;
+
+use fencepost_storage::Random;
+
+use super::outcome::Violation;
+use super::plan::Plan;
+use crate::coverage::{Category, Coverage};
+use crate::panics;
+use crate::swarm::pick;
+use operator::Operator;
+
+pub(super) const PROPERTY: &str = "operator-procedure";
+const PROCEDURES_PER_RUN: usize = 5;
+
+/// Returns `None` without any effect if it does not apply to the cluster.
+type Procedure = fn(&mut Operator) -> Option<()>;
+
+/// Each with its weight.
+const PROCEDURES: [(&str, usize, Procedure); 10] = [
+    ("backup", 2, Operator::back_up),
+    ("restore", 4, Operator::restore),
+    ("restore of several shards", 1, Operator::restore_several),
+    (
+        "restore without a recovery",
+        1,
+        Operator::restore_without_recovery,
+    ),
+    ("restore drill", 2, Operator::drill),
+    (
+        "changes while a shard is away",
+        3,
+        Operator::change_during_outage,
+    ),
+    ("topic recreation", 1, Operator::recreate_topic),
+    ("new peer address", 1, Operator::move_member),
+    ("new shard", 1, Operator::add_shard),
+    (
+        "leader cut off from other shards",
+        1,
+        Operator::isolate_leader,
+    ),
+];
+
+/// The checks are assertions. The evidence lists the operator's steps before the one that failed.
+pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violation> {
+    let mut random = plan.workload.random(11);
+    let mut operator = Operator::new(plan, Random::new(random.number()));
+    let weighted = PROCEDURES.iter().flat_map(|entry| vec![entry; entry.1]);
+    let weighted = Vec::from_iter(weighted);
+    let result = panics::caught(|| {
+        operator.found();
+        for _ in 0..PROCEDURES_PER_RUN {
+            let (name, _, procedure) = *pick(&mut random, &weighted);
+            if procedure(&mut operator).is_some() {
+                coverage.reach(Category::Fault, name);
+                operator.work();
+            }
+        }
+        operator.conclude();
+    });
+    result.map_err(|message| Violation {
+        property: PROPERTY,
+        evidence: format!(
+            "{message}, after these steps:\n{}",
+            operator.steps().join("\n")
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_seeds_reach_every_procedure() {
+        let mut coverage = Coverage::default();
+        coverage.expect(Category::Fault, &PROCEDURES.map(|(name, ..)| name));
+        for seed in 0..100 {
+            let plan = Plan::sharded(seed, 2, if seed % 4 == 3 { 3 } else { 1 });
+            assert_eq!(check(&plan, &mut coverage), Ok(()), "seed {seed}");
+            if coverage.missed().faults.is_empty() {
+                return;
+            }
+        }
+        panic!("no seed reaches {:?}", coverage.missed().faults);
+    }
+}

@@ -1,0 +1,504 @@
+//! The procedures, as the guides describe them, and the mistakes that they warn of.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencepost_cluster as engine;
+use fencepost_storage::Random;
+
+use super::clients::{self, Clients, Expected, USER};
+use super::deployment::{Deployment, Files};
+use crate::cluster::plan::Plan;
+use crate::cluster::testbed::Testbed;
+use crate::swarm::pick;
+use crate::topology::CONTROLLER;
+
+/// In election timeouts: long enough for a fail-over, and for a recovered shard to replace a silent one.
+const LONG: u32 = 20;
+
+#[derive(Clone, Copy, Debug)]
+enum Outage {
+    Down,
+    Paused,
+    /// Only the leader runs, so its term continues afterwards.
+    WithoutQuorum,
+    /// From the controller.
+    CutOff {
+        inbound: bool,
+        outbound: bool,
+    },
+}
+
+impl Outage {
+    const ALL: [Self; 8] = [
+        Self::Down,
+        Self::Down,
+        Self::Paused,
+        Self::WithoutQuorum,
+        Self::WithoutQuorum,
+        Self::CutOff {
+            inbound: true,
+            outbound: true,
+        },
+        Self::CutOff {
+            inbound: true,
+            outbound: false,
+        },
+        Self::CutOff {
+            inbound: false,
+            outbound: true,
+        },
+    ];
+}
+
+#[derive(Clone)]
+struct Backup {
+    node: i32,
+    host: i32,
+    files: Files,
+    contents: Expected,
+}
+
+pub(super) struct Operator {
+    cluster: Deployment,
+    clients: Clients,
+    /// The last backup of each shard. As the guide says, one is not used after another shard was recovered, added or moved.
+    backups: BTreeMap<usize, Backup>,
+    steps: Vec<String>,
+}
+
+impl Operator {
+    pub(super) fn new(plan: &Plan, mut random: Random) -> Self {
+        let mut quiet = Plan::basic(random.number(), 3);
+        quiet.topology = plan.topology;
+        quiet.migrates_after = None;
+        quiet.enforces_acls = true;
+        let mut bed = Testbed::new(quiet, &mut random);
+        bed.latency = Duration::from_millis(pick(&mut random, &[0, 2, 40]));
+        Self {
+            cluster: Deployment::new(bed, random),
+            clients: Clients::default(),
+            backups: BTreeMap::new(),
+            steps: Vec::new(),
+        }
+    }
+
+    pub(super) fn steps(&self) -> &[String] {
+        &self.steps
+    }
+
+    fn note(&mut self, step: String) {
+        self.steps.push(format!(
+            "{:>8.3} s  {step}",
+            self.cluster.bed.now.as_secs_f64()
+        ));
+    }
+
+    fn chance(&mut self, percent: u64) -> bool {
+        self.cluster.random.chance(percent)
+    }
+
+    pub(super) fn found(&mut self) {
+        for _ in 0..self.cluster.bed.plan.topology.shards {
+            self.cluster.found_shard();
+        }
+        self.cluster.await_health();
+        self.clients.start(&mut self.cluster);
+        self.work();
+    }
+
+    /// What the clients do between two procedures.
+    pub(super) fn work(&mut self) {
+        let Self {
+            cluster, clients, ..
+        } = self;
+        let hosts = cluster.all_hosts();
+        for topic in clients.topics() {
+            for _ in 0..cluster.random.below(5) {
+                clients.write(cluster, &topic, &hosts);
+            }
+            clients.consume(cluster, &topic, 50);
+            if cluster.random.chance(30) {
+                clients.begin_transaction(cluster, &topic);
+            }
+        }
+        cluster.await_health();
+    }
+
+    pub(super) fn conclude(&mut self) {
+        self.note("the clients read everything".to_owned());
+        self.clients.conclude(&mut self.cluster);
+    }
+
+    fn topic_on(&self, shard: usize) -> Option<String> {
+        let mut topics = self.clients.expected.topics.iter();
+        topics
+            .find(|(_, topic)| topic.shard == shard)
+            .map(|(name, _)| name.clone())
+    }
+
+    fn stop_shard(&mut self, shard: usize) {
+        for host in self.cluster.hosts(shard) {
+            self.cluster.bed.kill(host);
+        }
+    }
+
+    fn start_shard(&mut self, shard: usize) {
+        for host in self.cluster.hosts(shard) {
+            self.cluster.bed.start(host);
+        }
+    }
+
+    pub(super) fn back_up(&mut self) -> Option<()> {
+        let shard = self.cluster.any_shard();
+        self.back_up_shard(shard);
+        Some(())
+    }
+
+    fn back_up_shard(&mut self, shard: usize) {
+        // Every member gets time to receive all entries, also by a snapshot.
+        self.cluster.bed.run_for(4);
+        let members = Vec::from_iter(self.cluster.shards[shard].clone());
+        let (node, host) = pick(&mut self.cluster.random, &members);
+        self.note(format!("back up node {node} of shard {shard}"));
+        self.cluster.bed.kill(host);
+        let backup = Backup {
+            node,
+            host,
+            files: self.cluster.read_files(host),
+            contents: self.clients.expected.clone(),
+        };
+        self.backups.insert(shard, backup);
+        self.cluster.bed.start(host);
+        self.cluster.bed.run_for(8);
+        self.cluster.await_health();
+    }
+
+    /// A backup that lacks some records, and perhaps a topic's deletion or creation.
+    fn outdated_backup(&mut self, shard: usize) -> Backup {
+        if !self.backups.contains_key(&shard) {
+            self.back_up_shard(shard);
+        }
+        self.work();
+        if self.chance(50) {
+            self.recreate_topic();
+            self.work();
+        }
+        self.backups[&shard].clone()
+    }
+
+    pub(super) fn restore(&mut self) -> Option<()> {
+        let shard = self.cluster.any_shard();
+        let backup = self.outdated_backup(shard);
+        self.stop_shard(shard);
+        if self.chance(30) {
+            let host = self.cluster.spare_host();
+            self.cluster.shards[shard].insert(backup.node, host);
+        }
+        self.recover(&[(shard, backup)]);
+        Some(())
+    }
+
+    pub(super) fn restore_several(&mut self) -> Option<()> {
+        let shards = [self.cluster.any_shard(), self.cluster.any_shard()];
+        (shards[0] != shards[1]).then_some(())?;
+        let backups = shards.map(|shard| (shard, self.outdated_backup(shard)));
+        shards.iter().for_each(|shard| self.stop_shard(*shard));
+        self.recover(&backups);
+        Some(())
+    }
+
+    /// Recovers stopped shards, and adds their other members again.
+    fn recover(&mut self, backups: &[(usize, Backup)]) {
+        for (shard, backup) in backups {
+            let host = self.cluster.shards[*shard][&backup.node];
+            self.note(format!("recover shard {shard} on host {host}"));
+            self.cluster.write_files(host, &backup.files);
+            self.cluster.recover(backup.node, host);
+            self.cluster.bed.start(host);
+        }
+        // The controller's backup decides which topics exist, and those of other shards what is in them.
+        let (controller, others): (Vec<_>, Vec<_>) =
+            backups.iter().partition(|(shard, _)| *shard == CONTROLLER);
+        for (shard, backup) in controller.into_iter().chain(others) {
+            self.clients.roll_back(*shard, &backup.contents);
+        }
+        self.backups
+            .retain(|shard, _| matches!(backups, [(only, _)] if only == shard));
+        let shard = backups[0].0;
+        if backups.len() == 1 && self.chance(40) {
+            self.interrupt_recovery(shard);
+        }
+        if let [(1.., backup)] = backups
+            && let Some(topic) = self.topic_on(shard)
+        {
+            // This client does not wait for the end of the procedure.
+            let host = self.cluster.shards[shard][&backup.node];
+            self.clients.write(&mut self.cluster, &topic, &[host]);
+        }
+        for (shard, backup) in backups {
+            let members = self.cluster.shards[*shard].clone();
+            for node in members.keys().filter(|node| **node != backup.node) {
+                self.cluster.init(*node, true);
+                self.cluster.add(*node, members[&backup.node]);
+            }
+        }
+        self.cluster.await_health();
+    }
+
+    /// Another shard is down for a while, at any moment of a recovery.
+    fn interrupt_recovery(&mut self, recovered: usize) {
+        let shards = self.cluster.shards.len();
+        let shard =
+            (recovered + 1 + self.cluster.random.below(shards as u64 - 1) as usize) % shards;
+        let delay = Duration::from_millis(self.cluster.random.below(6000));
+        self.cluster.bed.run_at_most(delay, |_| false);
+        self.note(format!("shard {shard} is down"));
+        self.stop_shard(shard);
+        self.cluster.bed.run_for(LONG);
+        for healthy in (0..shards).filter(|other| ![shard, recovered].contains(other)) {
+            self.clients
+                .init_idempotent_producer(&mut self.cluster, healthy);
+        }
+        self.start_shard(shard);
+    }
+
+    /// A supervisor restarts a backup that was put back without `cluster recover`. The other shards have kept running.
+    pub(super) fn restore_without_recovery(&mut self) -> Option<()> {
+        let shard = self.cluster.any_shard();
+        // One backup of several voters has no majority.
+        let &[host] = &self.cluster.hosts(shard)[..] else {
+            return None;
+        };
+        self.topic_on(shard)?;
+        // No other shard reaches a member that listens elsewhere than its peer address.
+        if self
+            .backups
+            .get(&shard)
+            .is_some_and(|backup| backup.host != host)
+        {
+            return None;
+        }
+        let backup = self.outdated_backup(shard);
+        if let Some(topic) = self.topic_on(shard) {
+            self.clients.write(&mut self.cluster, &topic, &[host]);
+        }
+        self.cluster.bed.run_for(2);
+        self.note(format!(
+            "start the backup of shard {shard} without a recovery"
+        ));
+        self.cluster.write_files(host, &backup.files);
+        self.cluster.bed.exits.insert(host, None);
+        let topics = backup
+            .contents
+            .topics
+            .iter()
+            .filter(|(_, topic)| topic.shard == shard);
+        for _ in 0..LONG {
+            self.supervise(host);
+            for (name, _) in topics.clone() {
+                let is_acknowledged = self.clients.try_write(&mut self.cluster, name, host);
+                assert!(
+                    !is_acknowledged,
+                    "a backup that was not recovered acknowledges a write"
+                );
+            }
+            self.cluster.bed.run_for(1);
+        }
+        let exit = self.cluster.bed.exits.remove(&host).flatten();
+        assert!(
+            exit.is_some(),
+            "a backup that was not recovered keeps running"
+        );
+        self.recover(&[(shard, backup)]);
+        Some(())
+    }
+
+    fn supervise(&mut self, host: i32) {
+        if !self.cluster.bed.processes.contains_key(&host) {
+            self.cluster.bed.start(host);
+        }
+    }
+
+    fn run_supervised(&mut self, host: i32, timeouts: u32) {
+        for _ in 0..timeouts {
+            self.supervise(host);
+            self.cluster.bed.run_for(1);
+        }
+    }
+
+    /// A copy runs on another host, also during an outage of the original. An exit of any original would be a panic.
+    pub(super) fn drill(&mut self) -> Option<()> {
+        let shard = self.cluster.any_shard();
+        let backup = self.outdated_backup(shard);
+        let host = self.cluster.spare_host();
+        let (is_recovered, is_renamed) = pick(
+            &mut self.cluster.random,
+            &[(true, true), (true, false), (true, false), (false, false)],
+        );
+        self.note(format!("start a copy of shard {shard} on host {host}; recovered: {is_recovered}, other cluster ID: {is_renamed}"));
+        let disk = self.cluster.write_files(host, &backup.files);
+        if is_renamed {
+            engine::set_cluster_id(&disk, "drill").expect("the backup is intact");
+        }
+        if is_recovered {
+            self.cluster.recover(backup.node, host);
+        }
+        self.cluster.bed.exits.insert(host, None);
+        self.run_supervised(host, LONG);
+        let topics = backup.contents.topics.iter();
+        for (name, topic) in topics.filter(|(_, topic)| is_renamed && topic.shard == shard) {
+            let (values, _) = clients::read_from(&mut self.cluster, name, 0, |_| host);
+            assert!(
+                values.is_superset(&topic.values),
+                "the copy lacks records of {name}"
+            );
+        }
+        self.note(format!("shard {shard} is down"));
+        self.stop_shard(shard);
+        self.run_supervised(host, LONG);
+        self.start_shard(shard);
+        self.run_supervised(host, LONG / 2);
+        self.cluster.bed.kill(host);
+        Some(())
+    }
+
+    /// A shard returns from an outage or a cut, and clients use it from the first moment.
+    pub(super) fn change_during_outage(&mut self) -> Option<()> {
+        let founders = self.cluster.bed.plan.topology.shards;
+        let shard = 1 + self.cluster.random.below(founders as u64 - 1) as usize;
+        let topic = self.topic_on(shard)?;
+        let (hosts, controller) = (self.cluster.hosts(shard), self.cluster.hosts(CONTROLLER));
+        let outage = pick(&mut self.cluster.random, &Outage::ALL);
+        self.note(format!(
+            "{topic} and the access rights change while shard {shard} is {outage:?}"
+        ));
+        let leader = self
+            .cluster
+            .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
+        let mut stopped = hosts.clone();
+        let bed = &mut self.cluster.bed;
+        match outage {
+            Outage::Down | Outage::Paused => {}
+            Outage::WithoutQuorum => stopped.retain(|host| *host != leader || hosts.len() == 1),
+            Outage::CutOff { inbound, outbound } => {
+                stopped.clear();
+                for (own, other) in itertools::iproduct!(&hosts, &controller) {
+                    bed.cut.extend(inbound.then_some((*other, *own)));
+                    bed.cut.extend(outbound.then_some((*own, *other)));
+                }
+            }
+        }
+        let [stop, start]: [fn(&mut Testbed, i32); 2] = match outage {
+            Outage::Paused => [Testbed::pause, Testbed::resume],
+            _ => [Testbed::kill, Testbed::start],
+        };
+        stopped.iter().for_each(|host| stop(bed, *host));
+        let Self {
+            cluster, clients, ..
+        } = self;
+        clients.delete_topic(cluster, &topic);
+        clients.create_topic(cluster, &topic, Some(shard));
+        clients.change_access(cluster);
+        if stopped.is_empty() {
+            // The shard serves its own clients meanwhile, but the controller must not send it any before it has the changes.
+            cluster.bed.run_for(2);
+            cluster.bed.cut.clear();
+            clients.write(cluster, &topic, &controller);
+            return Some(());
+        }
+        stopped
+            .iter()
+            .for_each(|host| start(&mut cluster.bed, *host));
+        match cluster.random.below(3) {
+            0 => clients.write(cluster, &topic, &hosts),
+            1 => clients.check_access(cluster, shard),
+            _ => {
+                let has_user = clients.expected.has_user;
+                let login = |bed: &Testbed, host| bed.processes[host].member.has_credentials(USER);
+                let admit = cluster.bed.run_until(LONG, |bed| {
+                    let is_stale = hosts.iter().any(|host| login(bed, host) == Some(!has_user));
+                    assert!(
+                        !is_stale,
+                        "shard {shard} authenticates from outdated credentials"
+                    );
+                    hosts.iter().all(|host| login(bed, host).is_some())
+                });
+                assert!(admit, "shard {shard} authenticates nobody");
+            }
+        }
+        Some(())
+    }
+
+    /// A recreated partition keeps its leader epoch or gets a higher one, as librdkafka needs.
+    pub(super) fn recreate_topic(&mut self) -> Option<()> {
+        let topic = pick(
+            &mut self.cluster.random,
+            &Vec::from_iter(self.clients.expected.topics.keys()),
+        )
+        .clone();
+        self.note(format!("recreate {topic}"));
+        let Self {
+            cluster, clients, ..
+        } = self;
+        let controller = cluster.hosts(CONTROLLER);
+        let (_, before) = clients::leader(cluster, &topic, &controller);
+        clients.delete_topic(cluster, &topic);
+        clients.create_topic(cluster, &topic, None);
+        let (_, after) = clients::leader(cluster, &topic, &controller);
+        assert!(
+            after >= before,
+            "the leader epoch of {topic} goes back from {before} to {after} with its recreation"
+        );
+        Some(())
+    }
+
+    pub(super) fn move_member(&mut self) -> Option<()> {
+        let shard = self.cluster.any_shard();
+        let members = Vec::from_iter(self.cluster.shards[shard].clone());
+        let ((node, old), new) = (
+            pick(&mut self.cluster.random, &members),
+            self.cluster.spare_host(),
+        );
+        self.note(format!("move node {node} to host {new}"));
+        let bed = &mut self.cluster.bed;
+        bed.kill(old);
+        let disk = bed.disks.remove(&old)?;
+        bed.disks.insert(new, disk);
+        bed.start(new);
+        self.cluster.shards[shard].insert(node, new);
+        let through = members.iter().find(|(other, _)| *other != node);
+        self.cluster
+            .add(node, through.map_or(new, |(_, host)| *host));
+        self.backups.clear();
+        Some(())
+    }
+
+    pub(super) fn add_shard(&mut self) -> Option<()> {
+        let shard = self.cluster.shards.len();
+        (shard == self.cluster.bed.plan.topology.shards).then_some(())?;
+        self.note(format!("add shard {shard}"));
+        self.cluster.found_shard();
+        self.cluster.await_health();
+        self.clients
+            .create_topic(&mut self.cluster, &format!("topic-{shard}"), Some(shard));
+        self.backups.clear();
+        Some(())
+    }
+
+    /// Only a shard's leader loses its links to the other shards, so it must hand over.
+    pub(super) fn isolate_leader(&mut self) -> Option<()> {
+        let shard = self.cluster.any_shard();
+        (self.cluster.shards[shard].len() > 1).then_some(())?;
+        let leader = self
+            .cluster
+            .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
+        self.note(format!("cut host {leader} off from the other shards"));
+        let others = self.cluster.other_hosts(shard);
+        self.cluster.bed.separate(&[leader], &others);
+        self.cluster.bed.run_for(LONG);
+        self.cluster.await_health();
+        self.cluster.bed.cut.clear();
+        Some(())
+    }
+}

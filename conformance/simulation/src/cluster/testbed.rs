@@ -1,0 +1,267 @@
+//! Production processes on simulated hosts, driven one call at a time by a script that knows what each response must be.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencepost_broker::cluster::Input;
+use fencepost_broker::node::{Clock, ConnectionId, Event, Reply};
+use fencepost_broker::protocol::client::{Encoder, decode};
+use fencepost_cluster as engine;
+use fencepost_storage::{Disk, Random, SimDisk};
+use kafka_protocol::protocol::Request;
+
+use super::plan::Plan;
+use super::process::{Effect, Fatal, Process, Turn};
+use crate::broker::soon;
+use crate::event_queue::BEGIN;
+
+/// A silent node counts as unreachable after four times this.
+pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_millis(500);
+const MAX_HOSTS: usize = 1024;
+
+/// Host N has the peer address `node:N`, and advertises the name `node-N` to clients.
+pub(crate) struct Testbed {
+    pub plan: Plan,
+    pub disks: BTreeMap<i32, SimDisk>,
+    pub processes: BTreeMap<i32, Process>,
+    /// The directed links that drop every peer message. The others lose none.
+    pub cut: BTreeSet<(i32, i32)>,
+    /// The longest delay of a peer message.
+    pub latency: Duration,
+    /// The host that was elected last.
+    pub leader: i32,
+    pub now: Duration,
+    /// The hosts whose process may exit, with the error of its last exit. Any other exit is a panic.
+    pub exits: BTreeMap<i32, Option<String>>,
+    /// The turns that wait while a process is paused.
+    paused: BTreeMap<i32, Vec<Turn>>,
+    turns: BTreeMap<(Duration, u64), (i32, Turn)>,
+    /// When the last message arrives on each connection, which keeps their order.
+    arrivals: BTreeMap<(i32, i32, engine::Lane), Duration>,
+    responses: BTreeMap<ConnectionId, Reply>,
+    random: Random,
+    /// Numbers turns, connections and processes.
+    counter: u64,
+}
+
+impl Testbed {
+    pub(crate) fn new(mut plan: Plan, random: &mut Random) -> Self {
+        plan.engine.election_timeout = ELECTION_TIMEOUT;
+        plan.workload.flush = Duration::from_millis(1);
+        plan.clock_rates = vec![100; MAX_HOSTS];
+        let counter = random.below(1 << 40);
+        Self {
+            plan,
+            disks: BTreeMap::new(),
+            processes: BTreeMap::new(),
+            cut: BTreeSet::new(),
+            latency: Duration::ZERO,
+            leader: 0,
+            now: Duration::ZERO,
+            exits: BTreeMap::new(),
+            paused: BTreeMap::new(),
+            turns: BTreeMap::new(),
+            arrivals: BTreeMap::new(),
+            responses: BTreeMap::new(),
+            random: Random::new(counter),
+            counter,
+        }
+    }
+
+    pub(crate) fn disk(&self, host: i32) -> Arc<dyn Disk> {
+        Arc::new(self.disks[&host].clone())
+    }
+
+    /// Gives a host an empty disk, and returns it.
+    pub(crate) fn replace_disk(&mut self, host: i32) -> Arc<dyn Disk> {
+        self.kill(host);
+        self.disks.insert(host, SimDisk::new(self.random.number()));
+        self.disk(host)
+    }
+
+    /// Starts a process, after killing any that runs.
+    pub(crate) fn start(&mut self, host: i32) {
+        self.kill(host);
+        match Process::start(
+            &self.plan,
+            host,
+            self.disk(host),
+            self.counter,
+            self.clock(),
+        ) {
+            Ok(process) => drop(self.processes.insert(host, process)),
+            Err(error) => return self.exit(host, &error),
+        }
+        self.schedule(self.now, host, Turn::Engine(engine::Input::Wake));
+        self.schedule(self.now, host, Turn::Maintenance);
+    }
+
+    pub(crate) fn kill(&mut self, host: i32) {
+        self.disks.get(&host).inspect(|disk| disk.kill());
+        self.processes.remove(&host);
+        self.turns.retain(|_, (owner, _)| *owner != host);
+    }
+
+    pub(crate) fn pause(&mut self, host: i32) {
+        self.paused.insert(host, Vec::new());
+    }
+
+    /// The member's timer is overdue, so its thread runs before any connection's.
+    pub(crate) fn resume(&mut self, host: i32) {
+        let turns = self.paused.remove(&host).unwrap_or_default();
+        self.run(host, Turn::Member(Input::Client(Event::Wake)));
+        for turn in turns {
+            self.schedule(self.now, host, turn);
+        }
+    }
+
+    fn exit(&mut self, host: i32, error: &Fatal) {
+        match self.exits.get_mut(&host) {
+            Some(last) => *last = Some(error.to_string()),
+            None => panic!("the process on host {host} exits: {error}"),
+        }
+        self.kill(host);
+    }
+
+    /// Cuts the links in both directions between two sets of hosts.
+    pub(crate) fn separate(&mut self, left: &[i32], right: &[i32]) {
+        for (a, b) in itertools::iproduct!(left, right) {
+            self.cut.extend([(*a, *b), (*b, *a)]);
+        }
+    }
+
+    pub(crate) fn clock(&self) -> Clock {
+        Clock {
+            now: BEGIN.plus_millis(self.now.as_millis() as i64),
+            elapsed: self.now,
+        }
+    }
+
+    fn schedule(&mut self, at: Duration, host: i32, turn: Turn) {
+        self.counter += 1;
+        self.turns.insert((at, self.counter), (host, turn));
+    }
+
+    pub(crate) fn input(&mut self, host: i32, input: Input) {
+        self.schedule(self.now, host, Turn::Member(input));
+    }
+
+    /// Runs for at most this many election timeouts. Returns whether the condition holds.
+    pub(crate) fn run_until(&mut self, timeouts: u32, is_done: impl Fn(&Self) -> bool) -> bool {
+        self.run_at_most(ELECTION_TIMEOUT * timeouts, is_done)
+    }
+
+    pub(crate) fn run_for(&mut self, timeouts: u32) {
+        self.run_until(timeouts, |_| false);
+    }
+
+    /// Evaluates the condition after every turn of any thread.
+    pub(crate) fn run_at_most(&mut self, time: Duration, is_done: impl Fn(&Self) -> bool) -> bool {
+        let deadline = self.now + time;
+        while !is_done(self) {
+            let next = self
+                .turns
+                .first_entry()
+                .filter(|next| next.key().0 <= deadline);
+            let Some(((at, _), (host, turn))) = next.map(|next| next.remove_entry()) else {
+                self.now = deadline;
+                return false;
+            };
+            self.now = at;
+            self.run(host, turn);
+        }
+        true
+    }
+
+    fn run(&mut self, host: i32, turn: Turn) {
+        if let Some(waiting) = self.paused.get_mut(&host) {
+            return waiting.push(turn);
+        }
+        if matches!(
+            turn,
+            Turn::Member(Input::Engine(engine::Event::Elected(..)))
+        ) {
+            self.leader = host;
+        }
+        let clock = self.clock();
+        let effects = match self
+            .processes
+            .get_mut(&host)
+            .map(|process| process.turn(turn, clock))
+        {
+            Some(Ok(effects)) => effects,
+            Some(Err(error)) => return self.exit(host, &error),
+            None => return,
+        };
+        for effect in effects {
+            match effect {
+                Effect::Schedule(at, turn) => self.schedule(at, host, turn),
+                Effect::Send(to, ..) if self.cut.contains(&(host, to)) => {}
+                Effect::Send(to, lane, message) => {
+                    let delay = soon(&mut self.random, self.latency.as_micros() as u64 + 1);
+                    let last = self.arrivals.entry((host, to, lane)).or_default();
+                    *last = (self.now + delay).max(*last);
+                    let at = *last;
+                    self.schedule(at, to, Turn::Engine(engine::Input::Message(message)));
+                }
+                Effect::Reply(connection, reply) => drop(self.responses.insert(connection, reply)),
+            }
+        }
+    }
+
+    pub(crate) fn connect(&mut self, host: i32) -> (i32, ConnectionId) {
+        let connection = ConnectionId(self.counter);
+        let opened = Event::Opened {
+            connection,
+            host: Ipv4Addr::LOCALHOST.into(),
+        };
+        self.input(host, Input::Client(opened));
+        (host, connection)
+    }
+
+    /// `None` if the node closes the connection, or does not run.
+    #[track_caller]
+    pub(crate) fn call<R: Request>(
+        &mut self,
+        (host, connection): (i32, ConnectionId),
+        version: i16,
+        request: &R,
+    ) -> Option<R::Response> {
+        let request = Encoder("testbed").encode(version, request);
+        let request = request.expect("a valid request").into();
+        self.input(
+            host,
+            Input::Client(Event::Request {
+                connection,
+                request,
+            }),
+        );
+        let has_ended = |bed: &Self| {
+            bed.responses.contains_key(&connection) || !bed.processes.contains_key(&host)
+        };
+        assert!(
+            self.run_until(30, has_ended),
+            "host {host} does not respond"
+        );
+        let Reply::Frame(frame) = self.responses.remove(&connection)? else {
+            return None;
+        };
+        Some(decode::<R>(version, frame.slice(4..)).expect("a valid response"))
+    }
+
+    /// As [`Self::call`], on a connection of its own.
+    #[track_caller]
+    pub(crate) fn request<R: Request>(
+        &mut self,
+        host: i32,
+        version: i16,
+        request: &R,
+    ) -> Option<R::Response> {
+        let (_, connection) = self.connect(host);
+        let response = self.call((host, connection), version, request);
+        self.input(host, Input::Client(Event::Closed { connection }));
+        response
+    }
+}
