@@ -35,7 +35,7 @@ impl Run {
 
     /// Checks that the run so far equals the saved trace of this name, which `fencepost replay` also accepts.
     fn is_saved_as(&self, name: &str) {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/traces/witness");
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/traces/witness");
         let saved = fs::read_to_string(folder.join(name)).expect("a saved trace");
         let (_, steps) = saved.split_once("\n\n").expect("a header and steps");
         let steps: Vec<_> = steps.lines().collect();

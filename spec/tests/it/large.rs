@@ -1,6 +1,6 @@
 //! Runs that are too slow for the default test suite: counts, verdicts and digests are pinned.
 //!
-//! `cargo test --release -p fencepost-spec --test it large::default -- --ignored` takes minutes. `large::nightly` takes
+//! `cargo test --release -p fencepost-spec-tests --test it large::default -- --ignored` takes minutes. `large::nightly` takes
 //! 10 minutes and 9 GB (docs/internals/search-engine.md).
 
 use super::search::{broken, search};

@@ -2,9 +2,11 @@
 
 mod network;
 mod shards;
+pub mod transactions;
 
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::Command;
@@ -36,6 +38,14 @@ pub fn eventually<T>(mut attempt: impl FnMut() -> Attempt<T>) -> T {
             Err(error) => assert!(Instant::now() < deadline, "after {TIMEOUT:?}: {error}"),
         }
         sleep(Duration::from_millis(50));
+    }
+}
+
+/// `assert_eq!` for [`eventually`].
+pub fn expect<T: PartialEq + Debug>(found: T, expected: T) -> Attempt {
+    match found == expected {
+        true => Ok(()),
+        false => Err(format!("found {found:?}, expected {expected:?}").into()),
     }
 }
 

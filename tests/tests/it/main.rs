@@ -18,7 +18,6 @@ mod explorer;
 mod fixed;
 mod json;
 mod kafka_tools;
-mod managed_broker;
 mod model_binary;
 mod modes;
 mod output;

@@ -152,6 +152,24 @@ fn dev_dependencies_enable_no_extra_features() {
     }
 }
 
+/// `.ci/run` tests the default members and then the rest. Neither selection may rebuild what the other has built.
+#[test]
+fn both_halves_of_the_test_suite_have_the_features_of_the_whole() {
+    let edges = ["--edges", "normal,build,dev"];
+    let whole = built(&[&edges[..], &["--workspace"]].concat());
+    let default_members = built(&["--depth", "0"]);
+    let names = default_members
+        .iter()
+        .filter_map(|package| package.split_whitespace().next());
+    let mut rest = vec!["--workspace"];
+    rest.extend(names.flat_map(|name| ["--exclude", name]));
+    for selection in [&[][..], &rest] {
+        let half = built(&[&edges[..], selection].concat());
+        let again: Vec<_> = half.difference(&whole).collect();
+        assert!(again.is_empty(), "{selection:?}: {again:?}");
+    }
+}
+
 /// The first verdict must not wait for the broker's build.
 #[test]
 fn the_model_binary_depends_on_no_implementation_crate() {

@@ -1,83 +1,27 @@
 //! Requests that several tests send.
 
-use std::fmt::Debug;
 use std::io::{self, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 
-use fencepost_broker::testing::{Producer, TransactionVersion};
-use fencepost_conformance::suite::wire::{
-    BatchView, Connection, ErrorCode, Frame, IsolationLevel, TopicPartition,
-};
-use fencepost_tests::cluster::{Attempt, Cluster, TIMEOUT, eventually};
+use fencepost_conformance::suite::wire::{Connection, Frame};
+use fencepost_tests::cluster::{Attempt, Cluster, eventually};
 use kafka_protocol::messages::DescribeConfigsRequest;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Request};
 
-pub(crate) const TOPIC: &str = "events";
+pub(crate) use fencepost_tests::cluster::expect;
+pub(crate) use fencepost_tests::cluster::transactions::{TOPIC, begin, commit, committed, log};
+
 /// The resource type of a topic, for configs and ACLs.
 pub(crate) const TOPIC_RESOURCE: i8 = 2;
 /// For tests whose requests do not survive an unplanned election, which a stall of a busy machine could otherwise cause.
 pub(crate) const SLOW_ELECTIONS: &str = "cluster.election.timeout.ms=1500";
-
-/// `assert_eq!` for [`eventually`].
-pub(crate) fn expect<T: PartialEq + Debug>(found: T, expected: T) -> Attempt {
-    match found == expected {
-        true => Ok(()),
-        false => Err(format!("found {found:?}, expected {expected:?}").into()),
-    }
-}
 
 pub(crate) fn followers(cluster: &Cluster, leader: i32) -> Vec<i32> {
     cluster
         .nodes()
         .into_iter()
         .filter(|it| *it != leader)
-        .collect()
-}
-
-/// A producer with an open transaction that has written `value` to [`TOPIC`].
-pub(crate) fn begin(leader: SocketAddr, value: &str) -> Attempt<Producer> {
-    Connection::open(leader, TIMEOUT)?.ask_for_topic(TOPIC)?;
-    let mut producer = Producer::connect(leader, TransactionVersion::V2, "writer")?;
-    producer.begin()?;
-    producer.send(TOPIC, 0, value)?;
-    Ok(producer)
-}
-
-pub(crate) fn commit(cluster: &Cluster, value: &str) {
-    eventually(|| begin(cluster.leader_address(), value))
-        .commit()
-        .unwrap();
-}
-
-/// The partition's log from `offset` on, including markers.
-pub(crate) fn log(cluster: &Cluster, topic: &str, offset: i64) -> Vec<BatchView> {
-    let mut batches: Vec<BatchView> = Vec::new();
-    eventually(|| {
-        let next = |batches: &[BatchView]| batches.last().map_or(offset, |it| it.last_offset + 1);
-        let response = Connection::open(cluster.leader_address(), TIMEOUT)?.fetch(
-            &TopicPartition::new(topic, 0),
-            next(&batches),
-            IsolationLevel::ReadUncommitted,
-        )?;
-        expect(response.error, ErrorCode::NONE)?;
-        batches.extend(response.batches);
-        expect(next(&batches), response.high_watermark)
-    });
-    batches
-}
-
-/// The committed values of [`TOPIC`], which has one producer at a time.
-pub(crate) fn committed(cluster: &Cluster) -> Vec<String> {
-    log(cluster, TOPIC, 0)
-        .split_inclusive(|it| it.control.is_some())
-        .filter(|it| {
-            it.iter()
-                .any(|batch| batch.control.is_some_and(|marker| marker.committed))
-        })
-        .flatten()
-        .flat_map(|batch| &batch.records)
-        .map(|it| String::from_utf8(it.value.as_ref().unwrap().to_vec()).unwrap())
         .collect()
 }
 

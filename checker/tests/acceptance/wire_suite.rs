@@ -2,10 +2,11 @@
 
 use fencepost_conformance::suite::{CaseResult, Options, judge_program};
 use fencepost_tests::cpu;
+use fencepost_tests::program::program;
 
-use crate::support::program;
+use crate::passing_report;
 
-/// Cases that kill and restart the broker, move its coordinator, block markers, or block the transaction log.
+/// Cases that restart the broker after `kill -9`, move its coordinator, block markers, or block the transaction log.
 const DONE_TO_IT: [&str; 8] = [
     "parts/24",
     "init/23",
@@ -16,6 +17,17 @@ const DONE_TO_IT: [&str; 8] = [
     "end/33",
     "tour/*/pending_ongoing/*",
 ];
+
+#[test]
+fn the_full_level_passes() {
+    let _cores = cpu::reserve(1);
+    let report = passing_report("conform --serve --level full");
+    assert!(
+        report["passed"].as_u64() > Some(100),
+        "{}",
+        report["passed"]
+    );
+}
 
 #[test]
 fn cases_that_crash_the_broker_or_block_its_log_pass() {

@@ -1,0 +1,42 @@
+//! The model checker, lockstep and the simulator find nothing unexpected.
+
+use fencepost_tests::cpu;
+
+use crate::passing_report;
+
+#[test]
+fn check_finds_exactly_the_known_violations() {
+    let _cores = cpu::reserve(2);
+    let report = passing_report("check");
+    let runs = report["runs"].as_array().expect("runs");
+    assert!(runs.len() > 200, "{} runs", runs.len());
+    // KAFKA-20734.
+    assert!(runs.iter().any(|run| run["scenario"] == "leaderless"
+        && run["rules"] == "tv2"
+        && run["verdict"] == "violated"));
+}
+
+/// `.ci/run` compares all default scenarios.
+#[test]
+fn the_state_machines_agree_with_the_model_in_every_state_of_small_scenarios() {
+    let _cores = cpu::reserve(1);
+    let report = passing_report(
+        "conform smoke timer late offsets-election rebalance rotation upgrade pipeline compaction",
+    );
+    let runs = report["runs"].as_array().expect("runs");
+    assert!(runs.len() >= 9, "{} runs", runs.len());
+    for run in runs {
+        assert!(run["model_states"].as_u64() > Some(0), "{run}");
+        assert_eq!(run["model_states"], run["reachable_states"], "{run}");
+    }
+}
+
+/// `.ci/run` continues with the next seeds.
+#[test]
+fn simulated_crashes_and_power_loss_violate_nothing() {
+    let _cores = cpu::reserve(1);
+    for (nodes, seeds) in [(1, 100), (3, 10)] {
+        let report = passing_report(&format!("simulate --nodes {nodes} --seeds {seeds}"));
+        assert_eq!(report["seeds"], seeds);
+    }
+}
