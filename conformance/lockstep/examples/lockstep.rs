@@ -1,14 +1,18 @@
 //! Runs scenarios in lockstep: `lockstep SCENARIO RULES [MAX_PAIRS]`, `lockstep default [MAX_PAIRS]` for the default
-//! cases, `lockstep sample [STEPS]` for random walks through the others, or `lockstep catalogue [MAX_PAIRS]` for
-//! every scenario under each of its rule sets.
+//! cases, `lockstep sample [STEPS]` for random walks through the others, `lockstep quick` for a part of both, or
+//! `lockstep catalogue [MAX_PAIRS]` for every scenario under each of its rule sets.
 
 use fencepost_lockstep::{
-    DEFAULT, Options, Report, Run, SAMPLED_STEPS, run, run_case, run_offsets_case,
+    DEFAULT, MUTATION, Options, Report, Run, SAMPLED_STEPS, run, run_case, run_offsets_case,
     run_replicas_case,
 };
 use fencepost_spec::scenario::{CATALOGUE, RuleSet, named};
 use fencepost_spec::{offsets, replicas};
 use std::collections::BTreeMap;
+
+// As in the binary: these runs spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() {
     let words: Vec<String> = std::env::args().skip(1).collect();
@@ -35,6 +39,9 @@ fn main() {
         let runs_agree = report.runs.iter().all(|run| run.divergence.is_none());
         std::process::exit(i32::from(!(runs_agree && walks_agree)));
     }
+    if words.first().is_some_and(|word| word == "quick") {
+        std::process::exit(i32::from(!quick()));
+    }
     if words.first().is_some_and(|word| word == "sample") {
         let steps = words.get(1).and_then(|word| word.parse().ok());
         std::process::exit(i32::from(!sample(steps.unwrap_or(SAMPLED_STEPS))));
@@ -56,11 +63,22 @@ fn main() {
         words.get(1).and_then(|word| RuleSet::parse(word)),
     ) else {
         eprintln!(
-            "usage: lockstep SCENARIO RULES [MAX_PAIRS] | default [MAX_PAIRS] | sample [STEPS] | catalogue [MAX_PAIRS]"
+            "usage: lockstep SCENARIO RULES [MAX_PAIRS] | default [MAX_PAIRS] | sample [STEPS] | quick | catalogue [MAX_PAIRS]"
         );
         return;
     };
     print_details(&run_case(entry, rules, options(2)));
+}
+
+/// The verdict of `cargo verify-rule`: every state of small scenarios, then the decision tables and short walks through all scenarios.
+fn quick() -> bool {
+    let report = run(MUTATION, Options::default());
+    if let Some(failed) = report.runs.iter().find(|run| !run.is_ok()) {
+        print_details(failed);
+        return false;
+    }
+    println!("{}", report.claim());
+    sample(SAMPLED_STEPS / 10)
 }
 
 fn print_details(run: &Run) {

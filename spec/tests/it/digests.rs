@@ -1,6 +1,6 @@
 //! Digests of the reachable sets are pinned: the same in every run, on any number of threads, in debug and in release.
 //!
-//! A change of the rules changes them; `INSTA_UPDATE=always cargo test -p fencepost-spec digests` regenerates them.
+//! A change of the rules changes them; `tests/regenerate` regenerates them.
 
 use super::search::checks;
 use fencepost_search::{Options, run_bfs};
