@@ -2,9 +2,9 @@
 
 use super::report::HiddenRow;
 use super::{Counters, Edge, Lockstep};
-use crate::actors::Production;
+use crate::actors::{Production, differing_parts};
 use fencepost_spec::world::Action;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The number of model states sampled.
 const LOOKED_AT: usize = 100;
@@ -28,50 +28,13 @@ pub(super) fn reasons(
         ) else {
             continue;
         };
-        let fields = differing_fields(&first, &second);
-        let reasons: BTreeSet<String> = fields.iter().map(|field| reason(field)).collect();
-        for reason in reasons {
-            *found.entry(reason).or_default() += 1;
+        for part in differing_parts(&first, &second) {
+            *found.entry(part.to_owned()).or_default() += 1;
         }
     }
     let rows = found.into_iter();
     rows.map(|(what, count)| HiddenRow { what, count })
         .collect()
-}
-
-/// Describes the purpose of a field in which production states differ.
-fn reason(field: &str) -> String {
-    let field = field.trim_matches(|c: char| !c.is_alphanumeric() && c != '_');
-    let known = match field {
-        "VerificationGuard" | "guard" | "guard: VerificationGuard" | "held" => {
-            "verification guard numbers, which depend on the other pending verifications"
-        }
-        "has_failed_epoch_fence" => {
-            "the failed-fence flag of a transaction that is already decided"
-        }
-        "entries" | "aborted: AbortedIndex" | "last_stable_offset" => {
-            "the last stable offset stored in a transaction index entry"
-        }
-        "batches" | "last_offset: Offset" | "last_sequence: Sequence" => {
-            "cached batches before the last, which the model drops on recovery from a snapshot"
-        }
-        "partitions: PartitionSet" | "sorted" | "topic" => {
-            "partitions of a decided transaction whose marker is written"
-        }
-        "base_timestamp: Timestamp"
-        | "max_timestamp: Timestamp"
-        | "bytes"
-        | "is_control"
-        | "is_transactional"
-        | "producer" => {
-            "records that the model does not write: tombstones of expired offsets and generations of the group"
-        }
-        // One debug text continues a list where the other closes it.
-        "" => "the size of a collection",
-        "Correlation" => "the correlation ID of an abandoned request that awaits an append",
-        other => return format!("field {other}"),
-    };
-    known.to_owned()
 }
 
 /// The production state of a pair.
@@ -88,28 +51,4 @@ fn replay(lockstep: &Lockstep, path: Vec<Action>) -> Option<Production> {
         (state, production) = (after, next.production);
     }
     Some(production)
-}
-
-/// The names of the fields, or of the types, in which two states differ, by their debug texts.
-fn differing_fields(first: &Production, second: &Production) -> BTreeSet<String> {
-    let (first, second) = first.differing_parts(second);
-    let mut fields = BTreeSet::new();
-    let mut context: Vec<String> = Vec::new();
-    for (a, b) in first.lines().zip(second.lines()) {
-        let depth = a.len() - a.trim_start().len();
-        context.truncate(depth / 4);
-        let name = a.trim().trim_end_matches(['(', '{', '[']).trim_end();
-        if a != b {
-            let named = a.trim().split_once(": ").map(|(field, _)| field.to_owned());
-            let around = context.iter().rev().find(|it| !it.is_empty()).cloned();
-            fields.extend(named.or(around));
-            if a.ends_with(['(', '{', '[']) != b.ends_with(['(', '{', '[']) {
-                // The texts are no longer aligned.
-                break;
-            }
-        }
-        context.resize(depth / 4, String::new());
-        context.push(name.to_owned());
-    }
-    fields
 }

@@ -21,7 +21,7 @@ pub use gap::Gap;
 use super::{Difference, Frame};
 use crate::map::Topics;
 use driver::Sent;
-use fencepost::client::Input;
+use fencepost::client::{Input, TransactionManager};
 use fencepost_spec::client::{Item, Outcome, Phase, Producer, Workload};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
@@ -159,6 +159,18 @@ pub enum ClientInput {
 }
 
 impl Client {
+    /// The state machine of a running transactional producer.
+    pub(super) fn transaction_manager(&self) -> Option<&TransactionManager> {
+        let Self::Running(running) = self else {
+            return None;
+        };
+        match &running.core {
+            Machine::Transactional(manager) => Some(manager),
+            Machine::TwoPhase(two_phase) => Some(two_phase.manager()),
+            Machine::Idempotent(_) => None,
+        }
+    }
+
     /// Creates the client for a model producer in the scenario's initial state.
     pub fn new(producer: &Producer, _workload: &Workload) -> Self {
         if producer.is_started() {

@@ -15,7 +15,6 @@ use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::*;
 use fencepost_spec::world::State;
-use std::fmt::Debug;
 use std::hash::Hash;
 use std::sync::Arc;
 
@@ -208,23 +207,6 @@ impl Production {
         );
         add(&mut all, &self.clients, &parent.clients, known);
         all
-    }
-
-    /// The debug texts of the state machines in which the two differ.
-    pub(crate) fn differing_parts(&self, other: &Self) -> (String, String) {
-        fn differing<T: Debug + PartialEq>(a: &[T], b: &[T]) -> Vec<(String, String)> {
-            let pairs = a.iter().zip(b).filter(|(a, b)| a != b);
-            pairs
-                .map(|(a, b)| (format!("{a:#?}\n"), format!("{b:#?}\n")))
-                .collect()
-        }
-        let parts = [
-            differing(&self.brokers, &other.brokers),
-            differing(&self.replicas, &other.replicas),
-            differing(self.offsets.as_slice(), other.offsets.as_slice()),
-            differing(&self.clients, &other.clients),
-        ];
-        parts.into_iter().flatten().unzip()
     }
 
     /// The last stable offset of a partition, while it has a leader.

@@ -117,6 +117,14 @@ impl Replica {
         }
     }
 
+    /// Its disk contents, while it is stopped.
+    pub(super) fn stored(&self) -> Option<&Stored> {
+        match &self.state {
+            State::Stopped(stopped) => Some(&stopped.stored),
+            State::Leading(_) | State::Deleted { .. } => None,
+        }
+    }
+
     pub(super) fn start_clock(&mut self) {
         self.timeline = Some(Timeline::new());
     }
