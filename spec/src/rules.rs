@@ -8,6 +8,7 @@ mod editable;
 mod features;
 mod later;
 mod overrides;
+mod repairs;
 mod setting;
 pub(crate) mod value;
 
@@ -306,9 +307,9 @@ rules! {
 }
 
 impl Rules {
-    /// Rules of releases after Kafka 4.4.0. Each is an alias for a value of a rule in [`all`](Self::all).
+    /// Rules that Kafka 4.4.0 lacks: those of later releases, and Fencepost's repairs. None is a field of this struct.
     pub fn later() -> impl Iterator<Item = &'static Rule> {
-        later::LATER.iter()
+        later::LATER.iter().chain(repairs::REPAIRS)
     }
 
     /// Every rule, grouped by component.

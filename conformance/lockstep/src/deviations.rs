@@ -2,7 +2,7 @@
 
 use crate::{Run, keep_prepared, snapshots};
 use fencepost_spec::fault::Fault;
-use fencepost_spec::rules::Setting;
+use fencepost_spec::rules::{Rules, Setting};
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::World;
@@ -31,6 +31,11 @@ const SENDER_RACE: Deviation = Deviation {
 const LEADERLESS: Deviation = Deviation {
     rule: "markers.drop_leaderless=off",
     reason: "Kafka drops the marker of a leaderless partition, and Fencepost retries it",
+};
+
+const FALSE_RETRY: Deviation = Deviation {
+    rule: "repair.retry_needs_tv2=on",
+    reason: "Kafka can return the epoch of a TV1 successor to a fenced instance's EndTxn v5, and Fencepost rejects the request",
 };
 
 pub(crate) const COMPACTION: Deviation = Deviation {
@@ -80,6 +85,11 @@ impl Deviation {
         met.map(|(_, deviation)| deviation).collect()
     }
 
+    fn is_in(&self, rules: &Rules) -> bool {
+        let setting = self.setting();
+        setting.rule.value(rules) == setting.value()
+    }
+
     fn setting(&self) -> Setting {
         Setting::read(self.rule).expect("a rule of the model")
     }
@@ -89,25 +99,25 @@ impl Deviation {
 pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
     let (scenario, rules) = (entry.scenario(rules), entry.rules(rules));
     let has = |fault| scenario.budgets.left(fault) > 0;
-    let drops = has(Fault::Leaderless) && rules.markers.drop_leaderless;
-    let compacts =
-        has(Fault::Compaction) && scenario.follower && !rules.storage.compact_after_replicas;
+    let drops = has(Fault::Leaderless);
+    let compacts = has(Fault::Compaction) && scenario.follower;
     let is_idempotent = scenario
         .workloads
         .iter()
         .any(|it| it.transactional_id.is_none());
-    let bumps_early = is_idempotent && !rules.client.drain_before_bump;
-    let races = rules.transaction_version == TransactionVersion::Tv2
-        && !rules.client.end_waits_for_registration;
+    let is_tv2 = rules.transaction_version == TransactionVersion::Tv2;
+    let mixes_versions = rules.upgrade || has(Fault::Stranger);
     let all = [
         (drops, LEADERLESS),
         (compacts, COMPACTION),
-        (bumps_early, EARLY_BUMP),
-        (races, SENDER_RACE),
-    ]
-    .into_iter();
-    all.filter_map(|(applies, it)| applies.then_some(it))
-        .collect()
+        (is_idempotent, EARLY_BUMP),
+        (is_tv2, SENDER_RACE),
+        (mixes_versions, FALSE_RETRY),
+    ];
+    let applying = all
+        .into_iter()
+        .filter_map(|(applies, it)| applies.then_some(it));
+    applying.filter(|it| !it.is_in(&rules)).collect()
 }
 
 /// The scenario under Fencepost's rules. A trace of it records them.

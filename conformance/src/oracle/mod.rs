@@ -4,10 +4,12 @@
 //! in every order. That gives the allowed responses, and the actual response narrows the set. All rules come from the model.
 
 mod events;
+mod false_retry;
 mod marker_race;
 mod response;
 
 pub(crate) use events::Elapsed;
+pub(crate) use false_retry::repaired;
 pub(crate) use response::{ModelResponse, take_response};
 
 use std::collections::{BTreeMap, HashSet};
@@ -192,11 +194,14 @@ impl Oracle {
             message: *request,
             broker: to_coordinator.then_some(BrokerId(0)),
         };
-        let with_request = self.reachable().into_iter().filter_map(|mut state| {
+        let mut delivered = Vec::new();
+        for mut state in self.reachable() {
             state.network.push(*request);
-            self.world.take_with_cell(&state, &deliver)
-        });
-        with_request.collect()
+            let repaired = repaired(&self.world, &state, request);
+            let worlds = std::iter::once(&self.world).chain(&repaired);
+            delivered.extend(worlds.filter_map(|world| world.take_with_cell(&state, &deliver)));
+        }
+        delivered
     }
 
     /// Keeps the states that could have given a response.

@@ -45,7 +45,10 @@ fn valid_epoch(input: &GuardInput<'_>) -> Result<(), ErrorCode> {
             input.retry_after_rise()
         }
         TransactionState::CompleteCommit | TransactionState::CompleteAbort => {
-            current || input.attempt() == Attempt::Retry
+            // Kafka 4.4 omits this check. An end under TV1 bumps no epoch, so the previous one is a fenced instance's, and
+            // the response to a retry would give it its successor's.
+            let version = input.slot.current().client_transaction_version;
+            current || version.supports_epoch_bump() && input.attempt() == Attempt::Retry
         }
     };
     require(valid, ErrorCode::ProducerFenced)

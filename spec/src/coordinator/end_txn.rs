@@ -4,13 +4,13 @@
 //! SOURCE: KIP-98; KIP-890 part 2 (v5: bump at the decision, retry recognition, empty abort);
 //! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's producer ID and epoch).
 
-use super::{Coordinator, Prepared, Slot, Then, TransactionMetadata, TransactionState};
+use super::{Coordinator, Prepared, Role, Slot, Then, TransactionMetadata, TransactionState};
 use crate::coverage::{Cell, CellRequest};
 use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
 use crate::guard::EndTxnGuard;
 use crate::message::{EndTxn, RequestKind};
-use crate::rules::EpochRule;
+use crate::rules::{EpochRule, Rules};
 use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
 
@@ -59,6 +59,17 @@ impl Coordinator {
                 Step::Handled
             }
         }
+    }
+
+    /// Whether these rules take the request for a retry, and `repair.retry_needs_tv2` would reject it.
+    #[doc(hidden)]
+    pub fn mistakes_for_retry(&self, rules: &Rules, request: &EndTxn) -> bool {
+        let slot = &self.slots[usize::from(request.transactional_id.0)];
+        let is_served = self.role == Role::Leader && slot.pending.is_none();
+        let is_mistaken = |metadata: TransactionMetadata| {
+            wrong_producer_id(request, &metadata).is_none() && is_false_retry(&metadata, request)
+        };
+        is_served && slot.metadata.is_some_and(is_mistaken) && !rules.repairs().retry_needs_tv2
     }
 
     fn begin_end(
@@ -243,7 +254,18 @@ fn wrong_epoch(
             CompleteCommit | CompleteAbort => equal || is_retry(metadata, request.identity),
         },
     };
-    (!valid).then_some(ErrorCode::ProducerFenced)
+    let is_fenced = is_false_retry(metadata, request) && ctx.rules.repairs().retry_needs_tv2;
+    (!valid || is_fenced).then_some(ErrorCode::ProducerFenced)
+}
+
+/// Whether an EndTxn v5 resembles the retry of a transaction that completed under TV1. That end bumped no epoch, so the
+/// stored one was issued to a successor, or to nobody.
+fn is_false_retry(metadata: &TransactionMetadata, request: &EndTxn) -> bool {
+    use TransactionState::*;
+    request.version == TransactionVersion::Tv2
+        && metadata.client_version == TransactionVersion::Tv1
+        && matches!(metadata.state, CompleteCommit | CompleteAbort)
+        && is_retry(metadata, request.identity)
 }
 
 fn request_cell(request: &EndTxn) -> CellRequest {

@@ -1,14 +1,16 @@
-//! Converts between [`EditableRules`] and the released [`Rules`], whose `end_txn.cell` holds only one override.
+//! Converts between [`EditableRules`] and the released [`Rules`], whose `end_txn.cell` holds only one override, and
+//! which has no field for a repair.
 //!
-//! `Rules` cannot gain a field, yet `Setting::apply` promises that overrides accumulate in it. A table of several is
+//! `Rules` cannot gain a field, yet `Setting::apply` promises that settings accumulate in it. What does not fit is
 //! therefore interned for the life of the process, and the field holds its key: a cell that no request reaches, because
 //! TV1 has no retry epoch. There are a few hundred keys.
 //!
-//! Rules with at most one override, which include every built-in scenario and mutant, never touch the interned tables. A table
-//! is written once, so a search with several overrides takes no lock either.
+//! Rules with at most one override and no repair, which include every built-in scenario and mutant, never touch the interned
+//! tables. A table is written once, so other searches take no lock either.
 
 use super::editable::EditableRules;
 use super::overrides::{Override, Overrides};
+use super::repairs::Repairs;
 use super::{EndTxnRules, Rules};
 use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
@@ -21,8 +23,15 @@ const RESULTS: [TransactionResult; 2] = [TransactionResult::Abort, TransactionRe
 
 const KEYS: usize = TransactionState::ALL.len() * RESULTS.len() * ErrorCode::ALL.len();
 
+/// What [`Rules`] cannot hold.
+#[derive(Clone, Default, PartialEq)]
+struct Table {
+    overrides: Overrides,
+    repairs: Repairs,
+}
+
 /// In the order of [`keys`]. Equal tables share a key, so that equal rules compare equal.
-static TABLES: [OnceLock<Overrides>; KEYS] = [const { OnceLock::new() }; KEYS];
+static TABLES: [OnceLock<Table>; KEYS] = [const { OnceLock::new() }; KEYS];
 
 #[derive(Debug, Error)]
 #[error("too many distinct EndTxn tables in one process")]
@@ -33,23 +42,42 @@ impl From<&Rules> for EditableRules {
         let mut rules = rules.clone();
         let cell = rules.end_txn.cell.take();
         let interned = cell.and_then(interned).cloned();
-        let overrides = interned.unwrap_or_else(|| Overrides::from_iter(cell));
-        Self { rules, overrides }
+        let Table { overrides, repairs } = interned.unwrap_or_else(|| Table {
+            overrides: Overrides::from_iter(cell),
+            ..Table::default()
+        });
+        Self {
+            rules,
+            overrides,
+            repairs,
+        }
     }
 }
 
 impl EditableRules {
-    pub(super) fn into_rules(mut self) -> Result<Rules, TooManyTables> {
-        self.rules.end_txn.cell = if self.overrides.len() > 1 || self.overrides.keys().any(is_key) {
-            Some(intern(self.overrides)?)
+    pub(super) fn into_rules(self) -> Result<Rules, TooManyTables> {
+        let Self {
+            mut rules,
+            mut overrides,
+            repairs,
+        } = self;
+        let fits =
+            overrides.len() <= 1 && !overrides.keys().any(is_key) && repairs == Repairs::default();
+        rules.end_txn.cell = if fits {
+            overrides.pop_first()
         } else {
-            self.overrides.pop_first()
+            Some(intern(Table { overrides, repairs })?)
         };
-        Ok(self.rules)
+        Ok(rules)
     }
 }
 
 impl Rules {
+    pub(crate) fn repairs(&self) -> Repairs {
+        let table = self.end_txn.cell.and_then(interned);
+        table.map_or_else(Repairs::default, |table| table.repairs)
+    }
+
     /// Adds a mutant's override. Like `Setting::apply`, `Mutant::edit` cannot return an error.
     pub(crate) fn override_cell(&mut self, (cell, row): Override) {
         let mut rules = EditableRules::from(&*self);
@@ -62,20 +90,20 @@ impl EndTxnRules {
     /// The override of a cell; `None` where Kafka's row applies.
     pub(crate) fn overridden_row(&self, cell: EndTxnCell) -> Option<EndTxnRow> {
         match self.cell? {
-            key if is_key(&key.0) => interned(key)?.get(&cell).copied(),
+            key if is_key(&key.0) => interned(key)?.overrides.get(&cell).copied(),
             (overridden, row) => (overridden == cell).then_some(row),
         }
     }
 }
 
-fn intern(table: Overrides) -> Result<Override, TooManyTables> {
+fn intern(table: Table) -> Result<Override, TooManyTables> {
     let mut slots = keys().zip(&TABLES);
     let found = slots.find(|(_, slot)| *slot.get_or_init(|| table.clone()) == table);
     found.map(|(key, _)| key).ok_or(TooManyTables)
 }
 
 /// The table that `key` stands for; `None` for an ordinary override.
-fn interned(key: Override) -> Option<&'static Overrides> {
+fn interned(key: Override) -> Option<&'static Table> {
     if !is_key(&key.0) {
         return None;
     }

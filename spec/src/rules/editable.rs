@@ -2,15 +2,17 @@
 
 use super::Rules;
 use super::overrides::Overrides;
+use super::repairs::Repairs;
 use super::value::Value;
 use crate::types::TransactionVersion;
 
-/// Rules that own any number of EndTxn overrides.
+/// Rules that own any number of EndTxn overrides, and the repairs.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct EditableRules {
     /// `end_txn.cell` is always `None`.
     pub rules: Rules,
     pub overrides: Overrides,
+    pub repairs: Repairs,
 }
 
 impl EditableRules {
@@ -18,6 +20,7 @@ impl EditableRules {
         Self {
             rules: Rules::kafka(TransactionVersion::Tv2),
             overrides: Overrides::new(),
+            repairs: Repairs::default(),
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::Rules;
 use super::compat::TooManyTables;
 use super::editable::{EditableRules, Field};
+use super::repairs::REPAIRS;
 use crate::spelling;
 use std::fmt;
 use thiserror::Error;
@@ -94,7 +95,8 @@ impl Setting {
     /// Changes the rules.
     ///
     /// # Panics
-    /// If the process has built several hundred distinct rule sets that each override more than one EndTxn cell.
+    /// If the process has built several hundred distinct rule sets that each have a repair or override more than one
+    /// EndTxn cell.
     pub fn apply(&self, rules: &mut Rules) {
         *rules = rules.with(std::slice::from_ref(self)).expect("a free key");
     }
@@ -111,7 +113,8 @@ impl Setting {
 
     /// The settings that turn `from` into `to`.
     pub fn between(from: &Rules, to: &Rules) -> Vec<Self> {
-        let changed = Rules::all().filter(|rule| rule.value(from) != rule.value(to));
+        let rules = Rules::all().chain(REPAIRS);
+        let changed = rules.filter(|rule| rule.value(from) != rule.value(to));
         let setting = |rule: &'static Rule| Self {
             rule,
             value: rule.value(to),
@@ -220,7 +223,7 @@ mod tests {
     fn every_rule_has_alternative_values_that_take_effect() {
         for version in [Tv1, Tv2] {
             let right = Rules::kafka(version);
-            for rule in Rules::all() {
+            for rule in Rules::all().chain(REPAIRS) {
                 let others: Vec<_> = rule.others(&right).collect();
                 assert!(!others.is_empty(), "{}", rule.key);
                 for setting in others {

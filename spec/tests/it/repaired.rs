@@ -1,6 +1,6 @@
 //! Defects of Kafka 4.4.0, each with the rule change that fixes it: the properties then hold within the same bounds.
 
-use super::search::{broken, search};
+use super::search::{broken, search, world};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::world::World;
@@ -42,5 +42,25 @@ fn retrying_the_marker_of_a_leaderless_partition_removes_the_violation() {
         assert!(!breaks("leaderless", set, |_| {}).is_empty());
         let repaired = breaks("leaderless", set, |r| r.markers.drop_leaderless = false);
         assert!(repaired.is_empty(), "{repaired:?}");
+    }
+}
+
+/// Each repair, a scenario with its rule set, and the violation that the repair removes there.
+const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[(
+    "repair.retry_needs_tv2",
+    "like: two.upgrade",
+    RuleSet::Upgrade,
+    "S8",
+)];
+
+#[test]
+fn each_repair_removes_its_violation_and_leaves_no_other() {
+    for &(repair, scenario, set, violation) in REPAIRS {
+        let violations = |value| {
+            let text = format!("{scenario};rule: {repair}={value}");
+            broken(&search(&world(&text, set)))
+        };
+        assert_eq!(violations("off"), [violation], "{repair}");
+        assert_eq!(violations("on"), [""; 0], "{repair}");
     }
 }

@@ -24,7 +24,7 @@ pub(crate) const LAST_PRODUCER_ID: Excluded = Excluded {
     reason: "the model's next ID is 0 and production's is 256; start the scenario with a lower `next producer id`",
 };
 
-/// Why production cannot take this step. The first two are deviations, which only a run under Kafka's own rules reaches.
+/// Why production cannot take this step. The first three are deviations, which only a run under Kafka's own rules reaches.
 pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
     let (what, reason) = match *action {
         Action::FindNoLeader(_) if frame.rules.markers.drop_leaderless => (
@@ -35,6 +35,21 @@ pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
             "removal of a marker that a replica has not fetched",
             "Kafka 4.4.0 removes it; production deliberately replicates every marker",
         ),
+        Action::Deliver {
+            message: Message::EndTxn(request),
+            broker: Some(broker),
+        }
+        | Action::Stranger {
+            message: Message::EndTxn(request),
+            broker: Some(broker),
+        } if frame.before.coordinators[usize::from(broker.0)]
+            .mistakes_for_retry(frame.rules, &request) =>
+        {
+            (
+                "EndTxn v5 with the epoch before that of a TV1 transaction",
+                "Kafka 4.4.0 takes it for a retry; production deliberately fences it",
+            )
+        }
         Action::ExpireOffsets if awaits_application(frame) => (
             "expiry between a marker's append and its application",
             "only a mutant enables it, and production applies a marker in the step that appends it",

@@ -10,7 +10,7 @@ use fencepost_spec::types::{BrokerId, PartitionIndex};
 use fencepost_spec::world::{Action, State, World};
 
 use super::{ID, OFFSETS, OTHERS};
-use crate::oracle::{OUR_ROUND, is_to_coordinator, take_response};
+use crate::oracle::{OUR_ROUND, is_to_coordinator, repaired, take_response};
 
 #[derive(Clone, Copy)]
 pub(super) struct Moves<'a> {
@@ -39,6 +39,9 @@ impl Moves<'_> {
                     self.abandoned_batch(state, batch, &mut next);
                 }
                 _ => next.extend(self.message(state, message)),
+            }
+            if let Some(world) = &repaired(self.world, state, message) {
+                next.extend(Moves { world, ..self }.message(state, message));
             }
         }
         let slot = &state.coordinators[0].slots[0];

@@ -191,7 +191,7 @@ pub(super) const CASES: &[Case] = &[
         "zombie-v5-after-v4",
         &[INIT_4, ADD_3, PRODUCE_11, END_4, END_5, TV1],
         "KIP-890 part 2: EndTxn v5",
-        "EndTxn v4 does not bump the epoch, so a v5 abort from the previous instance is treated as a retry.",
+        "EndTxn v4 does not bump the epoch, so a v5 abort from the previous instance is fenced or, as in Kafka 4.4.0, treated as a retry.",
         |s| {
             setup::complete(s, 1, Abort, 4)?;
             coordinator::end(s, 5, s.at(0), Abort)?;

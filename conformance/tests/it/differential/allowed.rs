@@ -441,6 +441,15 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        case: "EndTxn v5 with the previous epoch, after a transaction that ended under TV1",
+        kind: Kind::ValidRequest,
+        kafka: "takes it for a retry: returns the current epoch, or INVALID_TXN_STATE for the other result",
+        fencepost: "PRODUCER_FENCED",
+        reason: "Its sender is fenced, and could write and commit with its successor's epoch.",
+        // Lockstep checks exactly when this rule applies.
+        covers: |it| it.request.version >= 5 && it.errors("EndTxn", &[0, 48], &[90]),
+    },
+    Allowed {
         case: "DescribeQuorum: offsets and the voter's port",
         kind: Kind::LocalValue,
         kafka: "those of the metadata log and the controller",

@@ -4,6 +4,7 @@ mod add_partitions_to_txn;
 mod describe;
 mod end_txn_tv1;
 mod end_txn_tv2;
+mod fencing;
 mod init_producer_id;
 mod kept_transaction;
 mod load;

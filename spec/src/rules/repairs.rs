@@ -1,0 +1,16 @@
+//! Fencepost's repairs of Kafka's defects, beyond those that are values of Kafka's own rules.
+
+use super::Rule;
+
+/// All are off in Kafka 4.4.0. [`REPAIRS`] describes them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Repairs {
+    pub retry_needs_tv2: bool,
+}
+
+pub(super) const REPAIRS: &[Rule] = &[Rule {
+    key: "repair.retry_needs_tv2",
+    description: "EndTxn v5 is a retry only of a transaction that ended under TV2. After one that ended under TV1, the previous epoch is a fenced instance's.",
+    source: "KIP-890",
+    field: |it| Box::new(&mut it.repairs.retry_needs_tv2),
+}];
