@@ -249,8 +249,14 @@ fn share(runs: &[Compared<'_>]) -> String {
         .flat_map(|it| &it.deviations)
         .map(|it| it.rule)
         .collect();
+    let differing: u64 = runs.iter().map(|it| it.run.differing_responses()).sum();
     let share = match runs.iter().filter(|it| !it.is_whole()).count() {
-        0 => format!("All {reachable} reachable states were compared, so the two are bisimilar."),
+        0 if differing == 0 => {
+            format!("All {reachable} reachable states were compared, so the two are bisimilar.")
+        }
+        0 => format!(
+            "All {reachable} reachable states were compared, and {differing} responses differed as the exclusions describe."
+        ),
         cut => format!(
             "Only {compared} of {reachable} reachable states were compared, because exclusions end paths in {cut} of {} runs.",
             runs.len()
@@ -415,10 +421,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bisimilarity_is_claimed_only_if_every_state_was_compared() {
-        let entry = select::scenario("sequence-wrap").expect("a scenario");
-        let reachable_states = lockstep::reachable_states(entry, RuleSet::Tv2);
-        for max_pairs in [None, Some(3)] {
+    fn bisimilarity_is_claimed_only_if_every_state_was_compared_and_no_response_differed() {
+        for (scenario, max_pairs, expected) in [
+            ("sequence-wrap", None, "bisimilar"),
+            ("sequence-wrap", Some(3), "Only"),
+            ("two-phase-rotation", None, "responses differed"),
+        ] {
+            let entry = select::scenario(scenario).expect("a scenario");
+            let reachable_states = lockstep::reachable_states(entry, RuleSet::Tv2);
             let options = Options {
                 max_pairs,
                 ..Options::default()
@@ -428,7 +438,12 @@ mod tests {
                 reachable_states,
                 deviations: Vec::new(),
             }]);
-            assert_eq!(claim.contains("bisimilar"), max_pairs.is_none(), "{claim}");
+            assert!(claim.contains(expected), "{claim}");
+            assert_eq!(
+                claim.contains("bisimilar"),
+                expected == "bisimilar",
+                "{claim}"
+            );
         }
     }
 }

@@ -11,6 +11,17 @@ use fencepost_spec::message::Message;
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, State};
 
+const STALE_MEMBER: Excluded = Excluded {
+    what: "error code for a static member that expired during verification",
+    reason: "the model has one member per producer; production has a new one for each instance ID",
+};
+
+/// Whether this row of a run's exclusions counts responses that differed, or that were not compared.
+pub(super) fn counts_responses(row: &str) -> bool {
+    let known = [Exclusion::KeptIdentity, Exclusion::MarkerAhead];
+    row == STALE_MEMBER.what || known.map(Exclusion::what).contains(&row)
+}
+
 /// The known difference, if any, between the two sides' responses to this step.
 pub(super) fn known_difference(
     before: &State,
@@ -58,10 +69,7 @@ pub(super) fn stale_member(
         )
     };
     let applies = has(Fault::StaticReplacement) && has(Fault::MemberExpiry) && is_verified;
-    (applies && rejects_member(model) && rejects_member(production)).then_some(Excluded {
-        what: "error code for a static member that expired during verification",
-        reason: "the model has one member per producer; production has a new one for each instance ID",
-    })
+    (applies && rejects_member(model) && rejects_member(production)).then_some(STALE_MEMBER)
 }
 
 fn at_coordinator(

@@ -1,6 +1,7 @@
 //! The results of lockstep runs.
 
 use super::catalogue::keeps_one_state;
+use super::known_differences::counts_responses;
 use super::properties::names;
 use super::{CrashPoints, Divergence, Exclusions, PropertyVerdicts};
 use fencepost_spec::properties::Id;
@@ -153,6 +154,16 @@ impl Run {
     /// per model state where that is required.
     pub fn is_ok(&self) -> bool {
         self.complete && self.divergence.is_none() && self.properties.ok && !self.is_ambiguous()
+    }
+
+    /// How many responses the comparison accepted although they differed.
+    #[doc(hidden)]
+    pub fn differing_responses(&self) -> u64 {
+        let rows = self
+            .exclusions
+            .iter()
+            .filter(|row| counts_responses(&row.what));
+        rows.map(|row| row.count).sum()
     }
 
     /// Whether production has hidden state in a run where the model's state should determine all of it.
