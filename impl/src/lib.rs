@@ -20,6 +20,8 @@ pub mod coordinator;
 pub mod error_code;
 pub mod group;
 pub mod partition;
+#[doc(hidden)]
+pub mod protocol_fixes;
 pub mod records;
 pub mod types;
 mod varint;

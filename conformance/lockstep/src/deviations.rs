@@ -1,8 +1,8 @@
 //! The rules in which Fencepost deliberately differs from Kafka. A run compares it with the model under its own rules.
 
-use crate::{Run, keep_prepared, snapshots};
+use crate::{Run, keep_prepared, protocol_fixes, snapshots};
 use fencepost_spec::fault::Fault;
-use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::World;
@@ -85,11 +85,6 @@ impl Deviation {
         met.map(|(_, deviation)| deviation).collect()
     }
 
-    fn is_in(&self, rules: &Rules) -> bool {
-        let setting = self.setting();
-        setting.rule.value(rules) == setting.value()
-    }
-
     fn setting(&self) -> Setting {
         Setting::read(self.rule).expect("a rule of the model")
     }
@@ -117,7 +112,15 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
     let applying = all
         .into_iter()
         .filter_map(|(applies, it)| applies.then_some(it));
-    applying.filter(|it| !it.is_in(&rules)).collect()
+    let further = protocol_fixes::FURTHER
+        .iter()
+        .filter(|_| protocol_fixes::are_enabled(&rules));
+    let further = further.map(|&(rule, _)| Deviation {
+        rule,
+        reason: "`transaction.protocol.fixes.enable` selects it together with the fixes of this run",
+    });
+    let is_missing = |deviation: &Deviation| !protocol_fixes::is_in_effect(deviation.rule, &rules);
+    applying.chain(further).filter(is_missing).collect()
 }
 
 /// The scenario under Fencepost's rules. A trace of it records them.

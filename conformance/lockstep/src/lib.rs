@@ -32,6 +32,7 @@ mod offsets_model;
 mod parallel;
 mod product;
 mod properties;
+mod protocol_fixes;
 mod reachable;
 mod replay;
 mod replicas_model;

@@ -8,6 +8,7 @@ use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Slot, Stage, TransactionMetadata};
 use super::{Coordinator, markers};
 use crate::error_code::ErrorCode;
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{Timestamp, TransactionVersion, TransactionalId};
 
 impl Coordinator {
@@ -89,7 +90,7 @@ impl LedPartition {
         id: &TransactionalId,
         then: &Then,
         error: ErrorCode,
-        protocol_fixes: bool,
+        protocol_fixes: ProtocolFixes,
     ) {
         let Some((mut from, to)) = self.appending(id) else {
             return;
@@ -102,7 +103,7 @@ impl LedPartition {
                 }
                 return;
             }
-            Then::Complete if protocol_fixes => {
+            Then::Complete if protocol_fixes.completion_stays_pending => {
                 if let Some(pending) = self.pending_mut(id) {
                     pending.stage = Stage::Abandoned;
                 }

@@ -59,6 +59,7 @@ pub use transaction_metadata::{Pending, Slot, Stage, TransactionMetadata, Transa
 pub use txn_log::LogRecord;
 
 use crate::error_code::ErrorCode;
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{CoordinatorEpoch, Timestamp, TransactionVersion, TransactionalId};
 use producer_ids::ProducerIds;
 
@@ -97,7 +98,7 @@ impl Default for Config {
 pub struct Coordinator {
     config: Config,
     transaction_version: TransactionVersion,
-    protocol_fixes: bool,
+    protocol_fixes: ProtocolFixes,
     producer_ids: ProducerIds,
     partitions: BTreeMap<i32, Ownership>,
 }
@@ -116,16 +117,28 @@ impl Coordinator {
         Self {
             config,
             transaction_version,
-            protocol_fixes: false,
+            protocol_fixes: ProtocolFixes::default(),
             producer_ids: ProducerIds::default(),
             partitions: BTreeMap::new(),
         }
     }
 
-    /// Selects the `tv2-fixed` rules instead of Kafka's: a completion that a deposed coordinator cannot append stays pending,
-    /// so the producer's next EndTxn gets CONCURRENT_TRANSACTIONS instead of PRODUCER_FENCED.
+    /// `transaction.protocol.fixes.enable`: selects the repairs of `docs/results/kafka-violations.md` instead of Kafka's rules.
     pub fn set_protocol_fixes(&mut self, enabled: bool) {
-        self.protocol_fixes = enabled;
+        self.select_protocol_fixes(ProtocolFixes::all(enabled));
+    }
+
+    /// The fixes in effect.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn protocol_fixes(&self) -> ProtocolFixes {
+        self.protocol_fixes
+    }
+
+    /// Selects single fixes.
+    #[doc(hidden)]
+    pub fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
+        self.protocol_fixes = fixes;
     }
 
     /// Applies one input and returns the effects to carry out, in order. `now` need not be monotonic.

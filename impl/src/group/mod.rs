@@ -63,6 +63,7 @@ use crate::batch::{RecordBatch, no_codecs};
 use crate::error_code::ErrorCode;
 use crate::partition::waiting::Waiting;
 use crate::partition::{self, Partition, PartitionConfig};
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{GroupId, LeaderEpoch, Offset, RequestId, Timestamp};
 use consumer::{ConsumerGroupConfig, ConsumerGroups, GroupOverrides};
 use deadlines::Deadlines;
@@ -167,6 +168,12 @@ impl GroupCoordinator {
     /// As [`Partition::set_protocol_fixes`], for TxnOffsetCommit.
     pub fn set_protocol_fixes(&mut self, enabled: bool) {
         self.partition.set_protocol_fixes(enabled);
+    }
+
+    /// As [`Partition::select_protocol_fixes`].
+    #[doc(hidden)]
+    pub fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
+        self.partition.select_protocol_fixes(fixes);
     }
 
     /// As [`Partition::set_ordered_verifications`], for TxnOffsetCommit.

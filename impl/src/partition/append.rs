@@ -103,7 +103,7 @@ impl Partition {
 
     /// A TV2 marker bumps the epoch, so the epoch check alone rejects a write whose transaction has ended.
     fn is_still_valid(&self, id: ProducerId, verified: Verified) -> bool {
-        self.protocol_fixes && verified.support.supports_epoch_bump()
+        self.protocol_fixes.guard_only_for_tv1 && verified.support.supports_epoch_bump()
             || self.ordered_verifications
             || self.verifications.holds(id, Some(verified.guard))
     }

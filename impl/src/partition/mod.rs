@@ -52,6 +52,7 @@ pub use verification::{VerificationEntry, VerificationGuard, Verifications};
 
 use crate::batch::RecordBatch;
 use crate::error_code::ErrorCode;
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{LeaderEpoch, Offset, RequestId, Timestamp};
 use producer_history::ProducerHistory;
 use waiting::Waiting;
@@ -89,7 +90,7 @@ pub enum Role {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Partition {
     config: PartitionConfig,
-    protocol_fixes: bool,
+    protocol_fixes: ProtocolFixes,
     ordered_verifications: bool,
     role: Role,
     log: Log,
@@ -111,7 +112,7 @@ impl Partition {
     pub fn new(config: PartitionConfig) -> Self {
         Self {
             config,
-            protocol_fixes: false,
+            protocol_fixes: ProtocolFixes::default(),
             ordered_verifications: false,
             role: Role::Follower(None),
             log: Log::default(),
@@ -126,10 +127,22 @@ impl Partition {
         }
     }
 
-    /// Selects the `tv2-fixed` rules instead of Kafka's: a TV2 write is fenced by its epoch alone, so a marker or batch of an
-    /// earlier transaction cannot invalidate its verification.
+    /// `transaction.protocol.fixes.enable`: selects the repairs of `docs/results/kafka-violations.md` instead of Kafka's rules.
     pub fn set_protocol_fixes(&mut self, enabled: bool) {
-        self.protocol_fixes = enabled;
+        self.select_protocol_fixes(ProtocolFixes::all(enabled));
+    }
+
+    /// The fixes in effect.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn protocol_fixes(&self) -> ProtocolFixes {
+        self.protocol_fixes
+    }
+
+    /// Selects single fixes.
+    #[doc(hidden)]
+    pub fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
+        self.protocol_fixes = fixes;
     }
 
     /// The caller guarantees that no successful verification arrives after a later marker, which replaces the verification guard.

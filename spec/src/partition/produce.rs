@@ -162,7 +162,10 @@ impl Partition {
         // With verification off, a TV2 write still adds its partition, but Kafka does not compare the guard.
         // SOURCE: `UnifiedLog.batchMissingRequiredVerification`.
         let compares = ctx.rules.verification && ctx.rules.produce.compare_guard;
-        (verifying && compares && !guard_stands).then_some(ErrorCode::InvalidTxnState)
+        let is_waived =
+            || version == TransactionVersion::Tv2 && ctx.rules.repairs().guard_only_for_tv1;
+        (verifying && compares && !guard_stands && !is_waived())
+            .then_some(ErrorCode::InvalidTxnState)
     }
 
     /// Rejects an epoch older than the last one seen on this partition.

@@ -6,11 +6,20 @@ use super::Rule;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Repairs {
     pub retry_needs_tv2: bool,
+    pub guard_only_for_tv1: bool,
 }
 
-pub(super) const REPAIRS: &[Rule] = &[Rule {
-    key: "repair.retry_needs_tv2",
-    description: "EndTxn v5 is a retry only of a transaction that ended under TV2. After one that ended under TV1, the previous epoch is a fenced instance's.",
-    source: "KIP-890",
-    field: |it| Box::new(&mut it.repairs.retry_needs_tv2),
-}];
+pub(super) const REPAIRS: &[Rule] = &[
+    Rule {
+        key: "repair.retry_needs_tv2",
+        description: "EndTxn v5 is a retry only of a transaction that ended under TV2. After one that ended under TV1, the previous epoch is a fenced instance's.",
+        source: "KIP-890",
+        field: |it| Box::new(&mut it.repairs.retry_needs_tv2),
+    },
+    Rule {
+        key: "repair.guard_only_for_tv1",
+        description: "The verification guard is compared only for TV1 writes, which need it. `produce.compare_guard=off` affects all writes.",
+        source: "KAFKA-14884",
+        field: |it| Box::new(&mut it.repairs.guard_only_for_tv1),
+    },
+];

@@ -46,12 +46,20 @@ fn retrying_the_marker_of_a_leaderless_partition_removes_the_violation() {
 }
 
 /// Each repair, a scenario with its rule set, and the violation that the repair removes there.
-const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[(
-    "repair.retry_needs_tv2",
-    "like: two.upgrade",
-    RuleSet::Upgrade,
-    "S8",
-)];
+const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[
+    (
+        "repair.retry_needs_tv2",
+        "like: two.upgrade",
+        RuleSet::Upgrade,
+        "S8",
+    ),
+    (
+        "repair.guard_only_for_tv1",
+        "like: two.resent-marker",
+        RuleSet::Tv2,
+        "S7",
+    ),
+];
 
 #[test]
 fn each_repair_removes_its_violation_and_leaves_no_other() {

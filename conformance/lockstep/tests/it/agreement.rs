@@ -580,6 +580,26 @@ fn the_protocol_fixes_agree_with_tv2_fixed() {
     }
 }
 
+/// With these rules lockstep enables every fix, as `transaction.protocol.fixes.enable` does.
+const SETTING: &str =
+    "rule: log.refused_completion_clears_pending=off;rule: repair.guard_only_for_tv1=on";
+
+/// Each of these scenarios violates a property under Kafka's rules.
+#[test]
+fn the_setting_removes_kafkas_violations_from_production() {
+    let runs = [
+        ("like: two.upgrade", RuleSet::Upgrade),
+        ("like: two.resent-marker", RuleSet::Tv2),
+    ];
+    let with_setting = |text| named(&format!("{text};{SETTING}")).expect("a scenario");
+    let runs = runs.map(|(text, rules)| (with_setting(text), rules));
+    let found = run_all(&runs, Options::default(), &|_| {});
+    assert!(found.ok, "{}", report(&found));
+    for run in &found.runs {
+        assert_eq!(run.properties.violated, [""; 0], "{}", run.scenario);
+    }
+}
+
 #[test]
 fn without_the_protocol_fixes_production_diverges_from_each_fix() {
     for text in [

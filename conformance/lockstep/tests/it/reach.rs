@@ -88,6 +88,13 @@ fn no_step_of_a_scenario_with_many_faults_is_excluded() {
 }
 
 #[test]
+fn no_step_is_excluded_with_the_protocol_fixes() {
+    let setting =
+        "rule: log.refused_completion_clears_pending=off;rule: repair.guard_only_for_tv1=on";
+    walk(scenario(&format!("like: crowd;{setting}")), 3_000);
+}
+
+#[test]
 #[ignore = "nightly"]
 fn no_step_of_a_long_walk_is_excluded() {
     built_in().for_each(|entry| walk(entry, 3_000));
@@ -164,7 +171,8 @@ fn production_lacks_the_violations_of_the_kafka_rules_that_it_does_not_follow() 
     ] {
         let rules = deviations(scenario(name), RuleSet::Tv2);
         assert_eq!(Vec::from_iter(rules.iter().map(|it| it.rule)), [rule]);
-        assert_eq!(deviations(scenario(name).fixed(), RuleSet::Tv2), []);
+        let when_fixed = deviations(scenario(name).fixed(), RuleSet::Tv2);
+        assert!(when_fixed.iter().all(|it| it.rule != rule));
         let run = run_case(scenario(name), RuleSet::Tv2, Options::default());
         let properties = &run.properties;
         assert!(

@@ -17,6 +17,7 @@ use fencepost::group::{
     Answer, Event, GroupConfig, GroupCoordinator, OffsetFetch, Output, Response,
 };
 use fencepost::partition::{Partition, PartitionConfig};
+use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost::records::offset_commit::OffsetCommitKey;
 use fencepost::types::{GroupId, LeaderEpoch, Offset, RequestId, TopicPartition};
 use fencepost_spec::error_code::ErrorCode;
@@ -82,8 +83,12 @@ impl Offsets {
         Self { lags, ..self }
     }
 
-    pub(super) fn enable_protocol_fixes(&mut self) {
-        self.core.set_protocol_fixes(true);
+    pub(super) fn lacks(&self, fixes: ProtocolFixes) -> bool {
+        self.partition().protocol_fixes() != fixes
+    }
+
+    pub(super) fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
+        self.core.select_protocol_fixes(fixes);
     }
 
     pub(super) fn start_clock(&mut self) {

@@ -124,9 +124,7 @@ impl Production {
             | Action::TakeData(_)
             | Action::TakeAborted(_) => return Ok(StepOutput::Own),
         }
-        if matches!(action, Action::Recover(_) | Action::CrashCoordinator(_)) {
-            self.configure(frame.rules);
-        }
+        self.configure();
         Ok(StepOutput::Core(out))
     }
 }

@@ -8,6 +8,7 @@ mod probes;
 use super::replica::seed_batch;
 use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica};
 use crate::map::Topics;
+use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost_search::Fingerprint;
 use fencepost_spec::client::Item;
 use fencepost_spec::fault::Fault;
@@ -60,6 +61,7 @@ pub struct Production {
     replicas: Vec<Arc<Replica>>,
     offsets: Option<Arc<Offsets>>,
     clients: Vec<Arc<Client>>,
+    fixes: ProtocolFixes,
 }
 
 impl Production {
@@ -116,24 +118,25 @@ impl Production {
             replicas: replicas.collect::<Result<_, Difference>>()?,
             offsets,
             clients: clients.map(Arc::new).collect(),
+            fixes: crate::protocol_fixes::of(rules),
         };
-        production.configure(rules);
+        production.configure();
         Ok(production)
     }
 
-    /// Enables the protocol fixes if the model has all that they cover. A mutant with only one of them must still diverge.
-    fn configure(&mut self, rules: &Rules) {
-        if rules.produce.compare_guard || rules.log.refused_completion_clears_pending {
-            return;
-        }
+    /// Gives the fixes to each state machine that lacks them, as the broker does after a restart or an election.
+    fn configure(&mut self) {
+        let fixes = self.fixes;
         for broker in &mut self.brokers {
-            Arc::make_mut(broker).core.set_protocol_fixes(true);
+            if broker.core.protocol_fixes() != fixes {
+                Arc::make_mut(broker).core.select_protocol_fixes(fixes);
+            }
         }
-        for replica in &mut self.replicas {
-            Arc::make_mut(replica).enable_protocol_fixes();
+        for replica in self.replicas.iter_mut().filter(|it| it.lacks(fixes)) {
+            Arc::make_mut(replica).select_protocol_fixes(fixes);
         }
-        if let Some(offsets) = &mut self.offsets {
-            Arc::make_mut(offsets).enable_protocol_fixes();
+        if let Some(offsets) = self.offsets.as_mut().filter(|it| it.lacks(fixes)) {
+            Arc::make_mut(offsets).select_protocol_fixes(fixes);
         }
     }
 

@@ -19,6 +19,7 @@ use crate::map::{self, Clock, PartitionToken, partition_response};
 use fencepost::batch::RecordBatch;
 use fencepost::error_code::ErrorCode as ImplError;
 use fencepost::partition::{Effect, Event, Partition, PartitionConfig, Role, Snapshot, Stored};
+use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost::types::{LeaderEpoch, Offset as ImplOffset, RequestId, Timestamp};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::*;
@@ -111,9 +112,13 @@ impl Replica {
         Ok(replica)
     }
 
-    pub(super) fn enable_protocol_fixes(&mut self) {
+    pub(super) fn lacks(&self, fixes: ProtocolFixes) -> bool {
+        matches!(&self.state, State::Leading(core) if core.protocol_fixes() != fixes)
+    }
+
+    pub(super) fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
         if let State::Leading(core) = &mut self.state {
-            core.set_protocol_fixes(true);
+            core.select_protocol_fixes(fixes);
         }
     }
 

@@ -1,0 +1,24 @@
+//! The repairs of Kafka 4.4.0's defects that `transaction.protocol.fixes.enable` selects.
+
+/// A broker has all or none. They are separate so that each can be compared with its rule in the model.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct ProtocolFixes {
+    /// A completion that a deposed coordinator cannot append stays pending, so the producer's next EndTxn gets
+    /// CONCURRENT_TRANSACTIONS instead of PRODUCER_FENCED.
+    pub completion_stays_pending: bool,
+    /// A TV2 write is fenced by its epoch alone, so a marker or batch of an earlier transaction cannot invalidate its
+    /// verification.
+    pub guard_only_for_tv1: bool,
+}
+
+impl ProtocolFixes {
+    /// Every fix, or none.
+    #[must_use]
+    pub const fn all(enabled: bool) -> Self {
+        Self {
+            completion_stays_pending: enabled,
+            guard_only_for_tv1: enabled,
+        }
+    }
+}
