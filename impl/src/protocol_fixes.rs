@@ -10,6 +10,8 @@ pub struct ProtocolFixes {
     /// A TV2 write is fenced by its epoch alone, so a marker or batch of an earlier transaction cannot invalidate its
     /// verification.
     pub guard_only_for_tv1: bool,
+    /// An epoch bump for an expired transactional ID is rejected, because its sender may have been fenced.
+    pub bump_needs_mapping: bool,
 }
 
 impl ProtocolFixes {
@@ -19,6 +21,7 @@ impl ProtocolFixes {
         Self {
             completion_stays_pending: enabled,
             guard_only_for_tv1: enabled,
+            bump_needs_mapping: enabled,
         }
     }
 }

@@ -14,7 +14,7 @@ use super::partition_set::PartitionSet;
 use super::requests::{Authorization, Claim, Correlation, InitProducerId};
 use super::responses::{InitializedProducer, Response};
 use super::state_transitions::TransactionState;
-use super::transaction_metadata::{TransactionMetadata, TransactionTimeout};
+use super::transaction_metadata::{Slot, TransactionMetadata, TransactionTimeout};
 use super::{Config, Coordinator};
 use crate::error_code::ErrorCode;
 use crate::types::{
@@ -300,6 +300,13 @@ impl Coordinator {
         TRANSACTIONAL_GUARDS
             .iter()
             .try_for_each(|guard| guard(&received))?;
+        if self.protocol_fixes.bump_needs_mapping && request.expected().is_some() {
+            // The record that might show the sender to be fenced has expired. A failed creation leaves a slot without an epoch.
+            let is_mapped =
+                |slot: &Slot| slot.pending().is_some() || slot.current().producer_epoch.is_some();
+            let is_mapped = self.owner(id)?.get(id).is_some_and(is_mapped);
+            require(is_mapped, ErrorCode::InvalidProducerIdMapping)?;
+        }
         self.create_if_unknown(id, request.timeout(), now, effects)?;
         let slot = self
             .owner(id)?

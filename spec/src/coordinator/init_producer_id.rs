@@ -331,8 +331,8 @@ fn request_rejection(
     rejects.then_some(error)
 }
 
-/// The error of a guard that depends on the transactional ID's state. An unmapped ID is created whatever the request
-/// expects.
+/// The error of a guard that depends on the transactional ID's state. Kafka creates an unmapped ID whatever the
+/// request expects.
 fn rejection(
     ctx: &Context<'_>,
     guard: InitGuard,
@@ -352,6 +352,10 @@ fn rejection(
             let expected = request.expected.filter(|it| !known(*it));
             expected.map(|_| ErrorCode::ProducerFenced)
         }
+        (InitGuard::SameProducerId, None) => {
+            let rejects = request.expected.is_some() && ctx.rules.repairs().bump_needs_mapping;
+            rejects.then_some(ErrorCode::InvalidProducerIdMapping)
+        }
         (InitGuard::NothingDecided, Some(m)) => {
             let decided = m.state.prepared();
             decided.map(|_| ErrorCode::ConcurrentTransactions)
@@ -361,9 +365,7 @@ fn rejection(
             Row::Retry | Row::Bump(_) | Row::Rotate(_) | Row::Fence | Row::Keep => None,
         },
         (InitGuard::Authorized | InitGuard::KeepsOrExpects | InitGuard::TimeoutInRange, _)
-        | (InitGuard::SameProducerId | InitGuard::NothingDecided | InitGuard::CurrentEpoch, None) => {
-            None
-        }
+        | (InitGuard::NothingDecided | InitGuard::CurrentEpoch, None) => None,
     }
 }
 

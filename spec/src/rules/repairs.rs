@@ -7,6 +7,7 @@ use super::Rule;
 pub(crate) struct Repairs {
     pub retry_needs_tv2: bool,
     pub guard_only_for_tv1: bool,
+    pub bump_needs_mapping: bool,
 }
 
 pub(super) const REPAIRS: &[Rule] = &[
@@ -21,5 +22,11 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "The verification guard is compared only for TV1 writes, which need it. `produce.compare_guard=off` affects all writes.",
         source: "KAFKA-14884",
         field: |it| Box::new(&mut it.repairs.guard_only_for_tv1),
+    },
+    Rule {
+        key: "repair.bump_needs_mapping",
+        description: "InitProducerId with an expected epoch gets INVALID_PRODUCER_ID_MAPPING if the transactional ID is unknown.",
+        source: "KAFKA-18019",
+        field: |it| Box::new(&mut it.repairs.bump_needs_mapping),
     },
 ];

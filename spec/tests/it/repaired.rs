@@ -59,6 +59,12 @@ const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[
         RuleSet::Tv2,
         "S7",
     ),
+    (
+        "repair.bump_needs_mapping",
+        "P: id 0, 2 transactions, send p0;Q: id 0;faults: given-up-produce 1, id-expiry 1;answers: at once",
+        RuleSet::Tv1,
+        "S5",
+    ),
 ];
 
 #[test]
