@@ -12,6 +12,8 @@ pub struct ProtocolFixes {
     pub guard_only_for_tv1: bool,
     /// An epoch bump for an expired transactional ID is rejected, because its sender may have been fenced.
     pub bump_needs_mapping: bool,
+    /// A fenced instance's epoch bump is rejected before it aborts the open transaction of its successor.
+    pub ongoing_compares_epoch: bool,
 }
 
 impl ProtocolFixes {
@@ -22,6 +24,7 @@ impl ProtocolFixes {
             completion_stays_pending: enabled,
             guard_only_for_tv1: enabled,
             bump_needs_mapping: enabled,
+            ongoing_compares_epoch: enabled,
         }
     }
 }

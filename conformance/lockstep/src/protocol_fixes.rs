@@ -8,9 +8,14 @@ const GUARD_ONLY_FOR_TV1: &str = "repair.guard_only_for_tv1=on";
 type Switch = fn(&mut ProtocolFixes) -> &mut bool;
 
 /// The fixes beyond those of `tv2-fixed`, as `--rule` takes them.
-pub(crate) const FURTHER: &[(&str, Switch)] = &[("repair.bump_needs_mapping=on", |fixes| {
-    &mut fixes.bump_needs_mapping
-})];
+pub(crate) const FURTHER: &[(&str, Switch)] = &[
+    ("repair.bump_needs_mapping=on", |fixes| {
+        &mut fixes.bump_needs_mapping
+    }),
+    ("init.ongoing_compares_epoch=on", |fixes| {
+        &mut fixes.ongoing_compares_epoch
+    }),
+];
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.
 pub(crate) fn are_enabled(rules: &Rules) -> bool {

@@ -323,6 +323,11 @@ impl Coordinator {
             InitRow::NextIdentity => self.give_next_identity(to, id, request, stored, now, effects),
             InitRow::KeepOngoing => self.keep_ongoing(to, id, request, stored, now, effects),
             InitRow::AbortOngoing => {
+                // Kafka 4.4 aborts first, and fences only the retry.
+                let expected = request.expected_producer_epoch;
+                let is_stale = expected.is_some() && expected != stored.client_producer_epoch();
+                let is_fenced = is_stale && self.protocol_fixes.ongoing_compares_epoch;
+                require(!is_fenced, ErrorCode::ProducerFenced)?;
                 let form = ErrorForm::since(4, request.version);
                 self.fence_and_abort(id, Then::AnswerFencedInitProducerId(to, form), now, effects)
             }

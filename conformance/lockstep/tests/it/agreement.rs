@@ -594,6 +594,7 @@ fn the_setting_removes_kafkas_violations_from_production() {
             "P: id 0, 2 transactions, send p0;Q: id 0;faults: given-up-produce 1, id-expiry 1;answers: at once",
             RuleSet::Tv1,
         ),
+        ("like: late-bump", RuleSet::Tv1),
     ];
     let with_setting = |text| named(&format!("{text};{SETTING}")).expect("a scenario");
     let runs = runs.map(|(text, rules)| (with_setting(text), rules));
