@@ -14,6 +14,8 @@ pub struct ProtocolFixes {
     pub bump_needs_mapping: bool,
     /// A fenced instance's epoch bump is rejected before it aborts the open transaction of its successor.
     pub ongoing_compares_epoch: bool,
+    /// A batch that continues the producer's sequence is accepted even if a late duplicate awaited verification before it.
+    pub sequence_follows_state: bool,
 }
 
 impl ProtocolFixes {
@@ -25,6 +27,7 @@ impl ProtocolFixes {
             guard_only_for_tv1: enabled,
             bump_needs_mapping: enabled,
             ongoing_compares_epoch: enabled,
+            sequence_follows_state: enabled,
         }
     }
 }

@@ -15,6 +15,9 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
     ("init.ongoing_compares_epoch=on", |fixes| {
         &mut fixes.ongoing_compares_epoch
     }),
+    ("repair.sequence_follows_state=on", |fixes| {
+        &mut fixes.sequence_follows_state
+    }),
 ];
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.

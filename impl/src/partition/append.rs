@@ -6,6 +6,7 @@ use super::{
 };
 use crate::batch::{BatchError, BatchProducer, NewBatch, RecordBatch};
 use crate::error_code::ErrorCode;
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 /// Transactional offsets that a local group coordinator appends for a producer.
@@ -32,6 +33,7 @@ struct Check<'a> {
     /// Present if verification has started and the producer has appended nothing since.
     entry: Option<&'a VerificationEntry>,
     is_verified: bool,
+    fixes: ProtocolFixes,
 }
 
 type Guard = fn(&Check<'_>) -> Result<(), ErrorCode>;
@@ -98,6 +100,7 @@ impl Partition {
             entry: self.verifications.get(id),
             is_verified: !self.needs_verification(id, producer.producer_epoch)
                 || guard.is_some_and(|it| self.is_still_valid(id, it)),
+            fixes: self.protocol_fixes,
         }
     }
 
@@ -223,7 +226,9 @@ fn sequence_follows(check: &Check<'_>) -> Result<(), ErrorCode> {
     };
     let rejected = Err(ErrorCode::OutOfOrderSequenceNumber);
     if let Some(entry) = check.entry {
-        if Some(sequence) > entry.lowest_sequence {
+        // A known producer's next sequence is exact, while the lowest may be that of a late duplicate.
+        let is_exact = check.fixes.sequence_follows_state && check.state.is_some();
+        if !is_exact && Some(sequence) > entry.lowest_sequence {
             return rejected;
         }
         let remembers_nothing = check.state.is_none_or(|state| state.batches.is_empty());

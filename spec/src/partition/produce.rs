@@ -181,6 +181,8 @@ impl Partition {
             v.producer_id == request.identity.producer_id && request.sequence > v.lowest_sequence
         });
         let known = self.producer(request.identity.producer_id);
+        let verifying_lower =
+            verifying_lower && !(known.is_some() && ctx.rules.repairs().sequence_follows_state);
         let remembers_nothing = known.is_none_or(|entry| entry.batches.is_empty());
         let starts_at_0 =
             remembers_nothing && self.is_verifying_under_tv2(request.identity.producer_id);

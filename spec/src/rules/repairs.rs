@@ -8,6 +8,7 @@ pub(crate) struct Repairs {
     pub retry_needs_tv2: bool,
     pub guard_only_for_tv1: bool,
     pub bump_needs_mapping: bool,
+    pub sequence_follows_state: bool,
 }
 
 pub(super) const REPAIRS: &[Rule] = &[
@@ -28,5 +29,11 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "InitProducerId with an expected epoch gets INVALID_PRODUCER_ID_MAPPING if the transactional ID is unknown.",
         source: "KAFKA-18019",
         field: |it| Box::new(&mut it.repairs.bump_needs_mapping),
+    },
+    Rule {
+        key: "repair.sequence_follows_state",
+        description: "The lowest sequence submitted for verification limits a batch only if the partition has no state for its producer.",
+        source: "KAFKA-14920",
+        field: |it| Box::new(&mut it.repairs.sequence_follows_state),
     },
 ];

@@ -65,6 +65,12 @@ const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[
         RuleSet::Tv1,
         "S5",
     ),
+    (
+        "repair.sequence_follows_state",
+        "like: pipeline",
+        RuleSet::Tv1,
+        "S7",
+    ),
 ];
 
 #[test]
