@@ -16,6 +16,8 @@ pub struct ProtocolFixes {
     pub ongoing_compares_epoch: bool,
     /// A batch that continues the producer's sequence is accepted even if a late duplicate awaited verification before it.
     pub sequence_follows_state: bool,
+    /// The transaction log has the epoch before the last bump, so a new coordinator recognizes a retry (KAFKA-20357).
+    pub log_last_epoch: bool,
 }
 
 impl ProtocolFixes {
@@ -28,6 +30,7 @@ impl ProtocolFixes {
             bump_needs_mapping: enabled,
             ongoing_compares_epoch: enabled,
             sequence_follows_state: enabled,
+            log_last_epoch: enabled,
         }
     }
 }

@@ -18,6 +18,7 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
     ("repair.sequence_follows_state=on", |fixes| {
         &mut fixes.sequence_follows_state
     }),
+    ("log.log_last_epoch=on", |fixes| &mut fixes.log_last_epoch),
 ];
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.

@@ -21,6 +21,8 @@ use crate::types::{
 pub struct LedPartition {
     partition: i32,
     coordinator_epoch: CoordinatorEpoch,
+    /// Without it a retried InitProducerId is fenced after an election, as in Kafka 4.4.
+    pub(super) logs_last_epoch: bool,
     transactions: OrdMap<TransactionalId, Slot>,
     /// Open transactions without a pending transition, by timeout deadline.
     deadlines: OrdSet<(Timestamp, TransactionalId)>,
@@ -33,10 +35,15 @@ pub struct LedPartition {
 }
 
 impl LedPartition {
-    pub(super) fn new(partition: i32, coordinator_epoch: CoordinatorEpoch) -> Self {
+    pub(super) fn new(
+        partition: i32,
+        coordinator_epoch: CoordinatorEpoch,
+        logs_last_epoch: bool,
+    ) -> Self {
         Self {
             partition,
             coordinator_epoch,
+            logs_last_epoch,
             transactions: OrdMap::new(),
             deadlines: OrdSet::new(),
             idle_since: OrdSet::new(),
@@ -136,7 +143,7 @@ impl LedPartition {
     /// Whether the indexes match the states exactly.
     #[cfg(test)]
     pub(super) fn orders_follow_the_ids(&self) -> bool {
-        let mut expected = Self::new(self.partition, self.coordinator_epoch);
+        let mut expected = Self::new(self.partition, self.coordinator_epoch, self.logs_last_epoch);
         for (id, slot) in &self.transactions {
             expected.schedule(id, slot);
         }
@@ -212,6 +219,7 @@ impl LedPartition {
         write: Write,
         effects: &mut Effects,
     ) {
+        let last_epoch = to.last_producer_epoch.filter(|_| self.logs_last_epoch);
         effects.push(Effect::Append {
             ticket: AppendTicket::Transition {
                 partition: self.partition,
@@ -220,7 +228,12 @@ impl LedPartition {
                 then: write.then,
             },
             timestamp: write.now,
-            records: vec![txn_log::record(id, to, write.level)],
+            records: vec![txn_log::record_with_last_epoch(
+                id,
+                to,
+                write.level,
+                last_epoch,
+            )],
         });
     }
 

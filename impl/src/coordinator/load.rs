@@ -119,7 +119,8 @@ impl Coordinator {
             transactional_ids: transactions.len(),
             skipped_records: loading.skipped_records,
         });
-        let mut led = LedPartition::new(partition, coordinator_epoch);
+        let logs_last_epoch = self.protocol_fixes.log_last_epoch;
+        let mut led = LedPartition::new(partition, coordinator_epoch, logs_last_epoch);
         for (id, metadata) in transactions {
             take_up(&mut led, &id, metadata, level, now, effects);
         }

@@ -138,7 +138,15 @@ impl Coordinator {
     /// Selects single fixes.
     #[doc(hidden)]
     pub fn select_protocol_fixes(&mut self, fixes: ProtocolFixes) {
-        self.protocol_fixes = fixes;
+        // The broker calls this before every step.
+        if std::mem::replace(&mut self.protocol_fixes, fixes) == fixes {
+            return;
+        }
+        for ownership in self.partitions.values_mut() {
+            if let Ownership::Led(led) = ownership {
+                led.logs_last_epoch = fixes.log_last_epoch;
+            }
+        }
     }
 
     /// Applies one input and returns the effects to carry out, in order. `now` need not be monotonic.

@@ -9,7 +9,7 @@ use crate::records::RecordError;
 use crate::records::transaction_log::{
     TransactionLogKey, TransactionLogValue, TransactionLogValueVersion,
 };
-use crate::types::{TransactionVersion, TransactionalId};
+use crate::types::{ProducerEpoch, TransactionVersion, TransactionalId};
 
 /// A record of the transaction log, as read from it or to be written to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -20,14 +20,25 @@ pub struct LogRecord {
     pub value: Option<Bytes>,
 }
 
-/// The record of an ID, as a cluster at this level writes it.
-///
-/// # Panics
-/// If a name is too long for its field: requests and loading have rejected such names.
+/// The record that Kafka 4.4 writes.
+#[cfg(test)]
 pub(super) fn record(
     id: &TransactionalId,
     metadata: &TransactionMetadata,
     level: TransactionVersion,
+) -> LogRecord {
+    record_with_last_epoch(id, metadata, level, None)
+}
+
+/// The record of an ID, as a cluster at this level writes it. Level 0 has no field for `last_epoch`.
+///
+/// # Panics
+/// If a name is too long for its field: requests and loading have rejected such names.
+pub(super) fn record_with_last_epoch(
+    id: &TransactionalId,
+    metadata: &TransactionMetadata,
+    level: TransactionVersion,
+    last_epoch: Option<ProducerEpoch>,
 ) -> LogRecord {
     assert!(
         metadata.state.is_persisted(),
@@ -57,7 +68,7 @@ pub(super) fn record(
         client_transaction_version: metadata.client_transaction_version,
     };
     let value = value
-        .encode(TransactionLogValueVersion::of(level))
+        .encode_with_last_epoch(TransactionLogValueVersion::of(level), last_epoch)
         .expect("topics' names were checked");
     LogRecord {
         value: Some(value),
@@ -84,7 +95,7 @@ pub(super) fn tombstone(id: &TransactionalId) -> LogRecord {
 /// # Errors
 /// If the record is corrupt, or has values that no coordinator writes.
 pub(super) fn metadata(value: &[u8]) -> Result<TransactionMetadata, RecordError> {
-    let value = TransactionLogValue::decode(value)?;
+    let (value, last_producer_epoch) = TransactionLogValue::decode_with_last_epoch(value)?;
     let state = TransactionState::from_record(value.transaction_status)
         .ok_or(RecordError::InvalidField("transaction status"))?;
     let partitions: PartitionSet = match (state, value.transaction_partitions) {
@@ -108,8 +119,7 @@ pub(super) fn metadata(value: &[u8]) -> Result<TransactionMetadata, RecordError>
                 .producer_epoch
                 .ok_or(RecordError::InvalidField("producer epoch"))?,
         ),
-        // Not in the record: after an election a retried InitProducerId is fenced, as in Kafka 4.4.
-        last_producer_epoch: None,
+        last_producer_epoch,
         next_producer_epoch: value.next_producer_epoch,
         timeout: TransactionTimeout::from_record(value.transaction_timeout_ms),
         state,

@@ -16,6 +16,7 @@ const PREVIOUS_PRODUCER_ID: u32 = 0;
 const NEXT_PRODUCER_ID: u32 = 1;
 const CLIENT_TRANSACTION_VERSION: u32 = 2;
 const NEXT_PRODUCER_EPOCH: u32 = 3;
+const LAST_PRODUCER_EPOCH: u32 = 4;
 
 /// The key of a transactional ID.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -119,6 +120,16 @@ impl<P: AsRef<[TopicPartition]>> TransactionLogValue<P> {
     /// # Errors
     /// [`RecordError::TooLong`] when a topic's name does not fit its field.
     pub fn encode(&self, version: TransactionLogValueVersion) -> Result<Bytes, RecordError> {
+        self.encode_with_last_epoch(version, None)
+    }
+
+    /// As [`Self::encode`], with tag 4.
+    #[doc(hidden)]
+    pub fn encode_with_last_epoch(
+        &self,
+        version: TransactionLogValueVersion,
+        last_epoch: Option<ProducerEpoch>,
+    ) -> Result<Bytes, RecordError> {
         let form = version.form();
         let mut value = Writer::versioned(version.number());
         value.i64(self.producer_id.get());
@@ -131,12 +142,12 @@ impl<P: AsRef<[TopicPartition]>> TransactionLogValue<P> {
         }
         value.i64(self.last_update_timestamp.as_millis());
         value.i64(self.start_timestamp.map_or(-1, Timestamp::as_millis));
-        self.write_tags(&mut value, form);
+        self.write_tags(&mut value, form, last_epoch);
         Ok(value.finish())
     }
 
     /// A tag is written only when its value is not the default.
-    fn write_tags(&self, value: &mut Writer, form: Form) {
+    fn write_tags(&self, value: &mut Writer, form: Form, last_epoch: Option<ProducerEpoch>) {
         let previous = self.previous_producer_id.map(|id| id.get().to_be_bytes());
         let next = self.next_producer_id.map(|id| id.get().to_be_bytes());
         let client = Some(self.client_transaction_version.level())
@@ -145,6 +156,7 @@ impl<P: AsRef<[TopicPartition]>> TransactionLogValue<P> {
         let next_epoch = self
             .next_producer_epoch
             .map(|epoch| epoch.get().to_be_bytes());
+        let last_epoch = last_epoch.map(|epoch| epoch.get().to_be_bytes());
         let tags = [
             (
                 PREVIOUS_PRODUCER_ID,
@@ -158,6 +170,10 @@ impl<P: AsRef<[TopicPartition]>> TransactionLogValue<P> {
             (
                 NEXT_PRODUCER_EPOCH,
                 next_epoch.as_ref().map(|bytes| &bytes[..]),
+            ),
+            (
+                LAST_PRODUCER_EPOCH,
+                last_epoch.as_ref().map(|bytes| &bytes[..]),
             ),
         ];
         let present: Vec<(u32, &[u8])> = tags
@@ -175,6 +191,14 @@ impl TransactionLogValue {
     /// [`RecordError::UnknownVersion`] when there is no such version (Kafka skips such a record); other variants when the
     /// bytes are corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
+        Self::decode_with_last_epoch(bytes).map(|(value, _)| value)
+    }
+
+    /// As [`Self::decode`], with tag 4.
+    #[doc(hidden)]
+    pub fn decode_with_last_epoch(
+        bytes: &[u8],
+    ) -> Result<(Self, Option<ProducerEpoch>), RecordError> {
         let mut value = Reader::new(bytes);
         let version = value.i16()?;
         let form = [
@@ -202,9 +226,16 @@ impl TransactionLogValue {
                 .map(Timestamp::from_millis),
             client_transaction_version: TransactionVersion::V0,
         };
-        value.tagged_fields(form, |tag, field| read.read_tag(tag, field))?;
+        let mut last_epoch = None;
+        value.tagged_fields(form, |tag, field| {
+            if tag != LAST_PRODUCER_EPOCH {
+                return read.read_tag(tag, field);
+            }
+            last_epoch = ProducerEpoch::from_wire(field.i16()?);
+            Ok(true)
+        })?;
         value.finish()?;
-        Ok(read)
+        Ok((read, last_epoch))
     }
 
     fn read_tag(&mut self, tag: u32, field: &mut Reader<'_>) -> Result<bool, RecordError> {

@@ -192,7 +192,12 @@ impl Times {
         if !model.two_phase {
             value.transaction_timeout_ms = self.timeout_ms;
         }
-        let value = value.encode(TransactionLogValueVersion::of(TransactionVersion::V1));
+        let last_epoch = model
+            .last_producer_epoch
+            .map(crate::map::producer_epoch)
+            .transpose()?;
+        let version = TransactionLogValueVersion::of(TransactionVersion::V1);
+        let value = value.encode_with_last_epoch(version, last_epoch);
         Ok(LogRecord {
             value: Some(value.map_err(|error| Difference::effect("log value", error))?),
             ..record

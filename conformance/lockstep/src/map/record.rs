@@ -65,8 +65,12 @@ pub fn log_record(
     };
     let value = value
         .map(|metadata| {
+            let last_epoch = metadata
+                .last_producer_epoch
+                .map(producer_epoch)
+                .transpose()?;
             log_value(topics, form, metadata)?
-                .encode(TransactionLogValueVersion::of(ImplVersion::V1))
+                .encode_with_last_epoch(TransactionLogValueVersion::of(ImplVersion::V1), last_epoch)
                 .map_err(|error| Unmapped::new("log value", error))
         })
         .transpose()?;
@@ -132,8 +136,8 @@ pub fn read_log_record(
     let Some(bytes) = &record.value else {
         return Ok((id, None));
     };
-    let value =
-        TransactionLogValue::decode(bytes).map_err(|error| Unmapped::new("log value", error))?;
+    let (value, last_epoch) = TransactionLogValue::decode_with_last_epoch(bytes)
+        .map_err(|error| Unmapped::new("log value", error))?;
     let missing = || Unmapped::new("log value", &value);
     let epoch = value.producer_epoch.ok_or_else(missing)?;
     let state = TransactionState::ALL
@@ -154,7 +158,7 @@ pub fn read_log_record(
         state,
         producer_id,
         producer_epoch: spec_producer_epoch(epoch),
-        last_producer_epoch: None,
+        last_producer_epoch: last_epoch.map(spec_producer_epoch),
         prev_producer_id: value
             .previous_producer_id
             .map_or(Ok(producer_id), spec_producer_id)?,

@@ -596,6 +596,7 @@ fn the_setting_removes_kafkas_violations_from_production() {
         ),
         ("like: late-bump", RuleSet::Tv1),
         ("like: pipeline", RuleSet::Tv1),
+        ("like: upgrade-retry", RuleSet::Upgrade),
     ];
     let with_setting = |text| named(&format!("{text};{SETTING}")).expect("a scenario");
     let runs = runs.map(|(text, rules)| (with_setting(text), rules));
