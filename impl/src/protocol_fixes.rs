@@ -18,6 +18,9 @@ pub struct ProtocolFixes {
     pub sequence_follows_state: bool,
     /// The transaction log has the epoch before the last bump, so a new coordinator recognizes a retry (KAFKA-20357).
     pub log_last_epoch: bool,
+    /// A TV1 producer does not inherit the TV2 verification entry of an instance that it has fenced, whose guard would survive
+    /// a marker.
+    pub entry_version_follows_epoch: bool,
 }
 
 impl ProtocolFixes {
@@ -31,6 +34,7 @@ impl ProtocolFixes {
             ongoing_compares_epoch: enabled,
             sequence_follows_state: enabled,
             log_last_epoch: enabled,
+            entry_version_follows_epoch: enabled,
         }
     }
 }

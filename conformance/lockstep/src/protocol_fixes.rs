@@ -19,6 +19,9 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
         &mut fixes.sequence_follows_state
     }),
     ("log.log_last_epoch=on", |fixes| &mut fixes.log_last_epoch),
+    ("repair.entry_version_follows_epoch=on", |fixes| {
+        &mut fixes.entry_version_follows_epoch
+    }),
 ];
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.

@@ -166,7 +166,18 @@ impl Partition {
             supports_epoch_bump: support.supports_epoch_bump(),
         };
         let must_verify = self.must_verify(producer_id, epoch, support)?;
-        Ok(must_verify.then(|| self.verifications.hold(verification, now)))
+        Ok(must_verify.then(|| self.hold_guard(verification, now)))
+    }
+
+    pub(super) fn hold_guard(
+        &mut self,
+        verification: VerificationRequest,
+        now: Timestamp,
+    ) -> VerificationGuard {
+        if self.protocol_fixes.entry_version_follows_epoch {
+            self.verifications.update_version(verification);
+        }
+        self.verifications.hold(verification, now)
     }
 
     pub(crate) fn release_verification(&mut self, guard: VerificationGuard) {

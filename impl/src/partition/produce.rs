@@ -49,7 +49,7 @@ impl Partition {
         let Some((verification, transactional_id)) = verification.zip(transactional_id) else {
             return self.append_and_respond(request, acks, batch, None);
         };
-        let guard = self.verifications.hold(verification, now);
+        let guard = self.hold_guard(verification, now);
         let parked = Parked {
             batch,
             acks,

@@ -82,6 +82,15 @@ impl Verifications {
         entry.guard
     }
 
+    /// Gives the producer's entry the version of a request with a higher epoch.
+    pub(crate) fn update_version(&mut self, verification: VerificationRequest) {
+        if let Some(entry) = self.entries.get_mut(&verification.producer_id)
+            && entry.epoch < verification.epoch
+        {
+            entry.supports_epoch_bump = verification.supports_epoch_bump;
+        }
+    }
+
     /// Releases the guard of a completed or abandoned request.
     pub(crate) fn release(&mut self, guard: VerificationGuard) {
         match self.held.get(&guard) {

@@ -38,7 +38,7 @@ impl Group {
             }
             let parked = ParkedRequest::TxnOffsetCommit(*request);
             let id = request.transactional_id;
-            let verify = partition.park(parked, id, request.version, request.ghost);
+            let verify = partition.park(ctx.rules, parked, id, request.version, request.ghost);
             out.send(Message::VerifyPartition(verify));
             return Step::Handled;
         }

@@ -38,7 +38,7 @@ impl Partition {
         match (verifies, request.transactional_id) {
             (true, Some(id)) => {
                 let parked = ParkedRequest::Produce(*request);
-                let verify = self.park(parked, id, request.version, request.ghost);
+                let verify = self.park(ctx.rules, parked, id, request.version, request.ghost);
                 out.send(Message::VerifyPartition(verify));
                 Step::Handled
             }

@@ -64,13 +64,14 @@ impl Partition {
     /// Holds a request for verification and returns the verification request to send.
     pub(crate) fn park(
         &mut self,
+        rules: &Rules,
         request: ParkedRequest,
         transactional_id: TransactionalId,
         version: TransactionVersion,
         ghost: Ghost,
     ) -> VerifyPartition {
         let (identity, sequence) = (request.identity(), request.sequence());
-        self.note_verification(identity, sequence, version);
+        self.note_verification(rules, identity, sequence, version);
         self.parked.push(Parked {
             request,
             guard_stands: true,
@@ -118,6 +119,7 @@ impl Partition {
 
     fn note_verification(
         &mut self,
+        rules: &Rules,
         identity: Identity,
         sequence: Sequence,
         version: TransactionVersion,
@@ -133,6 +135,9 @@ impl Partition {
             Some(entry) if entry.epoch < identity.producer_epoch => {
                 entry.epoch = identity.producer_epoch;
                 entry.lowest_sequence = sequence;
+                if rules.repairs().entry_version_follows_epoch {
+                    entry.version = version;
+                }
             }
             Some(_) => {}
             None => {

@@ -9,6 +9,7 @@ pub(crate) struct Repairs {
     pub guard_only_for_tv1: bool,
     pub bump_needs_mapping: bool,
     pub sequence_follows_state: bool,
+    pub entry_version_follows_epoch: bool,
 }
 
 pub(super) const REPAIRS: &[Rule] = &[
@@ -35,5 +36,11 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "The lowest sequence submitted for verification limits a batch only if the partition has no state for its producer.",
         source: "KAFKA-14920",
         field: |it| Box::new(&mut it.repairs.sequence_follows_state),
+    },
+    Rule {
+        key: "repair.entry_version_follows_epoch",
+        description: "A verification entry takes the version of a request with a higher epoch.",
+        source: "KIP-890",
+        field: |it| Box::new(&mut it.repairs.entry_version_follows_epoch),
     },
 ];

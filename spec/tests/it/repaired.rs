@@ -71,6 +71,12 @@ const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[
         RuleSet::Tv1,
         "S7",
     ),
+    (
+        "repair.entry_version_follows_epoch",
+        "like: two.given-up-produce.upgrade;rule: repair.retry_needs_tv2=on",
+        RuleSet::Upgrade,
+        "L1",
+    ),
 ];
 
 #[test]

@@ -287,3 +287,18 @@ fn b66_sequences_wrap_over_the_window_and_the_snapshot() {
     assert_eq!(restored.batches, [kept]);
     assert_eq!(leader.produce_at(Data::plain(1, 0, 2)), Ok(4));
 }
+
+#[test]
+fn with_the_fixes_a_tv1_guard_does_not_survive_a_marker_in_a_fenced_instances_tv2_entry() {
+    for (has_fixes, error) in [(false, None), (true, Some(InvalidTxnState))] {
+        let mut leader = Leader::tv2();
+        leader.partition.set_protocol_fixes(has_fixes);
+        let (fenced, _) = leader.send(Data::txn(1, 0, 0));
+        leader.complete_verification(fenced, Err(InvalidProducerEpoch));
+        leader.support = TransactionSupport::VerifyOrAbortable;
+        let (late, _) = leader.send(Data::txn(1, 1, 0));
+        leader.mark(Marker::tv1(1, 1, Abort)).unwrap();
+        let response = produced(&leader.complete_verification(late, Ok(())));
+        assert_eq!(response.map(Result::err), Some(error));
+    }
+}
