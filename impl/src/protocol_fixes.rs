@@ -21,6 +21,8 @@ pub struct ProtocolFixes {
     /// A TV1 producer does not inherit the TV2 verification entry of an instance that it has fenced, whose guard would survive
     /// a marker.
     pub entry_version_follows_epoch: bool,
+    /// A TV2 commit after a timeout gets TRANSACTION_ABORTABLE, so that its producer can abort and continue.
+    pub late_commit_is_abortable: bool,
 }
 
 impl ProtocolFixes {
@@ -35,6 +37,7 @@ impl ProtocolFixes {
             sequence_follows_state: enabled,
             log_last_epoch: enabled,
             entry_version_follows_epoch: enabled,
+            late_commit_is_abortable: enabled,
         }
     }
 }

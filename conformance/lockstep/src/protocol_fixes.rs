@@ -22,6 +22,10 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
     ("repair.entry_version_follows_epoch=on", |fixes| {
         &mut fixes.entry_version_follows_epoch
     }),
+    (
+        "end_txn.cell=tv2:complete_abort:commit:retry:TRANSACTION_ABORTABLE",
+        |fixes| &mut fixes.late_commit_is_abortable,
+    ),
 ];
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.

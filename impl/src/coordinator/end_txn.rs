@@ -78,6 +78,12 @@ impl Coordinator {
             end_txn_tv2::Row::Begin(state) => (state, stored.start_timestamp),
             end_txn_tv2::Row::EmptyAbort => (TransactionState::PrepareAbort, Some(now)),
             end_txn_tv2::Row::AlreadyDone => return Ok(Ended::Retry(stored.producer())),
+            end_txn_tv2::Row::Reject(ErrorCode::InvalidTxnState)
+                if self.protocol_fixes.late_commit_is_abortable
+                    && end_txn_tv2::follows_abort(slot, request.claim) =>
+            {
+                return Err(ErrorCode::TransactionAbortable);
+            }
             end_txn_tv2::Row::Reject(error) => return Err(error),
         };
         let next_identity = identity_after_clients(&stored, &mut self.producer_ids, now, effects)?;

@@ -153,6 +153,12 @@ pub(super) fn decide(
     Ok(row(slot.current().state, result, input.attempt()))
 }
 
+/// Whether the request belongs to the transaction that was aborted last, so that an abort would succeed as a retry.
+pub(super) fn follows_abort(slot: &Slot, claim: Claim) -> bool {
+    let input = GuardInput { slot, claim };
+    slot.current().state == TransactionState::CompleteAbort && input.attempt() == Attempt::Retry
+}
+
 /// The Prepare* state, with the bumped epoch for the markers, and the client's next producer ID and epoch if they differ.
 pub(super) fn prepared(
     stored: &TransactionMetadata,

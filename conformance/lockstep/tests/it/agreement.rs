@@ -584,7 +584,7 @@ fn the_protocol_fixes_agree_with_tv2_fixed() {
 const SETTING: &str =
     "rule: log.refused_completion_clears_pending=off;rule: repair.guard_only_for_tv1=on";
 
-/// Each of these scenarios violates a property under Kafka's rules.
+/// In each of these scenarios a fix changes a step of Kafka's rules.
 #[test]
 fn the_setting_removes_kafkas_violations_from_production() {
     let runs = [
@@ -597,6 +597,7 @@ fn the_setting_removes_kafkas_violations_from_production() {
         ("like: late-bump", RuleSet::Tv1),
         ("like: pipeline", RuleSet::Tv1),
         ("like: upgrade-retry", RuleSet::Upgrade),
+        ("like: timer-once", RuleSet::Tv2),
     ];
     let with_setting = |text| named(&format!("{text};{SETTING}")).expect("a scenario");
     let runs = runs.map(|(text, rules)| (with_setting(text), rules));
