@@ -1,4 +1,4 @@
-//! Reproduces the findings of `docs/results/kafka-violations.md` on Apache Kafka.
+//! Reproduces the findings of `docs/results/kafka-violations.md` on Apache Kafka, and tries them on Fencepost.
 //!
 //! The experiments form one test so that they share their clusters. `FINDING=NAME,...` selects some of them.
 
@@ -6,6 +6,8 @@ mod client;
 mod consumer_group;
 mod exemptions;
 mod experiment;
+mod node;
+mod on_fencepost;
 mod proxy;
 mod replicas;
 mod testbed;
@@ -117,13 +119,14 @@ fn run_group(group: &Group, selected: &[&str]) -> Vec<String> {
     failed
 }
 
+const PAGE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../docs/results/kafka-violations.md"
+);
+
 #[test]
 fn every_experiment_is_documented() {
-    let path = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../docs/results/kafka-violations.md"
-    );
-    let page = std::fs::read_to_string(path).unwrap();
+    let page = std::fs::read_to_string(PAGE).unwrap();
     for name in names() {
         assert!(page.contains(&format!("`FINDING={name}`")), "{name}");
     }

@@ -1,9 +1,10 @@
 //! Two Kafka brokers behind the proxy. Broker 1 is also the controller and the group coordinator, broker 2 leads all data
-//! partitions, and the transaction coordinator moves between them.
+//! partitions, and the transaction coordinator moves between them. Or else one Fencepost node, which plays both.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use fencepost_harness::kafka_server::{KafkaConfig, KafkaServer, StartError};
 use fencepost_wire::{
@@ -23,6 +24,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::Request;
 
+use super::node::Node;
 use super::proxy::Proxy;
 use super::wait::{TIMEOUT, wait_until};
 
@@ -46,9 +48,14 @@ const PROPERTIES: [(&str, &str); 8] = [
     ("log.roll.hours", "2147483647"),
 ];
 
+enum Server {
+    Kafka(Mutex<KafkaServer>),
+    Fencepost(Box<Node>),
+}
+
 pub(super) struct Testbed {
     pub proxy: Proxy,
-    server: Mutex<KafkaServer>,
+    server: Server,
     coordinator: AtomicI32,
     names: AtomicU32,
 }
@@ -65,7 +72,9 @@ impl Testbed {
         };
         let proxy = Proxy::default();
         let kafka = Self {
-            server: KafkaServer::start_proxied(&config, |node| proxy.listen(node))?.into(),
+            server: Server::Kafka(
+                KafkaServer::start_proxied(&config, |node| proxy.listen(node))?.into(),
+            ),
             proxy,
             coordinator: 1.into(),
             names: 0.into(),
@@ -84,12 +93,41 @@ impl Testbed {
         Ok(kafka)
     }
 
+    pub(super) fn on_fencepost(node: Node) -> Self {
+        Self {
+            proxy: Proxy::default(),
+            server: Server::Fencepost(Box::new(node)),
+            coordinator: 1.into(),
+            names: 0.into(),
+        }
+    }
+
     pub(super) fn server(&self) -> MutexGuard<'_, KafkaServer> {
-        self.server.lock().unwrap_or_else(PoisonError::into_inner)
+        match &self.server {
+            Server::Kafka(server) => server.lock().unwrap_or_else(PoisonError::into_inner),
+            Server::Fencepost(_) => panic!("the experiment needs two brokers"),
+        }
     }
 
     pub(super) fn address(&self, broker: i32) -> SocketAddr {
-        self.server().address(broker as usize)
+        match &self.server {
+            Server::Kafka(_) => self.server().address(broker as usize),
+            Server::Fencepost(node) => node.address(),
+        }
+    }
+
+    fn data_broker(&self) -> i32 {
+        match self.server {
+            Server::Kafka(_) => 2,
+            Server::Fencepost(_) => 1,
+        }
+    }
+
+    /// Advances Fencepost's clock. On Kafka the caller's next wait takes this long instead.
+    pub(super) fn skip(&self, time: Duration) {
+        if let Server::Fencepost(node) = &self.server {
+            node.skip(time);
+        }
     }
 
     pub(super) fn connect(&self, broker: i32) -> Connection {
@@ -110,7 +148,7 @@ impl Testbed {
 
     pub(super) fn create_topic(&self, partition: &TopicPartition) {
         let topic = TopicSpec {
-            replicas: vec![2],
+            replicas: vec![self.data_broker()],
             ..TopicSpec::one_partition(&partition.topic)
         };
         assert_eq!(
@@ -121,7 +159,7 @@ impl Testbed {
     }
 
     pub(super) fn wait_for_leader(&self, partition: &TopicPartition) {
-        self.wait_for_leader_at(partition, 2);
+        self.wait_for_leader_at(partition, self.data_broker());
     }
 
     pub(super) fn wait_for_leader_at(&self, partition: &TopicPartition, broker: i32) {
@@ -163,6 +201,9 @@ impl Testbed {
 
     /// Also waits until the other broker has resigned.
     pub(super) fn fail_over_to(&self, broker: i32) {
+        if let Server::Fencepost(node) = &self.server {
+            return node.restart();
+        }
         self.move_coordinator(broker);
         self.wait_for_lookup(3 - broker, "NOT_COORDINATOR");
     }

@@ -26,6 +26,7 @@ pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     mixed_versions, TV 2: "CompleteAbort, log [ABORT], LSO 1" => "CompleteAbort, log [ABORT data], LSO 1";
     zombie_abort, TV 2: "INVALID_PRODUCER_EPOCH" => "NONE";
     duplicate_init, TV 2: "NONE" => "INVALID_PRODUCER_EPOCH";
+    late_commit, TV 2: "NONE" => "INVALID_TXN_STATE";
     recreated_topic, TV 2: "offset -1" => "offset 7";
     operator_abort, TV 2: "CompleteCommit, log [data COMMIT], LSO 2" => "CompleteCommit, log [data ABORT COMMIT], LSO 3";
     two_phase_takeover, TV 2: "NONE" => "UNSUPPORTED_VERSION";
@@ -236,6 +237,7 @@ fn expired_id(mut p: Client<'_>, fault: bool) -> String {
     ok(p.init());
     let q = p.successor();
     if fault {
+        q.kafka.skip(Duration::from_secs(8 * 24 * 3600));
         q.wait_for_state("TRANSACTIONAL_ID_NOT_FOUND");
     }
     p.init();
@@ -250,6 +252,18 @@ fn duplicate_init(mut p: Client<'_>, fault: bool) -> String {
         ok(delayed.init());
     }
     p.produce(0)
+}
+
+fn late_commit(mut p: Client<'_>, fault: bool) -> String {
+    if fault {
+        p.timeout_ms = 5000;
+    }
+    p.open_transaction();
+    if fault {
+        p.kafka.skip(Duration::from_secs(6));
+        p.wait_for_state("CompleteAbort");
+    }
+    p.end(Commit)
 }
 
 fn recreated_topic(mut p: Client<'_>, fault: bool) -> String {
