@@ -41,7 +41,7 @@ pub(super) const ALL: &[Definition] = &[
         "transaction.protocol.fixes.enable",
         BOOLEAN,
         protocol_fixes,
-        "whether to follow the tv2-fixed rules where Kafka 4.4.0 wrongly rejects a producer"
+        "whether to use the repaired rules where Kafka 4.4.0 rejects a healthy producer or admits a fenced one"
     ),
     millis!(
         "transaction.remove.expired.transaction.cleanup.interval.ms",
