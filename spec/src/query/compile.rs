@@ -151,19 +151,14 @@ fn replace_first_end(condition: &mut Condition<Atom>, value: bool) -> Option<Con
 }
 
 impl Node {
-    pub(super) fn holds<M: Observable>(&self, world: &M, state: &M::State, seen: u64) -> bool {
+    /// Its value, given that of each atom and the history bits.
+    pub(super) fn holds(&self, is: &impl Fn(Atom) -> bool, seen: u64) -> bool {
         match self {
-            Self::All(parts) => parts.iter().all(|it| it.holds(world, state, seen)),
-            Self::Any(parts) => parts.iter().any(|it| it.holds(world, state, seen)),
-            Self::Not(part) => !part.holds(world, state, seen),
+            Self::All(parts) => parts.iter().all(|it| it.holds(is, seen)),
+            Self::Any(parts) => parts.iter().any(|it| it.holds(is, seen)),
+            Self::Not(part) => !part.holds(is, seen),
             Self::Seen(bit) => seen >> bit & 1 == 1,
-            Self::Is(Atom::Fact(fact)) => world.holds_in(*fact, state),
-            Self::Is(Atom::Compare(left, order, right)) => {
-                let values = world
-                    .value_in(*left, state)
-                    .zip(world.value_in(*right, state));
-                values.is_some_and(|(left, right)| order.holds(left, right))
-            }
+            Self::Is(atom) => is(*atom),
         }
     }
 }

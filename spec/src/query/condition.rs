@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::fmt;
 
 /// The faults that only the journal, cluster and offsets models have.
-pub(super) const OTHER_FAULTS: [&str; 9] = [
+pub(super) const OTHER_FAULTS: [&str; 11] = [
     "power-cut",
     "kill",
     "plain-commit",
@@ -19,6 +19,8 @@ pub(super) const OTHER_FAULTS: [&str; 9] = [
     "absent-replica",
     "unclean-election",
     "lost-heartbeat",
+    "lost-message",
+    "early-timeout",
 ];
 
 /// A predicate on a state and the path to it.

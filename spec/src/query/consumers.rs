@@ -1,7 +1,7 @@
 //! Facts about what consumers receive and skip.
 
 use super::condition::{Fact, Txn};
-use crate::partition::{Partition, Record, RecordKind, read_committed_view};
+use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
 use crate::types::{IsolationLevel, Offset};
 use crate::world::{Action, State, World};
 use std::ops::Range;
@@ -35,19 +35,30 @@ pub(super) fn in_fetch(world: &World, from: &State, action: &Action, fact: Fact)
 
 /// Whether the fact is true of a new read_committed consumer that reads every data partition now.
 pub(super) fn in_log(world: &World, state: &State, fact: Fact) -> bool {
-    let data = &state.partitions[..usize::from(world.scenario.partitions)];
-    data.iter().any(|partition| {
-        let bound = partition.fetch_bound(&world.rules.fetch, IsolationLevel::ReadCommitted);
-        bound.is_some_and(|it| {
-            read(
-                world,
-                fact,
-                partition,
-                it.upper,
-                IsolationLevel::ReadCommitted,
-            )
-        })
-    })
+    let mut data = state.partitions[..usize::from(world.scenario.partitions)].iter();
+    data.any(|partition| in_partition(world, partition, partition.log_end, fact))
+}
+
+/// The same for one partition, whose records are durable below `durable_end`. A broker returns no others, and so no transaction
+/// whose marker is among them.
+pub(super) fn in_partition(
+    world: &World,
+    partition: &Partition,
+    durable_end: Offset,
+    fact: Fact,
+) -> bool {
+    let level = IsolationLevel::ReadCommitted;
+    let Some(bound) = partition.fetch_bound(&world.rules.fetch, level) else {
+        return false;
+    };
+    let mut end = bound.upper;
+    if durable_end < partition.log_end {
+        let durable = &partition.log[..partition.log.partition_point(|it| it.offset < durable_end)];
+        let mut data = durable.iter().filter(|it| it.kind == RecordKind::Data);
+        let undecided = data.find(|record| decided(durable, record).is_none());
+        end = end.min(undecided.map_or(durable_end, |record| record.offset));
+    }
+    read(world, fact, partition, end, level)
 }
 
 /// Whether the fact is true of the log below consumer `n`'s position, for a model that does not expose its fetches.

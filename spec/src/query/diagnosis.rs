@@ -1,6 +1,6 @@
 //! Explains a query's result: the values that it compared, or why it cannot be searched for.
 
-use super::condition::{Condition, Fact, Number, Order, Stage, Txn};
+use super::condition::{Condition, Fact, Fate, Number, Order, Stage, Txn};
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query, Term};
@@ -57,6 +57,40 @@ impl Query {
         atoms.any(|it| matches!(it, Atom::Fact(Fact::Stands(_, Stage::AbortableError))))
     }
 
+    /// Whether it names PrepareCommit or PrepareAbort, which last only while markers are written.
+    #[doc(hidden)]
+    pub fn names_prepare_state(&self) -> bool {
+        self.0.atoms().into_iter().any(|atom| {
+            matches!(atom, Atom::Fact(Fact::Id(_, state) | Fact::Believes(_, _, state)) if state.prepared().is_some())
+        })
+    }
+
+    /// Whether it may hold only while a response is on its way to a producer, a state that `answers: at once` omits.
+    #[doc(hidden)]
+    pub fn may_need_response_in_flight(&self) -> bool {
+        is_falsified_by_response(&self.0, true, false)
+    }
+
+    /// The operands of its outermost `or`, or else itself.
+    #[doc(hidden)]
+    pub fn alternatives(&self) -> Vec<Self> {
+        match &self.0 {
+            Condition::Any(parts) => {
+                let parts = parts.iter().cloned().map(Self);
+                parts.flat_map(|part| part.alternatives()).collect()
+            }
+            _ => vec![self.clone()],
+        }
+    }
+
+    /// The condition that either holds.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn or(&self, other: &Self) -> Self {
+        let parts = [self, other].into_iter().flat_map(Self::alternatives);
+        Self(Condition::Any(parts.map(|part| part.0).collect()))
+    }
+
     /// Why [`QueryModel::new`] rejects it, as the predicate of a sentence about the scenario; `None` if it does not. With the
     /// scenario's `actors`, the missing one is named.
     #[doc(hidden)]
@@ -80,6 +114,31 @@ impl Query {
 
     fn comparisons(&self) -> impl Iterator<Item = (Term, Order, Term)> {
         self.0.atoms().into_iter().filter_map(comparison)
+    }
+}
+
+/// Whether a producer's receipt of a response can make a condition false or, unless `is_positive`, true. No response is in flight
+/// `at_end` of a run.
+fn is_falsified_by_response(condition: &Condition<Atom>, is_positive: bool, at_end: bool) -> bool {
+    let is_of_producer = |term| matches!(subject_of(term), Some(Subject::Producer(_)));
+    match condition {
+        Condition::All(parts) | Condition::Any(parts) => parts
+            .iter()
+            .any(|part| is_falsified_by_response(part, is_positive, at_end)),
+        Condition::Not(part) => is_falsified_by_response(part, !is_positive, at_end),
+        Condition::End(part) => is_falsified_by_response(part, is_positive, true),
+        Condition::Ever(part) | Condition::Always(part) => {
+            is_falsified_by_response(part, is_positive, false)
+        }
+        Condition::Is(_) if at_end => false,
+        // These are final, so an earlier response only makes them true sooner.
+        Condition::Is(Atom::Fact(
+            Fact::Stands(_, Stage::Done | Stage::Fatal)
+            | Fact::Told(_, Fate::Committed | Fate::Aborted),
+        )) => !is_positive,
+        Condition::Is(Atom::Fact(Fact::Stands(..) | Fact::Told(..))) => true,
+        Condition::Is(atom) => comparison(*atom)
+            .is_some_and(|(left, _, right)| is_of_producer(left) || is_of_producer(right)),
     }
 }
 

@@ -6,7 +6,8 @@ use super::observable::Observable;
 use super::term::Term;
 use crate::coverage::Cell;
 use crate::fault::Fault;
-use crate::journal::{Action, Node, State};
+use crate::journal::{Action, Node, Record, State};
+use crate::types::Offset;
 use crate::world::World;
 
 impl Observable for Node {
@@ -31,8 +32,10 @@ impl Observable for Node {
                     || self.violated_terminally(state) & id.bit() != 0
                         && self.enabled(state).is_empty()
             }
-            Fact::PassedBy(Some(n), _) | Fact::Returned(Some(n), _) => {
-                consumers::below_position(&self.world, &state.world, n, fact)
+            Fact::PassedBy(who, _) | Fact::Returned(who, _) => {
+                let mut named = consumers::named(&self.world, who);
+                named.any(|n| consumers::below_position(&self.world, &state.world, n, fact))
+                    || who.is_none() && in_durable_log(&self.world, state, fact)
             }
             _ => self.world.holds_in(fact, &state.world),
         }
@@ -66,4 +69,16 @@ impl Observable for Node {
     ) -> bool {
         self.take_into(from, action, to)
     }
+}
+
+/// Whether the fact is true of a new consumer, whose Fetch response waits until the node takes its records for durable.
+fn in_durable_log(world: &World, state: &State, fact: Fact) -> bool {
+    let awaited = &state.journal.unflushed[usize::from(state.journal.trusted)..];
+    let mut data = state.world.partitions[..usize::from(world.scenario.partitions)].iter();
+    data.any(|partition| {
+        let own = Record::Partition(partition.index);
+        let count = awaited.iter().filter(|record| **record == own).count();
+        let durable_end = Offset(partition.log_end.0 - count as u8);
+        consumers::in_partition(world, partition, durable_end, fact)
+    })
 }

@@ -4,6 +4,7 @@ use super::compile::{Compiled, Watch};
 use super::condition::{Condition, Fact, Txn};
 use super::observable::Observable;
 use super::term::{Atom, Query};
+use crate::properties::fair::{ON_CYCLES, settled};
 use crate::types::ProducerIndex;
 use crate::world::{State, World};
 use stateright::Model;
@@ -72,16 +73,26 @@ impl<M: Observable> QueryModel<M> {
 
     /// Whether the condition holds in a non-terminal state.
     pub fn holds(&self, moment: &QueryState<M::State>) -> bool {
-        self.condition
-            .before_end
-            .holds(&self.world, &moment.state, moment.seen)
+        let is = self.atoms(&moment.state);
+        self.condition.before_end.holds(&is, moment.seen)
     }
 
     /// Whether the condition holds in a terminal state.
     pub fn holds_at_end(&self, moment: &QueryState<M::State>) -> bool {
-        self.condition
-            .at_end
-            .holds(&self.world, &moment.state, moment.seen)
+        let is = self.atoms(&moment.state);
+        self.condition.at_end.holds(&is, moment.seen)
+    }
+
+    /// The value of each atom in `state`.
+    fn atoms(&self, state: &M::State) -> impl Fn(Atom) -> bool {
+        move |atom| match atom {
+            Atom::Fact(fact) => self.world.holds_in(fact, state),
+            Atom::Compare(left, order, right) => {
+                let value = |term| self.world.value_in(term, state);
+                let values = value(left).zip(value(right));
+                values.is_some_and(|(left, right)| order.holds(left, right))
+            }
+        }
     }
 
     /// Overwrites `to` with the successor. Returns false if the action is not enabled.
@@ -97,18 +108,18 @@ impl<M: Observable> QueryModel<M> {
             .step_into(&from.state, action, &mut to.state, &mut cell);
         if taken {
             let happens = |fact| self.world.happens(fact, &from.state, action, cell);
-            to.seen = self.seen(from.seen, happens, &to.state);
+            to.seen = self.seen(from.seen, happens, &self.atoms(&to.state));
         }
         taken
     }
 
-    /// The history bits after a step to `state`. Each watch can read the bits of earlier watches.
-    fn seen(&self, before: u64, happens: impl Fn(Fact) -> bool, state: &M::State) -> u64 {
+    /// The history bits after a step to the state in which the atoms have these values. Each watch can read the bits of earlier watches.
+    fn seen(&self, before: u64, happens: impl Fn(Fact) -> bool, is: &impl Fn(Atom) -> bool) -> u64 {
         let mut seen = before;
         for (bit, watch) in self.condition.watches.iter().enumerate() {
             let fires = seen >> bit & 1 == 0
                 && match watch {
-                    Watch::State(node) => node.holds(&self.world, state, seen),
+                    Watch::State(node) => node.holds(is, seen),
                     Watch::Step(fact) => happens(*fact),
                 };
             seen |= u64::from(fires) << bit;
@@ -117,14 +128,30 @@ impl<M: Observable> QueryModel<M> {
     }
 }
 
+impl QueryModel {
+    /// Whether the condition holds in a state of a cycle that the run never leaves. Liveness is evaluated as at the end of a run.
+    #[doc(hidden)]
+    pub fn holds_on_cycle(&self, moment: &QueryState) -> bool {
+        let in_state = self.atoms(&moment.state);
+        let is = |atom| match atom {
+            Atom::Fact(Fact::Broken(id)) if ON_CYCLES.contains(&id) => {
+                !settled(&self.world, &moment.state, id)
+            }
+            _ => in_state(atom),
+        };
+        let seen = self.seen(moment.seen, |_| false, &is);
+        self.condition.at_end.holds(&is, seen)
+    }
+}
+
 impl<M: Observable> Model for QueryModel<M> {
     type State = QueryState<M::State>;
     type Action = M::Action;
 
     fn init_states(&self) -> Vec<QueryState<M::State>> {
-        let moment = |state| QueryState {
-            seen: self.seen(0, |_| false, &state),
-            state,
+        let moment = |state| {
+            let seen = self.seen(0, |_| false, &self.atoms(&state));
+            QueryState { state, seen }
         };
         self.world.init_states().into_iter().map(moment).collect()
     }

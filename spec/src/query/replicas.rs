@@ -45,7 +45,9 @@ impl Observable for Replicas {
     fn happens_in(fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         match action {
             Action::Step(step) => World::happens_in(fact, &from.world, step, cell),
-            Action::Replica(.., event) => event.fault().map(Fact::Happened) == Some(fact),
+            Action::Replica(.., event) => {
+                matches!(fact, Fact::Happened(word) if word == event.verb() || Some(word) == event.fault())
+            }
         }
     }
 

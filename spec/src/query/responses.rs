@@ -22,7 +22,7 @@ pub(super) fn sends(world: &World, from: &State, action: &Action, pattern: Patte
             .any(|it| matches(world, from, it, pattern))
 }
 
-fn matches(
+pub(super) fn matches(
     world: &World,
     from: &State,
     message: &Message,

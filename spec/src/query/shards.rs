@@ -1,10 +1,12 @@
-//! Conditions on the shards model. They see the leaders' state and steps, whether or not those are committed.
+//! Conditions on the shards model. Consumers and responses reveal only what is committed; other facts refer to the leaders.
 
 use super::condition::{Fact, Txn};
 use super::observable::Observable;
 use super::term::{MERGED, Term};
+use super::{consumers, responses};
 use crate::coverage::Cell;
 use crate::shards::{Action, Event, Shards, State};
+use crate::world;
 use stateright::Model;
 
 impl Observable for Shards {
@@ -13,6 +15,7 @@ impl Observable for Shards {
             // A request waits instead of getting a retriable error, and a commit delivers its responses at once.
             Fact::Answered(.., error) if error.is_retriable() => false,
             Fact::Happened(verb) if MERGED.contains(&verb) => false,
+            Fact::Happened("lost-message" | "early-timeout") => true,
             _ => self.world.observes(fact),
         }
     }
@@ -28,6 +31,9 @@ impl Observable for Shards {
                     || self.violated_terminally(state) & id.bit() != 0
                         && self.next_states(state).is_empty()
             }
+            Fact::PassedBy(None, _) | Fact::Returned(None, _) => self
+                .committed_data(state)
+                .any(|it| consumers::in_partition(&self.world, it, it.log_end, fact)),
             _ => self.world.holds_in(fact, &state.world),
         }
     }
@@ -54,10 +60,21 @@ impl Observable for Shards {
 
     fn happens(&self, fact: Fact, from: &State, action: &Action, cell: Option<Cell>) -> bool {
         let mut happens = Self::happens_in(fact, from, action, cell);
-        self.take(from, action, &mut |before, step, cell| {
-            happens |= self.world.happens(fact, before, step, cell)
+        let next = self.take(from, action, &mut |before, step, cell| {
+            happens |= match (fact, step) {
+                // A response counts when it is delivered: an election discards one that still waits for a commit.
+                (Fact::Answered(who, request, error), world::Action::Deliver { message, .. }) => {
+                    responses::matches(&self.world, before, message, (who, request, error))
+                }
+                (Fact::Answered(..), _) => false,
+                _ => self.world.happens(fact, before, step, cell),
+            }
         });
-        happens
+        let Fact::Happened(fault) = fact else {
+            return happens;
+        };
+        let budget = |state: &State| state.faults.iter().find(|(name, _)| *name == fault);
+        happens || next.is_some_and(|next| budget(&next) != budget(from))
     }
 
     fn step_into(

@@ -43,6 +43,18 @@ pub enum Event {
 }
 
 impl Event {
+    /// Its verb in a trace.
+    pub(crate) fn verb(self) -> &'static str {
+        match self {
+            Self::LeaveIsr => "leave_isr",
+            Self::Fetch => "fetch",
+            Self::JoinIsr => "join_isr",
+            Self::Clean => "compact",
+            Self::Elect => "elect",
+            Self::ElectUnclean => "elect_unclean",
+        }
+    }
+
     /// The name of the fault whose budget it spends, if any.
     pub fn fault(self) -> Option<&'static str> {
         match self {
@@ -76,15 +88,7 @@ impl fmt::Display for Action {
         match *self {
             Self::Step(step) => Line::from(&step).fmt(f),
             Self::Replica(topic, number, event) => {
-                let verb = match event {
-                    Event::LeaveIsr => "leave_isr",
-                    Event::Fetch => "fetch",
-                    Event::JoinIsr => "join_isr",
-                    Event::Clean => "compact",
-                    Event::Elect => "elect",
-                    Event::ElectUnclean => "elect_unclean",
-                };
-                write!(f, "{} {verb}", topic.replica(number))
+                write!(f, "{} {}", topic.replica(number), event.verb())
             }
         }
     }

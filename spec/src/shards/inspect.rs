@@ -1,9 +1,10 @@
-//! What the replay on real brokers needs to know about a state.
+//! What conditions and the replay on real brokers need to know about a state.
 
 use super::placement::Position;
 use super::{Shards, State};
 use crate::message::Message;
 use crate::partition::Partition;
+use crate::types::PartitionIndex;
 
 #[doc(hidden)]
 impl State {
@@ -38,6 +39,24 @@ impl Shards {
             shards[0] = shard;
         }
         shards
+    }
+
+    /// Each data partition of an existing topic, as far as its shard has committed it.
+    pub(crate) fn committed_data<'a>(
+        &self,
+        state: &'a State,
+    ) -> impl Iterator<Item = &'a Partition> {
+        let placement = self.scenario.placement;
+        let data = (0..self.scenario.actors.partitions).map(PartitionIndex);
+        let existing = data.filter_map(move |index| placement.at(state.controller, index));
+        existing.map(move |assignment| {
+            let committed = state.shards[assignment.shard].committed.iter();
+            let mut all = placement
+                .of(assignment.shard)
+                .zip(committed.flat_map(|it| &it.partitions));
+            let own = all.find(|(other, _)| *other == assignment);
+            own.map_or_else(|| state.partition(assignment), |(_, partition)| partition)
+        })
     }
 
     /// The data partitions that a shard serves according to its own metadata, which may still have a deleted one.
