@@ -1,10 +1,10 @@
 //! The user's own scenarios in `fencepost conform`.
 
 use crate::args::Conform;
-use fencepost_model::args::UserInputs;
+use fencepost_model::args::{Limits, UserInputs};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Target};
-use fencepost_model::{select, warnings};
+use fencepost_model::{idle, run, select, warnings};
 use fencepost_spec::scenario::{Entry, RuleSet};
 use std::path::Path;
 
@@ -28,6 +28,15 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     let targets = entries.iter().map(|it| Target::from((*it, RuleSet::Tv2)));
     let mut warnings = warnings::of_scenarios(targets);
     warnings.extend(entries.iter().filter_map(|it| rule_change_warning(it)));
+    for run in entries
+        .iter()
+        .flat_map(|entry| select::runs_of(entry, args.rules))
+    {
+        let options = run::options(run.0.name, &Limits::default(), 1, false);
+        let idle = idle::search(run.into(), &options)?.into_iter().flatten();
+        let (name, rules) = (run.0.name, run.0.rules_name(run.1));
+        warnings.extend(idle.map(|it| format!("in {name} ({rules}), {}", it.description)));
+    }
     // A report identifies a run by its scenario's name.
     let mut taken = names.clone();
     for mut entry in entries {

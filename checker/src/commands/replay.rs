@@ -15,6 +15,13 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         let error = "--bootstrap needs a trace of the protocol model, and --on impl one of that or the shards model";
         trace.protocol().ok_or(Failure::Usage(error.to_owned()))
     };
+    if (args.bootstrap.is_some() || args.on == On::Impl) && Trace::read(path)?.lines.is_empty() {
+        let error = format!(
+            "{} has no steps, so there is nothing to compare",
+            path.display()
+        );
+        return Err(Failure::Usage(error));
+    }
     match (&args.bootstrap, args.on) {
         (Some(bootstrap), _) => conform_broker::replay(
             path,
