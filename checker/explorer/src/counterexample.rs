@@ -2,12 +2,11 @@
 
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
+use fencepost_model::plan::properties::violations;
 use fencepost_model::program;
-use fencepost_model::search::search;
 use fencepost_model::traces::Trace;
 use fencepost_search::Options;
 use fencepost_spec::properties::Id;
-use fencepost_spec::properties::fair::ON_CYCLES;
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -19,16 +18,11 @@ const MAX_MEMORY: u64 = 4 << 30;
 /// [`Failure::Usage`] if the property holds or the search reaches a limit.
 pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Failure> {
     let options = Options {
-        stop_when: if target.fair {
-            0
-        } else {
-            property.bit().into()
-        },
         time_limit: Some(TIMEOUT),
         max_memory: Some(MAX_MEMORY),
         ..Options::default()
     };
-    let found = search(target, None, &options)?;
+    let found = violations(target, Some(property), options)?;
     if let Some(trace) = found.trace(property) {
         return Ok(trace.clone());
     }
@@ -41,15 +35,10 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
             target.arguments()
         )));
     }
-    match target.on_fair_cycles() {
-        Some(fair) if !target.fair && ON_CYCLES.contains(&property) => {
-            counterexample(fair, property)
-        }
-        _ => Err(Failure::Usage(format!(
-            "{name} is not violated in {title}; {}",
-            hint(target, property)
-        ))),
-    }
+    Err(Failure::Usage(format!(
+        "{name} is not violated in {title}; {}",
+        hint(target, property)
+    )))
 }
 
 fn hint(target: Target, property: Id) -> String {

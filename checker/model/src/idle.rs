@@ -6,13 +6,26 @@ use fencepost_runs::instrumented::{self, Instrumented};
 use fencepost_search::Options;
 use fencepost_spec::world::{Idle, World};
 
+const FIRST_PASS: u64 = 20_000;
+
 /// Finds them by a search of its own, for commands whose search records no coverage. `None` outside the protocol model.
 pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Failure> {
     let Some(entry) = target.scenario.protocol() else {
         return Ok(None);
     };
     let model = Instrumented::new(World::build(entry, target));
-    model.search(&instrumented::checks()?, options);
+    // Usually everything acts within the first few states.
+    let first = options.max_states.unwrap_or(u64::MAX).min(FIRST_PASS);
+    for max_states in [Some(first), options.max_states] {
+        let options = Options {
+            max_states,
+            ..options.clone()
+        };
+        let outcome = model.search(&instrumented::checks()?, &options);
+        if outcome.incomplete.is_none() || model.activity().idle(&model.world).is_empty() {
+            break;
+        }
+    }
     Ok(Some(model.activity().idle(&model.world)))
 }
 

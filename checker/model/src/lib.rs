@@ -1,7 +1,7 @@
 //! The commands that need only the model, shared by the `fencepost` and `fencepost-model` binaries. Not a stable API.
 //!
-//! `model` puts the models behind one trait. `search`, `reachability` and `traces` run them and return results that no
-//! longer depend on the model. `commands` and `export` present those results.
+//! `model` puts the models behind one trait. `plan` decides what a request must search. `search`, `reachability` and `traces` run the
+//! models and return results that no longer depend on them. `commands` and `export` present those results.
 //!
 //! The first verdict waits for this crate's build, so it must not depend on the implementation or the conformance suite.
 
@@ -27,6 +27,7 @@ mod mutation;
 pub mod numbers;
 pub mod output;
 pub mod parallel;
+pub mod plan;
 pub mod program;
 pub mod progress;
 pub mod reachability;

@@ -53,14 +53,21 @@ impl Comparison {
         {
             let wanted = masked.iter().copied().map(Id::bit).sum();
             let world = World::build(entry, target);
-            for (id, faults) in fencepost_runs::minimal_faults(&world, wanted, options)? {
+            let (minimal, stopped) = fencepost_runs::minimal_faults(&world, wanted, options)?;
+            let mut stopped = stopped.map(|reason| reason.to_string());
+            for (id, faults) in minimal {
                 if !regressions.contains(&id)
-                    && let Some(found) = regression(target, baseline, (id, faults), options)?
+                    && let Some(found) =
+                        regression(target, baseline, (id, faults), options, &mut stopped)?
                 {
                     let mut known = searched.counterexamples.iter_mut();
                     *known.find(|it| it.property == id).expect("it is masked") = found;
                     regressions.push(id);
                 }
+            }
+            if let Some(reason) = stopped {
+                searched.stats.incomplete =
+                    Some(format!("in the search with fewer faults, {reason}"));
             }
         }
         masked.retain(|id| !regressions.contains(id));
@@ -99,22 +106,30 @@ impl Comparison {
     }
 }
 
-/// A counterexample within these fault budgets, if the baseline has none.
+/// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.
 fn regression(
     target: Target,
     baseline: Target,
     (id, faults): (Id, Budgets),
     options: &Options,
+    stopped: &mut Option<String>,
 ) -> Result<Option<Counterexample>, Failure> {
     let options = Options {
         stop_when: id.bit().into(),
         ..options.clone()
     };
     let before = search(baseline.with_faults(faults), None, &options)?;
-    if before.trace(id).is_some() || before.stats.incomplete.is_some() {
+    if before.trace(id).is_some() {
+        return Ok(None);
+    }
+    if before.stats.incomplete.is_some() {
+        *stopped = before.stats.incomplete;
         return Ok(None);
     }
     let after = search(target.with_faults(faults), None, &options)?;
+    if after.trace(id).is_none() {
+        *stopped = after.stats.incomplete.or(stopped.take());
+    }
     let mut found = after.counterexamples.into_iter();
     Ok(found.find(|it| it.property == id))
 }

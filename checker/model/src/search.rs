@@ -1,9 +1,8 @@
 //! Checks the properties of a target. The result does not depend on the model's types.
 
-use crate::args::Engine;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
-use crate::modes::{How, Observed, Plan};
+use crate::modes::{Method, Observed};
 use crate::select;
 use crate::traces::{Trace, replay};
 use fencepost_search::{Hit, HitPlace, Options, Reason, Verdict};
@@ -64,34 +63,25 @@ impl Searched {
     }
 }
 
-/// Searches the states of a target, or its fair cycles. Without a plan: breadth first and in memory.
-pub fn search(target: Target, plan: Option<&Plan>, options: &Options) -> Result<Searched, Failure> {
+/// Searches the states of a target, or its fair cycles. Without a method: breadth first and in memory.
+pub fn search(
+    target: Target,
+    method: Option<&Method>,
+    options: &Options,
+) -> Result<Searched, Failure> {
     match target.scenario.protocol().filter(|_| target.fair) {
         Some(entry) => fair_cycles(&World::build(entry, target), target, options),
-        None => with_model!(target, |model| states(&model, target, plan, options)),
+        None => with_model!(target, |model| states(&model, target, method, options)),
     }
-}
-
-/// Searches breadth first and in memory, and also records which faults and actors were idle.
-pub fn search_observed(target: Target, options: &Options) -> Result<Searched, Failure> {
-    let plan = Plan {
-        engine: Engine::Fencepost,
-        how: How::Bfs(None),
-        symmetry: false,
-        spill: None,
-        visited_memory: None,
-        shows_interaction: false,
-    };
-    search(target, Some(&plan), options)
 }
 
 fn states<M: Model>(
     model: &M,
     target: Target,
-    plan: Option<&Plan>,
+    method: Option<&Method>,
     options: &Options,
 ) -> Result<Searched, Failure> {
-    let (outcome, observed) = model.search(target, plan, options)?;
+    let (outcome, observed) = model.search(target, method, options)?;
     let mut counterexamples = Vec::new();
     for (at, hit) in outcome.violations.iter().enumerate() {
         let property = select::property(&hit.name)?;

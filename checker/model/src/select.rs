@@ -53,7 +53,7 @@ pub fn no_scenario<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Fail
 pub fn not_under_these(name: &str, sets: impl Iterator<Item = RuleSet>) -> Failure {
     let sets: Vec<_> = sets.map(RuleSet::name).collect();
     Failure::Usage(format!(
-        "scenario `{name}` does not run under these rules; expected one of {}",
+        "scenario `{name}` does not run under these rules; expected one of {}, or a scenario whose `rules:` line names them",
         sets.join(", ")
     ))
 }

@@ -2,16 +2,52 @@
 
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
 use fencepost_spec::properties::fair::{FAIR_CLASSES, ON_CYCLES, fair_class, settled};
+use fencepost_spec::query::{QueryModel, QueryState};
 use fencepost_spec::world::{Action, State, World};
+use stateright::Model;
 
 /// Looks for a fair run of the world that violates each liveness property.
 #[inline(never)]
 pub fn cycles(world: &World, options: &Options) -> LivenessOutcome<State, Action> {
-    run_liveness(world, &liveness(), options)
+    let mut liveness = fairness();
+    for id in ON_CYCLES {
+        let goal = Goal::AlwaysEventually(Box::new(move |w: &World, s: &State| settled(w, s, id)));
+        liveness = liveness.property(id.name(), goal);
+    }
+    run_liveness(world, &liveness, options)
 }
 
-/// Every liveness property under the protocol's fairness.
-fn liveness() -> Liveness<World> {
+/// Looks for a fair run that ends in a cycle throughout which the condition holds.
+///
+/// With `may_rest`, as for liveness properties, a run may also stay in a state in which only faults and consumers are enabled.
+#[doc(hidden)]
+#[inline(never)]
+pub fn find_cycle(
+    query: &QueryModel,
+    may_rest: bool,
+    options: &Options,
+) -> LivenessOutcome<QueryState, Action> {
+    let mut liveness = fairness();
+    if !may_rest {
+        let is_fetch = |action: &Action| {
+            matches!(
+                action,
+                Action::TakeBound(_) | Action::TakeData(_) | Action::TakeAborted(_)
+            )
+        };
+        liveness = liveness
+            .fair("any step", Strength::Weak, |_, _, _| true)
+            .fair("a consumer fetches", Strength::Weak, move |_, _, action| {
+                is_fetch(action)
+            });
+    }
+    let is_false = |query: &QueryModel, state: &QueryState| !query.holds_on_cycle(state);
+    let liveness = liveness.property("condition", Goal::AlwaysEventually(Box::new(is_false)));
+    run_liveness(query, &liveness, options)
+}
+
+/// The protocol's fairness, without a property.
+fn fairness<M: Model<Action = Action>>() -> Liveness<M> {
     let mut liveness = Liveness::new();
     for (index, class) in FAIR_CLASSES.iter().enumerate() {
         let strength = if class.strong {
@@ -19,13 +55,9 @@ fn liveness() -> Liveness<World> {
         } else {
             Strength::Weak
         };
-        liveness = liveness.fair(class.name, strength, move |_: &World, _, action| {
+        liveness = liveness.fair(class.name, strength, move |_: &M, _, action| {
             fair_class(action) == Some(index)
         });
-    }
-    for id in ON_CYCLES {
-        let goal = Goal::AlwaysEventually(Box::new(move |w: &World, s: &State| settled(w, s, id)));
-        liveness = liveness.property(id.name(), goal);
     }
     liveness
 }

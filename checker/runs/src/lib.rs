@@ -18,7 +18,7 @@ mod sum;
 pub use cells::cells;
 pub use compat::*;
 pub use contested::contested;
-pub use cycles::cycles;
+pub use cycles::{cycles, find_cycle};
 pub use fault_interaction::FaultInteraction;
 pub use fault_sampling::{AT_ONCE, FaultCoverage};
 pub use find::{Path, QueryResult, find, find_in};

@@ -1,14 +1,17 @@
 //! Finds the smallest fault budgets under which properties are violated.
 
 use crate::search;
-use fencepost_search::{Checks, Options, TooManyProperties};
+use fencepost_search::{Checks, Options, Reason, TooManyProperties};
 use fencepost_spec::fault::Budgets;
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::world::{State, World};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Each property of the bit mask `wanted`, with every minimal combination of injected faults that violates it, fewest faults first.
+type MinimalFaults = (Vec<(Id, Budgets)>, Option<Reason>);
+
+/// Each property of the bit mask `wanted`, with every minimal combination of injected faults that violates it, fewest faults first;
+/// and why the search stopped early, if it did.
 ///
 /// # Errors
 /// Never: the model has too few properties for [`TooManyProperties`].
@@ -17,7 +20,7 @@ pub fn minimal_faults(
     world: &World,
     wanted: u32,
     options: &Options,
-) -> Result<Vec<(Id, Budgets)>, TooManyProperties> {
+) -> Result<MinimalFaults, TooManyProperties> {
     let seen = Arc::new(Mutex::new(BTreeSet::new()));
     let recording = |violated: fn(&World, &State) -> u32| {
         let seen = Arc::clone(&seen);
@@ -36,7 +39,7 @@ pub fn minimal_faults(
     )?
     .packing(State::encode_all, State::decode_all)
     .stepping(|world, from, action, to| world.take_into(from, &action, to, |_| ()));
-    search(world, &checks, options);
+    let incomplete = search(world, &checks, options).incomplete;
     let seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
     let is_minimal = |(id, faults): &(Id, Budgets)| {
         let is_within = |other: &Budgets| other.iter().all(|(fault, n)| n <= faults.left(fault));
@@ -45,7 +48,7 @@ pub fn minimal_faults(
     };
     let mut minimal = Vec::from_iter(seen.iter().copied().filter(is_minimal));
     minimal.sort_by_key(|(_, faults)| faults.iter().map(|(_, n)| u32::from(n)).sum::<u32>());
-    Ok(minimal)
+    Ok((minimal, incomplete))
 }
 
 fn injected(world: &World, state: &State) -> Budgets {

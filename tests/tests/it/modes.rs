@@ -77,7 +77,8 @@ fn minimised_counterexamples_replay() {
             saved += 1;
         }
         let violations = run["violations"].as_array().expect("a list");
-        assert_eq!(saved, violations.len());
+        // The search of fair cycles saves its lassos too.
+        assert!(saved >= violations.len(), "{mode}");
         // Minimisation brings any counterexample close to the shortest.
         for row in violations {
             let steps = |row: &Value| row["steps"].as_u64().expect("a number");
@@ -258,8 +259,14 @@ fn shards_execute_every_run_exactly_once() {
 }
 
 #[test]
-fn the_journal_model_resumes_from_a_checkpoint() {
-    let run = ["power-cut", "--rules", "tv2"];
+fn the_other_models_resume_from_a_checkpoint() {
+    for scenario in ["power-cut", "shards-elections"] {
+        resumes(scenario);
+    }
+}
+
+fn resumes(scenario: &str) {
+    let run = [scenario, "--rules", "tv2"];
     let expected = check(&run);
     let directory = tempfile::tempdir().expect("a temporary folder");
     let folder = text(directory.path());
@@ -278,21 +285,20 @@ fn the_journal_model_resumes_from_a_checkpoint() {
 }
 
 #[test]
-fn a_model_without_checkpoints_warns_of_each_flag_that_it_ignores() {
-    let directory = tempfile::tempdir().expect("a temporary folder");
+fn a_flag_without_an_effect_is_named() {
     let warns = |scenario, flags: &[&str]| {
         let run = ["check", scenario, "--rules", "tv2", "--max-states", "100"];
-        stderr(&fencepost(&[&run, flags].concat())).contains("has no checkpoint")
+        let output = fencepost(&[&run, flags].concat());
+        String::from_utf8_lossy(&output.stdout).contains(" has no effect on ")
     };
-    for flags in [
-        ["--checkpoint", text(directory.path())],
-        ["--spill", "0"],
-        ["--visited-memory", "1MiB"],
+    for (flags, ignored_by, used_by) in [
+        (["--spill", "0"], "shards-network", "power-cut"),
+        (["--symmetry", "on"], "power-cut", "smoke"),
     ] {
-        assert!(warns("shards-network", &flags), "{flags:?}");
-        assert!(!warns("power-cut", &flags), "{flags:?}");
+        assert!(warns(ignored_by, &flags), "{flags:?}");
+        assert!(!warns(used_by, &flags), "{flags:?}");
     }
-    assert!(!warns("shards-network", &[]));
+    assert!(warns("smoke", &["--profile", "nightly"]));
 }
 
 #[test]

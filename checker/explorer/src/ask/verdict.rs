@@ -4,30 +4,47 @@ use fencepost_model::address;
 use fencepost_model::exit::{Failure, abbreviated};
 use fencepost_model::model::Target;
 use fencepost_model::numbers::count;
-use fencepost_model::reachability::{Match, Report};
+use fencepost_model::plan::properties::Checked;
+use fencepost_model::reachability::{Match, Outcome};
 use fencepost_model::regression::Comparison;
-use fencepost_model::search::{Counterexample, Searched};
+use fencepost_model::search::Counterexample;
 use fencepost_model::traces::{replay, text};
-use fencepost_spec::query::Query;
+use fencepost_model::warnings;
 use maud::{Markup, html};
+use std::collections::BTreeMap;
 
 pub(super) fn error(failure: &Failure) -> Markup {
     html! { pre.error role="alert" { (abbreviated(&failure.to_string())) } }
 }
 
-pub(super) fn of_check(
-    target: Target,
-    searched: &Searched,
-    comparison: &Comparison,
-    warnings: &[String],
-) -> Result<Markup, Failure> {
-    let (states, incomplete) = (count(searched.stats.distinct), &searched.stats.incomplete);
-    let violated = Vec::from_iter(searched.violated().into_iter().map(|id| id.name()));
+pub(super) fn of_check(target: Target, results: &[Checked]) -> Result<Markup, Failure> {
+    let stats = || results.iter().map(|result| &result.searched.stats);
+    let states = count(stats().map(|it| it.distinct).sum());
+    let incomplete = stats().find_map(|it| it.incomplete.as_ref());
+    let (mut warnings, mut found) = (warnings::of_scenarios([target]), BTreeMap::new());
+    for Checked {
+        searched,
+        comparison,
+        ..
+    } in results
+    {
+        let idle = searched.observed.idle.iter().flatten();
+        warnings.extend(idle.map(|it| it.description.clone()));
+        warnings.extend(comparison.warning().filter(|it| !warnings.contains(it)));
+        for it in &searched.counterexamples {
+            found.entry(it.property).or_insert((it, comparison));
+        }
+    }
+    let violated = Vec::from_iter(found.keys().map(|id| id.name()));
+    let liveness = match results.iter().any(|result| result.target.fair) {
+        true => "in terminal states and on fair cycles",
+        false => "in terminal states",
+    };
     Ok(html! {
         @match (violated.is_empty(), incomplete) {
             (true, None) => {
                 h2.holds { "Holds within the scenario's bounds" }
-                p { "No property is violated in any of its " (states) " states. Liveness was checked in terminal states, not on cycles." }
+                p { "No property is violated in any of its " (states) " states. Liveness was checked " (liveness) "." }
             }
             (true, Some(reason)) => {
                 h2 { "Inconclusive" }
@@ -41,8 +58,8 @@ pub(super) fn of_check(
                 }
             }
         }
-        (list(warnings))
-        @for it in &searched.counterexamples { (counterexample(it, comparison)?) }
+        (list(&warnings))
+        @for (it, comparison) in found.values() { (counterexample(it, comparison)?) }
         (initial_state(target))
     })
 }
@@ -61,52 +78,42 @@ fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Mar
             "Open the counterexample (" (replay.choices.len()) " steps)"
         } }
         pre { (text::brief(&replay.execution, Some(id))) }
+        @if let Some(ending) = text::ending(&found.trace, found.terminal) { p { (ending) } }
     })
 }
 
-pub(super) fn found(
-    report: &Report,
-    Match { trace, replay }: &Match,
-    warnings: &[String],
-) -> Markup {
+pub(super) fn of_find(target: Target, outcome: &Outcome) -> Markup {
+    let (report, states) = (&outcome.report, count(outcome.report.distinct));
+    let idle = outcome.idle.iter().map(|(_, it)| it.description.clone());
+    let warnings = list(&Vec::from_iter(
+        outcome.warnings.iter().cloned().chain(idle),
+    ));
     html! {
-        h2 { "Found" }
-        p { code { (report.heading) } }
-        (list(warnings))
-        p { a.open href=(address::end_of(trace.target, &replay.choices)) {
-            "Open the trace (" (replay.choices.len()) " steps)"
-        } }
-        pre { (text::brief(&replay.execution, None)) }
-    }
-}
-
-pub(super) fn not_found(
-    target: Target,
-    condition: &Query,
-    report: &Report,
-    warnings: &[String],
-) -> Markup {
-    let states = count(report.distinct);
-    let delays_requests =
-        (target.protocol()).is_some_and(|(it, rules)| it.scenario(rules).blocking);
-    html! {
-        @if let Some(reason) = report.incomplete.first() {
-            h2 { "Inconclusive" }
-            p { code { (report.heading) } " was not found in " (states) " states, but the search stopped early (" (reason) ")." }
-        } @else {
+        @if let Some(found @ Match { trace, replay, .. }) = &outcome.found {
+            h2 { "Found" }
+            p { code { (report.heading) } }
+            (warnings)
+            p { a.open href=(address::end_of(trace.target, &replay.choices)) {
+                "Open the trace (" (replay.choices.len()) " steps)"
+            } }
+            pre { (text::brief(&replay.execution, None)) }
+            @if let Some(ending) = found.ending() { p { (ending) } }
+        } @else if report.incomplete.is_empty() {
             h2 { "Never, within the scenario's bounds" }
             p { code { (report.heading) } " was not found in " (states) " states, searched exhaustively." }
+            (warnings)
+            @if !report.assumptions.is_empty() {
+                p { "This rests on the model's assumptions:" }
+                ul { @for it in &report.assumptions { li { (it) } } }
+            }
+            (initial_state(target))
+        } @else {
+            h2 { "Inconclusive" }
+            p { code { (report.heading) } " was not found in " (states) " states, but the search is incomplete:" }
+            ul { @for it in &report.incomplete { li { (it) } } }
+            (warnings)
+            (initial_state(target))
         }
-        (list(warnings))
-        @if report.incomplete.is_empty() && !report.assumptions.is_empty() {
-            p { "This rests on the model's assumptions:" }
-            ul { @for it in &report.assumptions { li { (it) } } }
-        }
-        @if delays_requests && condition.names_retriable_error() {
-            p { "This scenario delays a request instead of returning a retriable error. Add the line "
-                code { "retriable: sent" } " to search with these errors." }
-        }
-        (initial_state(target))
     }
 }
 

@@ -6,13 +6,10 @@ use super::verdict;
 use crate::child::exit_with_parent;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
-use fencepost_model::reachability::{
-    absent_value_hint, applies, find, inapplicable, reject_reduced,
-};
-use fencepost_model::regression::{Comparison, baseline};
-use fencepost_model::search::search_observed;
-use fencepost_model::{idle, run, warnings};
-use fencepost_spec::world::Idle;
+use fencepost_model::plan::condition::{Plan, Scope};
+use fencepost_model::plan::properties::check;
+use fencepost_model::reachability::find;
+use fencepost_model::run;
 use maud::Markup;
 use serde_json::Value;
 use std::io;
@@ -31,31 +28,12 @@ pub(crate) fn run() -> Result<Exit, Failure> {
 
 fn evaluate(form: &Form) -> Result<Markup, Failure> {
     let (target, limits) = (form.target()?, form.limits()?);
-    let options = run::options(&target.title(), &limits, limits.thread_count(), true);
-    let mut warnings = warnings::of_scenarios([target]);
-    let describe = |idle: Option<Vec<Idle>>| idle.into_iter().flatten().map(|it| it.description);
     let Some(condition) = form.condition()? else {
-        let mut searched = search_observed(target, &options)?;
-        // Further searches would exceed a limit that this one has reached.
-        let more = searched.stats.incomplete.is_none().then_some(&options);
-        let comparison = Comparison::of(target, baseline(form.written()?), &mut searched, more)?;
-        warnings.extend(describe(searched.observed.idle.take()));
-        warnings.extend(comparison.warning());
-        return verdict::of_check(target, &searched, &comparison, &warnings);
+        let options = run::options(&target.title(), &limits, limits.thread_count(), true);
+        return verdict::of_check(target, &check(form.written()?, target, &options)?);
     };
-    reject_reduced(&condition, &[target])?;
-    if !applies(&condition, target) {
-        return Err(inapplicable(&condition, &[target]));
-    }
-    let (report, found) = find(&condition, &[target], &limits, true)?;
-    if let Some(found) = found {
-        return Ok(verdict::found(&report, &found, &warnings));
-    }
-    if report.incomplete.is_empty() {
-        warnings.extend(describe(idle::search(target, &options)?));
-    }
-    warnings.extend(absent_value_hint(&condition));
-    Ok(verdict::not_found(target, &condition, &report, &warnings))
+    let plan = Plan::new(&condition, &[target], Scope::Named)?;
+    Ok(verdict::of_find(target, &find(&plan, &limits, true)?))
 }
 
 #[cfg(test)]

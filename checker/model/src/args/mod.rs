@@ -149,6 +149,9 @@ pub struct Find {
     /// The rule set.
     #[arg(long, ignore_case = true, default_value = "tv2")]
     pub rules: RulesArg,
+    /// Enable this mutant.
+    #[arg(long, value_name = "ID")]
+    pub mutant: Option<String>,
     /// Custom scenarios and rules.
     #[command(flatten)]
     pub inputs: UserInputs,

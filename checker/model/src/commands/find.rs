@@ -6,12 +6,11 @@ use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target, with_model};
 use crate::numbers::{count, several};
 use crate::output::{bold, print_json, print_text};
-use crate::reachability::{
-    Found, Match, Report, absent_value_hint, applies, find, inapplicable, reject_reduced,
-};
+use crate::plan::condition::{Plan, Scope};
+use crate::reachability::{Found, Match, Outcome, Report, find};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
-use crate::{idle, program, run, warnings};
+use crate::{idle, program, warnings};
 use fencepost_spec::query::{EXAMPLES, ParseError, Query};
 use fencepost_spec::scenario::{CATALOGUE, Profile};
 use fencepost_spec::world::Idle;
@@ -26,40 +25,23 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let condition: Query = text
         .parse()
         .map_err(|error: ParseError| Failure::Usage(error.to_string()))?;
-    let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
-    let mut warnings = warnings::of_scenarios(named.iter().copied());
-    let (targets, not_searched) = targets(args, named, &condition)?;
-    let (report, found) = find(&condition, &targets, &args.limits, progress)?;
+    let plan = plan(args, &condition)?;
+    let Outcome {
+        report,
+        found,
+        warnings,
+        idle,
+    } = find(&plan, &args.limits, progress)?;
     let saved = found
         .as_ref()
         .map(|it| it.trace.save(args.traces.as_deref()));
     let saved = saved.transpose()?.flatten();
-    let mut idle = Vec::new();
-    let is_never = found.is_none() && report.incomplete.is_empty();
-    warnings.extend(absent_value_hint(&condition).filter(|_| found.is_none()));
-    for target in targets
-        .iter()
-        .filter(|it| is_never && is_named(args) && is_user_defined(**it))
-    {
-        let options = run::options(
-            &target.title(),
-            &args.limits,
-            args.limits.thread_count(),
-            progress,
-        );
-        idle.extend(
-            idle::search(*target, &options)?
-                .into_iter()
-                .flatten()
-                .map(|it| (*target, it)),
-        );
-    }
     if json {
         let output = Output {
             report,
             saved,
             warnings,
-            not_searched: not_searched.iter().map(|it| it.title()).collect(),
+            not_searched: plan.not_searched.iter().map(|it| it.title()).collect(),
             idle: idle
                 .into_iter()
                 .map(|(target, idle)| IdleInRun {
@@ -72,7 +54,7 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     } else {
         let mut out = describe(&report, found.as_ref(), args.verbose);
         if found.is_none() {
-            out += &scope(&targets, &not_searched);
+            out += &scope(&plan.assumed, &plan.not_searched);
             out += &idle::warnings(idle.iter().map(|(target, it)| (*target, it)));
         }
         out += &warnings::text(&warnings);
@@ -103,69 +85,24 @@ struct IdleInRun {
     idle: Idle,
 }
 
-fn is_named(args: &Find) -> bool {
-    !args.scenarios.is_empty() || !args.inputs.files.is_empty()
-}
-
-fn is_user_defined(target: Target) -> bool {
-    target
-        .protocol()
-        .is_some_and(|(entry, _)| !entry.is_built_in())
-}
-
-/// The named targets, or the default profile of the first model that can evaluate the condition; and those to which the condition
-/// does not apply.
-fn targets(
-    args: &Find,
-    mut targets: Vec<Target>,
-    condition: &Query,
-) -> Result<(Vec<Target>, Vec<Target>), Failure> {
-    let is_default = targets.is_empty();
-    if is_default {
-        let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
-        targets.extend(scenarios.flat_map(|it| Target::all(*it, args.rules)));
-    }
-    reject_reduced(condition, &targets)?;
-    let Some(kind) = targets
-        .iter()
-        .find(|it| applies(condition, **it))
-        .map(|it| it.scenario.kind)
-    else {
-        return Err(inapplicable(condition, &targets));
-    };
-    targets.retain(|it| !is_default || it.scenario.kind == kind);
-    let (targets, not_searched): (Vec<_>, _) =
-        targets.into_iter().partition(|it| applies(condition, *it));
+/// The plan for the named targets, or for those of the default profile to which the mutant and the rule changes apply.
+fn plan(args: &Find, condition: &Query) -> Result<Plan, Failure> {
+    let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let settings = args.inputs.settings()?;
-    let adapt = |it: Target| {
-        // Without their reductions, the other default scenarios may be very large.
-        let is_affordable = !is_default || it.on_fair_cycles().is_some();
-        if is_affordable {
-            unreduced(it, condition)
-        } else {
-            it
-        }
-        .with_settings(&settings)
-    };
-    Ok((
-        targets.into_iter().map(adapt).collect::<Result<_, _>>()?,
-        not_searched,
-    ))
-}
-
-/// Turns off a reduction that removes exactly what the condition asks for.
-fn unreduced(mut target: Target, condition: &Query) -> Target {
-    if let Some((entry, rules)) = target.protocol()
-        && condition.names_retriable_error()
-        && entry.scenario(rules).blocking
-        && !entry.has_line("retriable")
-    {
-        target = (entry.with_line("retriable: sent"), rules).into();
+    let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
+    let modify = |target: Target| target.with_settings(&settings)?.with_mutant(mutant);
+    if !named.is_empty() {
+        let targets: Vec<_> = named.into_iter().map(modify).collect::<Result<_, _>>()?;
+        return Plan::new(condition, &targets, Scope::Named);
     }
-    match condition.names_immediate_step() {
-        true => target.with_every_delivery_a_step(),
-        false => target,
+    let scenarios = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
+    let targets = scenarios.flat_map(|it| Target::all(*it, args.rules));
+    let targets = Vec::from_iter(targets.filter_map(|target| modify(target).ok()));
+    if targets.is_empty() {
+        let error = "no default scenario runs under these rules";
+        return Err(Failure::Usage(error.to_owned()));
     }
+    Plan::new(condition, &targets, Scope::Default)
 }
 
 /// The bounds of what was searched, and what was not.
@@ -232,7 +169,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         several(report.searched, "run"),
         count(report.distinct)
     );
-    let Some(Match { trace, replay }) = found else {
+    let Some(found @ Match { trace, replay, .. }) = found else {
         let never = match report.incomplete.as_slice() {
             [] if report.searched == 0 => {
                 "No scenario has all the actors and faults in this condition.".to_owned()
@@ -268,15 +205,14 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         target.description()
     );
     text += &match verbose {
-        true => text::full(run, None),
-        false => format!(
-            "{}\nAll steps:  {} find \"{}\" {} --verbose\n",
-            text::brief(run, None),
-            program::name(),
-            report.heading,
-            target.arguments()
-        ),
+        true => text::full(run, found.loop_start),
+        false => text::brief(run, None),
     };
+    text.extend(found.ending().map(|it| format!("  {it}\n")));
+    if !verbose {
+        let (program, arguments) = (program::name(), &found.arguments);
+        let _ = writeln!(text, "\nAll steps:  {program} find {arguments} --verbose");
+    }
     if let Some(url) = &report.url {
         let _ = writeln!(text, "Explorer:   {} explore, then {url}", program::name());
     }
@@ -327,7 +263,7 @@ const FORMS: &str = "
 Conditions are joined by and, or, not and ( ).
   always X      X holds, and held in every state before
   ever X        X holds, or held before
-  in the end X  the run ends, and X holds in its last state; also written X forever
+  in the end X  X holds in the last state of the run, or throughout its endless retries; also written X forever
   never X       the run ends, and X did not hold at any point
 
 Numbers    p0 last stable offset, p0 high watermark, p0 log end, id 0 epoch, P epoch, reader/0 position,
@@ -340,5 +276,6 @@ Outcomes   P0's commit is requested, P0's abort is acknowledged, P0 has a defini
 Responses  EndTxn returns INVALID_TXN_STATE, P gets PRODUCER_FENCED: true once the broker has sent it
 Models     journal scenarios add power-cut happened and kill happened, and have no response conditions;
            cluster scenarios likewise add stale-request, rejected-proposal and absent-replica;
+           shards scenarios add lost-message and early-timeout;
            offsets scenarios have only properties (S6 violated), their faults, and group committed offset
 ";

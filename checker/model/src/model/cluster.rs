@@ -9,6 +9,7 @@ use fencepost_spec::cluster::{self, Action, CATALOGUE, Cluster, Entry, MUTANTS, 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::journal::Node;
 use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::query::Query;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
 
@@ -41,6 +42,10 @@ impl Model for Cluster {
         let mut all = self.leader.assumptions();
         all.push("Raft elects a leader that has every committed record, and conditions refer to that leader.");
         all
+    }
+
+    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+        self.leader.blind_spot(condition)
     }
 
     fn bounds(&self) -> Bounds {

@@ -4,15 +4,14 @@ use super::catalogue::{Mutant, Source};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
-use crate::modes::{Checkpoint, Codec, How, Observed, Plan};
-use crate::progress;
+use crate::modes::{Checkpoint, Codec, How, Method, Observed};
 use fencepost_runs::Answer;
 use fencepost_search::{
     Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, NAMES, Place};
-use fencepost_spec::query::{Observable, QueryModel};
+use fencepost_spec::query::{Observable, Query, QueryModel};
 use fencepost_spec::trace::{Expect, Fact, Line};
 use std::fmt::Debug;
 
@@ -25,7 +24,7 @@ pub trait Model:
     /// The type of its catalogue entries.
     type Entry;
 
-    /// How states are stored in checkpoints; `None` for a model too small to need them.
+    /// How states spill to disk; `None` for a model too small to need that.
     const CODEC: Option<Codec<Self::State>> = None;
 
     fn scenarios() -> Vec<Source>;
@@ -49,6 +48,11 @@ pub trait Model:
 
     /// What limits the states that a search reaches or a condition sees, beyond the bounds; one sentence each.
     fn assumptions(&self) -> Vec<&'static str>;
+
+    /// Why a condition may hold between two steps of the model, where no search can see it.
+    fn blind_spot(&self, _: &Query) -> Option<&'static str> {
+        None
+    }
 
     /// The invariants that a state violates, as a mask of [`Id::bit`]s.
     fn violations(&self, state: &Self::State) -> u32;
@@ -94,11 +98,11 @@ pub trait Model:
         false
     }
 
-    /// Checks every property; without a plan, breadth first and in memory.
+    /// Checks every property; without a method, breadth first and in memory.
     fn search(
         &self,
         target: Target,
-        plan: Option<&Plan>,
+        method: Option<&Method>,
         options: &Options,
     ) -> SearchResult<Self::State, Self::Action> {
         let checks = Checks::new(
@@ -107,20 +111,19 @@ pub trait Model:
             |model: &Self, state| u64::from(model.terminal_violations(state)),
         )?
         .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None));
-        let checkpoint = match plan.zip(Self::CODEC) {
-            Some((plan, codec)) => {
-                let name = target.checkpoint_name();
-                Checkpoint::of(plan, &name, name.clone(), codec)?
-            }
-            None => {
-                if plan.is_some_and(Plan::uses_disk) {
-                    progress::note(&format!(
-                        "warning: {}: this model is searched in memory, and has no checkpoint",
-                        target.title()
-                    ));
-                }
-                None
-            }
+        let (method, name) = (
+            method.unwrap_or(&Method::IN_MEMORY),
+            target.checkpoint_name(),
+        );
+        let checkpoint = Checkpoint::of(method, &name, name.clone(), Self::CODEC)?;
+        let unsupported = [
+            ("--symmetry on", method.symmetry),
+            ("--spill", method.spill.is_some() && Self::CODEC.is_none()),
+        ];
+        let ignored = unsupported.into_iter().filter(|(_, is_given)| *is_given);
+        let observed = Observed {
+            ignored_flags: ignored.map(|(flag, _)| flag).collect(),
+            ..Observed::default()
         };
         let minimised = |mut outcome: Outcome<_, _>| {
             for hit in &mut outcome.violations {
@@ -128,18 +131,16 @@ pub trait Model:
             }
             outcome
         };
-        let outcome = match (plan.map(|plan| &plan.how), checkpoint) {
-            (Some(How::Dfs), _) => minimised(run_dfs(self, &checks, options)),
-            (Some(How::Simulate(walks)), _) => {
-                minimised(run_simulation(self, &checks, options, *walks))
-            }
-            (Some(How::Bfs(_)) | None, None) => run_bfs(self, &checks, options),
-            (Some(How::Bfs(_)) | None, Some(kept)) => {
+        let outcome = match (&method.how, checkpoint) {
+            (How::Dfs, _) => minimised(run_dfs(self, &checks, options)),
+            (How::Simulate(walks), _) => minimised(run_simulation(self, &checks, options, *walks)),
+            (How::Bfs(_), None) => run_bfs(self, &checks, options),
+            (How::Bfs(_), Some(kept)) => {
                 run_bfs_within(self, &checks, options, &kept.storage, kept.visited_memory)
                     .map_err(|source| kept.failed(source))?
             }
         };
-        Ok((outcome, Observed::default()))
+        Ok((outcome, observed))
     }
 
     /// Searches for the shortest run that satisfies a condition.

@@ -10,6 +10,7 @@ use fencepost_spec::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::journal::mutants::{self, Expect, MUTANTS};
 use fencepost_spec::journal::{Action, Node, State, facts};
 use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::query::Query;
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::world::World;
 
@@ -66,9 +67,15 @@ impl Model for Node {
             false => "A request completes in one step with its verification, log appends and markers; conditions see no state in \
                       between, such as PrepareCommit.",
         });
-        all.push("Conditions see records before they are durable. A crash that loses them violates S10 only if a consumer of the scenario \
+        all.push("Conditions on a log see records before they are durable; consumers do not. A crash that loses them violates S10 only if a consumer of the scenario \
                   has read them, S1 only if they were acknowledged, and never S12.");
         all
+    }
+
+    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+        let is_merged = !self.scenario.stepwise && condition.names_prepare_state();
+        let merged = is_merged.then_some("a transaction is prepared and completed in one step");
+        merged.or(self.world.blind_spot(condition))
     }
 
     fn bounds(&self) -> Bounds {

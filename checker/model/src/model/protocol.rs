@@ -7,15 +7,15 @@ use super::interface::{Model, SearchResult};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
-use crate::modes::{self, Observed, Plan};
+use crate::modes::{self, Method, Observed};
 use crate::run;
 use fencepost_runs::Answer;
 use fencepost_search::Options;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
 use fencepost_spec::properties::{self, Id, Place, witness};
-use fencepost_spec::query::QueryModel;
-use fencepost_spec::scenario::{CATALOGUE, Entry};
+use fencepost_spec::query::{Query, QueryModel};
+use fencepost_spec::scenario::{CATALOGUE, Entry, Granularity};
 use fencepost_spec::trace::{Expect, Fact, Line, Replayed, facts};
 use fencepost_spec::world::{Action, State, World};
 
@@ -70,6 +70,18 @@ impl Model for World {
 
     fn assumptions(&self) -> Vec<&'static str> {
         self.stated_assumptions()
+    }
+
+    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+        if condition.names_abortable_error() {
+            return Some(
+                "an application aborts in the step in which it gets an abortable error, unless a request is in flight; \
+                 search for the response or for `P0's abort is requested` instead",
+            );
+        }
+        let is_merged = self.scenario.granularity == Granularity::E2;
+        (is_merged && condition.may_need_response_in_flight())
+            .then_some("a producer receives a response in the step that sends it")
     }
 
     fn bounds(&self) -> Bounds {
@@ -146,11 +158,11 @@ impl Model for World {
     fn search(
         &self,
         target: Target,
-        plan: Option<&Plan>,
+        method: Option<&Method>,
         options: &Options,
     ) -> SearchResult<State, Action> {
-        if let Some((plan, run)) = plan.zip(target.protocol()) {
-            return modes::search(plan, run, &target.title(), self.clone(), options);
+        if let Some((method, run)) = method.zip(target.protocol()) {
+            return modes::search(method, run, &target.title(), self.clone(), options);
         }
         let outcome = fencepost_runs::search(self, &fencepost_runs::checks()?, options);
         Ok((outcome, Observed::default()))

@@ -6,6 +6,7 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::query::Query;
 use fencepost_spec::replicas::{self, Action, CATALOGUE, Entry, MUTANTS, Replicas, State};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
@@ -37,6 +38,10 @@ impl Model for Replicas {
             "A former leader stops serving at once, and conditions on a log refer to its leader.",
         );
         all
+    }
+
+    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+        self.world.blind_spot(condition)
     }
 
     fn bounds(&self) -> Bounds {

@@ -6,6 +6,7 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::query::Query;
 use fencepost_spec::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::world::{self, World};
@@ -34,9 +35,19 @@ impl Model for Shards {
         vec![
             "A request waits instead of getting a retriable error, and no request of a client outlives its retry.",
             "A leader handles an input and its local consequences in one step, whose records commit together.",
-            "A former leader stops at once, and conditions refer to the leaders, whose state may be uncommitted.",
+            "A former leader stops at once, and conditions on a log refer to its leader, whose state may be uncommitted.",
             "Properties and conditions do not see the log of a deleted topic.",
         ]
+    }
+
+    fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+        if condition.names_prepare_state() {
+            return Some("a transaction on one shard is prepared and completed in one step");
+        }
+        let in_flight = condition.may_need_response_in_flight();
+        let merged =
+            in_flight.then_some("a producer receives a response in the step that commits it");
+        self.world.blind_spot(condition).or(merged)
     }
 
     fn bounds(&self) -> Bounds {

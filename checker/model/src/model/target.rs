@@ -8,9 +8,9 @@ use crate::run;
 use crate::select::Run;
 use fencepost_spec::fault::Budgets;
 use fencepost_spec::properties::Id;
-use fencepost_spec::properties::fair::{FAIR_SCENARIOS, ON_CYCLES};
+use fencepost_spec::properties::fair::ON_CYCLES;
 use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::{self, Entry, Granularity, RuleSet};
+use fencepost_spec::scenario::{Entry, Granularity, RuleSet};
 
 const RELEASED_PRODUCER: &str = "client.drain_before_bump=on";
 
@@ -90,14 +90,19 @@ impl Target {
         self.edited(|entry| entry.with_faults(budgets))
     }
 
+    /// The same scenario with `retriable: sent`.
+    pub fn with_retriable_errors(self) -> Self {
+        self.edited(|entry| match entry.scenario(self.rules).blocking {
+            true => entry.with_line("retriable: sent"),
+            false => entry,
+        })
+    }
+
     /// The same scenario with `answers: in steps`.
     pub fn with_every_delivery_a_step(self) -> Self {
-        self.edited(|entry| {
-            if entry.scenario(self.rules).granularity == Granularity::E0 {
-                return entry;
-            }
-            let like = if entry.is_built_in() { "like: " } else { "" };
-            scenario::named(&format!("{like}{};answers: in steps", entry.word())).unwrap_or(entry)
+        self.edited(|entry| match entry.scenario(self.rules).granularity {
+            Granularity::E0 => entry,
+            Granularity::E2 => entry.with_line("answers: in steps"),
         })
     }
 
@@ -106,13 +111,6 @@ impl Target {
             self.scenario = Source::Protocol(edit(entry)).into();
         }
         self
-    }
-
-    /// Its counterpart for the liveness check, if the scenario has one.
-    pub fn on_fair_cycles(self) -> Option<Self> {
-        FAIR_SCENARIOS
-            .contains(&self.scenario.name)
-            .then_some(Self { fair: true, ..self })
     }
 
     /// Whether it disables the guard that a mutant's plan for this scenario and rule set names.

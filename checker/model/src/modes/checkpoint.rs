@@ -1,6 +1,6 @@
 //! The on-disk storage of a search.
 
-use super::plan::{How, Plan};
+use super::method::{How, Method};
 use crate::exit::Failure;
 use fencepost_search::{Spill, Storage, StorageError};
 use tempfile::TempDir;
@@ -20,20 +20,20 @@ pub(crate) struct Checkpoint<S> {
 
 impl<S> Checkpoint<S> {
     /// The storage for the named run; `None` if everything stays in memory. `label` identifies what is searched. A run without a
-    /// checkpoint starts from scratch.
+    /// checkpoint starts from scratch. Only spilling states needs a `codec`.
     pub(crate) fn of(
-        plan: &Plan,
+        method: &Method,
         name: &str,
         label: String,
-        (encode, decode): Codec<S>,
+        codec: Option<Codec<S>>,
     ) -> Result<Option<Self>, Failure> {
-        let (directory, resume, temporary) = match &plan.how {
+        let (directory, resume, temporary) = match &method.how {
             How::Bfs(Some(store)) => {
                 let directory = store.folder(name);
                 let resume = store.resume && directory.is_dir();
                 (directory, resume, None)
             }
-            How::Bfs(None) if plan.spill.is_some() || plan.visited_memory.is_some() => {
+            How::Bfs(None) if method.spill.is_some() || method.visited_memory.is_some() => {
                 let folder = tempfile::tempdir().map_err(|source| Failure::File {
                     verb: "write",
                     path: std::env::temp_dir().display().to_string(),
@@ -43,11 +43,14 @@ impl<S> Checkpoint<S> {
             }
             How::Bfs(None) | How::Dfs | How::Simulate(_) => return Ok(None),
         };
-        let spill = plan.spill.map(|keep| Spill {
-            keep,
-            encode,
-            decode,
-        });
+        let spill = method
+            .spill
+            .zip(codec)
+            .map(|(keep, (encode, decode))| Spill {
+                keep,
+                encode,
+                decode,
+            });
         Ok(Some(Self {
             storage: Storage {
                 directory,
@@ -55,7 +58,7 @@ impl<S> Checkpoint<S> {
                 resume,
                 spill,
             },
-            visited_memory: plan.visited_memory,
+            visited_memory: method.visited_memory,
             _temporary: temporary,
         }))
     }

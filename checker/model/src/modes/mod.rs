@@ -2,13 +2,13 @@
 //! reduction.
 
 mod checkpoint;
-mod plan;
+mod method;
 mod symmetry;
 mod uncovered;
 
 pub(crate) use checkpoint::{Checkpoint, Codec};
 pub(crate) use fencepost_runs::instrumented::Observations;
-pub(crate) use plan::{How, Plan};
+pub(crate) use method::{How, Method};
 pub(crate) use symmetry::Symmetry;
 pub(crate) use uncovered::Uncovered;
 
@@ -24,7 +24,7 @@ use fencepost_spec::scenario::pairs::reasons;
 use fencepost_spec::world::{Idle, State, World};
 use symmetry::Orbits;
 
-/// The data that an instrumented search of the protocol model records besides its verdict.
+/// The data that a search records besides its verdict. Only the protocol model is instrumented.
 #[derive(Default)]
 pub struct Observed {
     /// Whether the search resumed from a checkpoint, and so covered only the remaining states.
@@ -44,20 +44,22 @@ pub struct Observed {
     pub met: Option<FaultInteraction>,
     /// With fault sampling, the fault combinations that were covered.
     pub together: Option<FaultCoverage>,
+    /// The flags that the model does not support.
+    pub ignored_flags: Vec<&'static str>,
 }
 
-/// Searches a run as planned.
+/// Searches a run by this method.
 ///
 /// # Errors
 /// [`Failure`] for a checkpoint that cannot be used.
 pub(crate) fn search(
-    plan: &Plan,
+    method: &Method,
     run: Run,
     name: &str,
     world: World,
     options: &Options,
 ) -> Result<(Found, Observed), Failure> {
-    let orbits = plan.symmetry.then(|| Orbits::of(&world));
+    let orbits = method.symmetry.then(|| Orbits::of(&world));
     let mut checks = instrumented::checks()?;
     if let Some(orbits) = &orbits {
         checks = orbits.reduce(checks)?;
@@ -65,16 +67,16 @@ pub(crate) fn search(
     let watched = Instrumented::new(world);
     let (mut resumed, mut met, mut coverage) = (false, None, None);
     let codec = (State::encode as _, State::decode as _);
-    let kept = Checkpoint::of(plan, name, label(plan, run, name), codec)?;
-    let found = match (&plan.how, &kept) {
+    let kept = Checkpoint::of(method, name, label(method, run, name), Some(codec))?;
+    let found = match (&method.how, &kept) {
         (How::Bfs(_), Some(kept)) => {
             resumed = kept.storage.resume;
             let found = watched.search_within(&checks, options, &kept.storage, kept.visited_memory);
             found.map_err(|source| kept.failed(source))?
         }
-        (How::Bfs(_), None) => match run.0.strike().filter(|_| !plan.symmetry) {
+        (How::Bfs(_), None) => match run.0.strike().filter(|_| !method.symmetry) {
             Some(pair) => {
-                let requested = (pair.faults, plan.shows_interaction);
+                let requested = (pair.faults, method.reports_details);
                 let (found, coverage) = watched.search_meeting(&checks, options, requested)?;
                 met = Some(coverage);
                 found
@@ -100,7 +102,7 @@ pub(crate) fn search(
     };
     let seen = (!resumed).then(|| watched.seen());
     let sampled_hits = found.violations.iter().filter(|_| coverage.is_some());
-    let sampled = matches!(plan.how, How::Simulate(_));
+    let sampled = matches!(method.how, How::Simulate(_));
     let observed = Observed {
         resumed,
         never: seen
@@ -113,6 +115,7 @@ pub(crate) fn search(
             .collect(),
         met: met.filter(|_| sampled || found.incomplete.is_none()),
         together: coverage,
+        ignored_flags: Vec::new(),
         symmetry: orbits.map(|orbits| orbits.report(found.distinct, !sampled && !resumed)),
     };
     Ok((found, observed))
@@ -123,8 +126,12 @@ fn mask(ids: &[Id]) -> u32 {
 }
 
 /// Identifies a checkpoint's run. For a user-defined scenario it includes the whole definition, which the user may edit.
-fn label(plan: &Plan, run: Run, name: &str) -> String {
-    let symmetry = if plan.symmetry { " with symmetry" } else { "" };
+fn label(method: &Method, run: Run, name: &str) -> String {
+    let symmetry = if method.symmetry {
+        " with symmetry"
+    } else {
+        ""
+    };
     match run.0.is_built_in() {
         true => format!("{name}{symmetry}"),
         false => format!("{name}: {}{symmetry}", run.0.word()),

@@ -3,8 +3,9 @@
 use crate::args::Limits;
 use crate::exit::Failure;
 use crate::model::{Expected, Mutant, MutantPlan, Target};
+use crate::plan::properties::violations;
 use crate::run;
-use crate::search::{Searched, search};
+use crate::search::Searched;
 use fencepost_spec::properties::{Id, Kind};
 use serde::Serialize;
 use std::path::Path;
@@ -142,10 +143,12 @@ pub(crate) fn check(
     progress: bool,
 ) -> Result<Row, Failure> {
     let target = plan.target(mutant)?;
-    let search_until = |target: Target, violated: u32| {
-        let mut options = run::options(&target.title(), limits, 1, progress);
-        options.stop_when = if target.fair { 0 } else { violated.into() };
-        search(target, None, &options)
+    let search_until = |target: Target, wanted: Option<Id>| {
+        violations(
+            target,
+            wanted,
+            run::options(&target.title(), limits, 1, progress),
+        )
     };
     let mut row = Row {
         subject: Subject::of(mutant, plan),
@@ -170,7 +173,7 @@ pub(crate) fn check(
     let (survived, found) = match plan.expected {
         Expected::Pending(_) => return Ok(row),
         Expected::Killed(id) | Expected::KnownLimit(id, _) => {
-            let found = search_until(target, id.bit())?;
+            let found = search_until(target, Some(id))?;
             if let Some(trace) = found.trace(id) {
                 row.property = Some(id.name());
                 (row.steps, row.loop_start) = (Some(trace.lines.len()), trace.loop_start());
@@ -183,13 +186,13 @@ pub(crate) fn check(
             (vacuous.or_else(|| not_violated(target, &found, id)), found)
         }
         Expected::Equivalent(id, guard) => {
-            let found = search_until(target, 0)?;
+            let found = search_until(target, None)?;
             let paired = search_until(
                 Target {
                     disabled_guard: Some(guard),
                     ..target
                 },
-                id.bit(),
+                Some(id),
             )?;
             let steps = paired.trace(id).map(|trace| trace.lines.len());
             row.pair = Some(Pair {

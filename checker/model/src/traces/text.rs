@@ -73,13 +73,17 @@ pub fn brief(run: &Execution, property: Option<Id>) -> String {
 
 /// How a counterexample continues, if that is part of the violation.
 pub fn ending(trace: &Trace, terminal: bool) -> Option<String> {
-    let steps = trace.lines.len();
     match trace.loop_start() {
-        Some(from) if from < steps => {
-            Some(format!("Steps {} to {steps} repeat forever.", from + 1))
-        }
-        Some(_) => Some("A fair run can stay in the last state forever.".to_owned()),
+        Some(from) => Some(cycle(from, trace.lines.len())),
         None => terminal.then(|| "No further step is enabled.".to_owned()),
+    }
+}
+
+/// Describes the cycle that begins after step `from` of a run.
+pub fn cycle(from: usize, steps: usize) -> String {
+    match from < steps {
+        true => format!("Steps {} to {steps} repeat forever.", from + 1),
+        false => "A fair run can stay in the last state forever.".to_owned(),
     }
 }
 

@@ -139,6 +139,12 @@ fn a_known_violation_does_not_excuse_a_rule_change_that_needs_no_fault() {
         (exit, &report["runs"][0]["unexpected"][0]),
         (1, &"S7".into())
     );
+    let directory = tempfile::tempdir().expect("a temporary folder");
+    let folder = directory.path().to_str().expect("a UTF-8 path");
+    let scenario =
+        "like: stale-coordinator;rule: end_txn.cell=tv2:ongoing:commit:current:INVALID_TXN_STATE";
+    let saved = fencepost(&["check", scenario, "--rules", "tv2", "--checkpoint", folder]);
+    assert_eq!(code(&saved), 1);
     let (exit, report) = check("log.log_last_epoch=on");
     assert_eq!(exit, 0);
     assert!(
@@ -205,10 +211,41 @@ fn a_changed_fetch_rule_is_checked_or_warned_of_without_a_consumer() {
 }
 
 #[test]
+fn find_confirms_a_never_with_responses_in_flight() {
+    let condition = "id 0 CompleteCommit and P0's commit is requested";
+    let output = fencepost(&["find", condition, "P: send p0;answers: at once"]);
+    assert_eq!(code(&output), 0, "{}", stdout(&output));
+}
+
+#[test]
+fn find_sees_no_response_that_an_election_discards() {
+    let condition = "EndTxn returns NONE and P0's commit is requested and id 0 CompleteAbort";
+    let output = fencepost(&["find", condition, "shards-elections"]);
+    assert_eq!(code(&output), 1, "{}", stdout(&output));
+}
+
+#[test]
+fn conform_names_a_fault_that_never_acted() {
+    let output = fencepost(&[
+        "conform",
+        "P: send p0;faults: rebalance 1",
+        "--rules",
+        "tv2",
+    ]);
+    assert!(stdout(&output).contains("rebalance was never injected"));
+}
+
+#[test]
+fn a_trace_without_steps_is_not_compared_with_the_implementation() {
+    let file =
+        saved(b"story: Nothing.\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\n");
+    super::refused(&["replay", path(&file), "--on", "impl"], "has no steps");
+}
+
+#[test]
 fn find_says_what_it_cannot_see() {
-    let livelock = "P: send p0, 2 transactions;faults: lost-marker;retriable: sent;rule: markers.resend_lost=off";
     for (condition, scenario, expected) in [
-        ("L4 is violated", livelock, "Inconclusive"),
+        ("id 0 PrepareCommit", "power-cut-timer", "Inconclusive"),
         ("P AbortableError", "late", "aborts in the step"),
         ("S10 is violated", "fsync-never-power-cut", "S10 only if"),
     ] {

@@ -12,14 +12,12 @@ mod thread_allocation;
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::exit::{Exit, Failure};
 use crate::model::{self, SCENARIOS, Scenario, Source, Target};
-use crate::modes::{How, Plan};
+use crate::modes::Method;
 use crate::output::{print_json, print_text};
 use crate::parallel::in_order;
-use crate::regression::{Comparison, baseline};
-use crate::search::search;
-use crate::{actor_model, idle, run, traces};
+use crate::plan::properties::searches;
+use crate::{run, traces};
 use fencepost_junit as junit;
-use fencepost_search::StorageError;
 use fencepost_spec::scenario::{Profile, pairs};
 use report::{Report, RunReport};
 use std::time::Instant;
@@ -31,72 +29,30 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     if let Some(shard) = args.shard {
         selected = shard.select(selected)?;
     }
-    let (selected, baselines): (Vec<_>, Vec<_>) = selected.into_iter().unzip();
-    let titles: Vec<_> = selected
-        .iter()
-        .map(|target| target.checkpoint_name())
-        .collect();
-    let plan = Plan::of(args, &titles)?;
-    let allocation = ThreadAllocation::of(args, &selected);
-    let with_liveness = |(it, baseline): (Target, Target)| {
-        let on_cycles = it.on_fair_cycles().or_else(|| retrying(it, &plan));
-        [Some(it), on_cycles.filter(|_| plan.checks_liveness())].map(|it| Some((it?, baseline)))
-    };
-    let targets: Vec<_> = selected
-        .into_iter()
-        .zip(baselines)
-        .flat_map(with_liveness)
-        .flatten()
-        .collect();
+    let targets = Vec::from_iter(selected.iter().map(|(_, target)| *target));
+    let names = Vec::from_iter(targets.iter().map(|it| it.checkpoint_name()));
+    let method = Method::of(args, &names)?;
+    let allocation = ThreadAllocation::of(args, &targets);
+    let planned = |(written, target)| searches(written, target, &method);
+    let searches = Vec::from_iter(selected.into_iter().flat_map(planned));
     let check = |at: usize| {
-        let (mut target, baseline) = targets[at];
+        let target = searches[at].target;
         if let Some(run) = target.protocol().filter(|_| {
             !target.fair && args.mode() != Mode::Simulate && args.engine == Engine::Fencepost
         }) {
             run::warn_if_large(run, &args.limits);
         }
-        let options = run::options(
-            &target.title(),
-            &args.limits,
-            allocation.threads_each,
-            progress,
-        );
-        let mut searched = match args.engine {
-            Engine::Fencepost => match search(target, Some(&plan), &options) {
-                Err(
-                    failure @ Failure::Checkpoint {
-                        source: StorageError::OtherModel { .. },
-                        ..
-                    },
-                ) => {
-                    target = target.with_released_producer().ok_or(failure)?;
-                    search(target, Some(&plan), &options)?
-                }
-                result => result?,
-            },
-            Engine::Stateright => {
-                let mut searched = actor_model::search(target, &options)?;
-                if !args.is_of_all() {
-                    // With its reductions, our engine covers at least as much in as many states.
-                    let mut options = options.clone();
-                    options.max_states = Some(searched.stats.generated + 1);
-                    searched.observed.idle = idle::search(target, &options)?;
-                }
-                searched
-            }
-        };
-        // A scenario that is sampled or checkpointed may be too large to search in memory.
-        let in_memory = matches!(plan.how, How::Bfs(None) | How::Dfs).then_some(&options);
-        let comparison = Comparison::of(target, baseline, &mut searched, in_memory)?;
-        let report = RunReport::of(args, &plan, target, searched, comparison)?;
+        let threads = allocation.threads_each;
+        let options = run::options(&target.title(), &args.limits, threads, progress);
+        let report = RunReport::of(args, &method, searches[at].run(&method, &options)?)?;
         Ok(repair::apply(args, report))
     };
     let print = |run: &RunReport| match args.verbose && !json {
         true => print_text(&text::of_run(run, !args.is_of_all())?),
         false => Ok(()),
     };
-    let runs = in_order(allocation.at_once, targets.len(), check, print)?;
-    let report = Report::of(runs, started.elapsed());
+    let runs = in_order(allocation.at_once, searches.len(), check, print)?;
+    let report = Report::of(args, runs, started.elapsed());
     if let Some(path) = &args.junit {
         let cases: Vec<_> = report.runs.iter().map(RunReport::junit_case).collect();
         traces::write(path, &junit::report("fencepost check", &cases, None))?;
@@ -116,25 +72,14 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     Ok(Exit::of_report(report.is_ok()))
 }
 
-/// With `retriable: sent`, a livelock in a user's scenario reaches no terminal state, and only a search for cycles finds it. That
-/// search is in memory, so it is left out if the user expects to need checkpoints.
-fn retrying(target: Target, plan: &Plan) -> Option<Target> {
-    let (entry, rules) = target.protocol()?;
-    let retries = entry.has_line("retriable") && !entry.scenario(rules).blocking;
-    (retries && plan.how == How::Bfs(None)).then_some(Target {
-        fair: true,
-        ..target
-    })
-}
-
-/// The named targets, or those of the profile to which the mutant and the rule changes apply; each with its baseline.
+/// The named targets, or those of the profile to which the mutant and the rule changes apply; each as written and as changed.
 fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
     let named = model::named_targets(&args.scenarios, &args.inputs.entries()?, args.rules)?;
     let settings = args.inputs.settings()?;
     let mutant = args.mutant.as_deref().map(model::mutant).transpose()?;
     let modify = |target: Target| -> Result<_, Failure> {
         let modified = target.with_settings(&settings)?.with_mutant(mutant)?;
-        Ok((modified, baseline(target)))
+        Ok((target, modified))
     };
     if !args.is_of_all() {
         return named.into_iter().map(modify).collect();
@@ -145,7 +90,7 @@ fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
         .flat_map(|it| Target::all(it, args.rules));
     let mut targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
     // Under `tv2-fixed`, a scenario and its `-fixed` successor in the catalogue are the same run.
-    targets.dedup_by_key(|(target, _)| target.title());
+    targets.dedup_by_key(|(_, target)| target.title());
     if targets.is_empty() {
         return Err(Failure::Usage(
             "no scenario of this profile runs under these rules".to_owned(),

@@ -2,14 +2,15 @@
 
 use super::fault_interaction::Interaction;
 use super::fault_sampling::{self, CombinationCoverage};
-use crate::args::{Check, Engine};
+use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
-use crate::modes::{How, Observations, Observed, Plan, Symmetry, Uncovered};
+use crate::modes::{How, Method, Observations, Observed, Symmetry, Uncovered};
+use crate::plan::properties::Checked;
 use crate::program;
 use crate::regression::Comparison;
-use crate::search::{Counterexample, Searched, Stats};
+use crate::search::{Counterexample, Stats};
 use crate::traces::replay;
 use crate::{actor_model, address, warnings};
 use fencepost_junit as junit;
@@ -17,6 +18,7 @@ use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::Id;
 use fencepost_spec::world::Idle;
 use serde::Serialize;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 #[derive(Serialize)]
@@ -29,6 +31,9 @@ pub(super) struct Report {
     /// Contradictions in a scenario's text, and known violations that may hide new ones.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+    /// The flags that had no effect on some runs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ignored_flags: Vec<String>,
     pub runs: Vec<RunReport>,
 }
 
@@ -48,6 +53,8 @@ pub(super) struct RunReport {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub disabled_reductions: Vec<&'static str>,
     pub mode: &'static str,
+    /// What the engine or mode cannot check.
+    pub skipped: Vec<&'static str>,
     pub seed: Option<u64>,
     pub symmetry: Option<Symmetry>,
     pub bounds: Bounds,
@@ -115,7 +122,7 @@ pub(super) struct Path {
 }
 
 impl Report {
-    pub(super) fn of(runs: Vec<RunReport>, elapsed: Duration) -> Self {
+    pub(super) fn of(args: &Check, runs: Vec<RunReport>, elapsed: Duration) -> Self {
         let mut seen = Observations::default();
         runs.iter()
             .flat_map(|run| &run.observed.seen)
@@ -129,8 +136,18 @@ impl Report {
             let warning = warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules));
             warnings.extend(warning.filter(|it| !warnings.contains(it)));
         }
+        let mut ignored = BTreeSet::new();
+        for run in &runs {
+            let model = run.target.scenario.kind.name();
+            let flags = run.observed.ignored_flags.iter();
+            ignored.extend(flags.map(|flag| format!("{flag} has no effect on the {model} model")));
+        }
+        if args.profile != CheckProfile::Default && !args.is_of_all() {
+            ignored.insert("--profile has no effect on named scenarios".to_owned());
+        }
         Self {
             warnings,
+            ignored_flags: Vec::from_iter(ignored),
             distinct: runs.iter().map(|run| run.stats.distinct).sum(),
             seconds: elapsed.as_secs_f64(),
             never: (!is_unknown).then(|| Uncovered::of(&seen)),
@@ -142,20 +159,29 @@ impl Report {
         self.runs.iter().all(|run| run.ok)
     }
 
+    /// What any run skipped, each once.
+    pub(super) fn skipped(&self) -> BTreeSet<&'static str> {
+        self.runs
+            .iter()
+            .flat_map(|run| run.skipped.clone())
+            .collect()
+    }
+
     pub(super) fn violations(&self) -> impl Iterator<Item = &Violation> {
         self.runs.iter().flat_map(|run| &run.violations)
     }
 }
 
 impl RunReport {
-    pub(super) fn of(
-        args: &Check,
-        plan: &Plan,
-        target: Target,
-        searched: Searched,
-        comparison: Comparison,
-    ) -> Result<Self, Failure> {
-        let (mut known, violated) = (target.known_violations(), searched.violated());
+    pub(super) fn of(args: &Check, method: &Method, checked: Checked) -> Result<Self, Failure> {
+        let Checked {
+            target,
+            searched,
+            comparison,
+            skipped,
+            missing,
+        } = checked;
+        let mut known = target.known_violations();
         let (stats, mut observed) = (searched.stats, searched.observed);
         let mut check = format!("{} check {}", program::name(), target.arguments());
         let mut bounds = with_model!(target, |model| model.bounds());
@@ -169,10 +195,20 @@ impl RunReport {
                 (Some("stateright"), system.disabled_reductions().to_vec());
         }
         let mut seed = None;
-        if let How::Simulate(it) = plan.how {
-            check += &format!(" --mode simulate --seed {} --walks {}", it.seed, it.walks);
-            seed = Some(it.seed);
+        match method.how {
+            How::Bfs(_) => {}
+            How::Dfs => check += " --mode dfs",
+            How::Simulate(it) => {
+                check += &format!(" --mode simulate --seed {} --walks {}", it.seed, it.walks);
+                seed = Some(it.seed);
+            }
         }
+        check.extend(method.symmetry.then_some(" --symmetry on"));
+        check.extend(
+            args.limits
+                .max_states
+                .map(|it| format!(" --max-states {it}")),
+        );
         let violations = searched.counterexamples.into_iter().map(|it| {
             match comparison.regressions.contains(&it.property) {
                 true => Violation::of_regression(args, it),
@@ -182,10 +218,9 @@ impl RunReport {
         let violations = violations.collect::<Result<Vec<_>, _>>()?;
         let unexpected = violations.iter().filter(|it| !it.known);
         let unexpected: Vec<_> = unexpected.map(|it| it.property).collect();
-        // Random walks are never complete, and need not find the known violations.
+        // Random walks are never complete.
         let sampled = seed.is_some();
-        let missing = known.iter().filter(|id| !sampled && !violated.contains(id));
-        let missing: Vec<_> = missing.map(|id| id.name()).collect();
+        let missing = Vec::from_iter(missing.into_iter().map(Id::name));
         let met = target.protocol().zip(observed.met.as_ref());
         let met =
             met.and_then(|(run, met)| Interaction::of(run, target.modification().is_some(), met));
@@ -201,7 +236,8 @@ impl RunReport {
                 && met.as_ref().is_none_or(Interaction::is_ok),
             engine,
             disabled_reductions,
-            mode: args.mode().name(),
+            mode: if target.fair { Mode::Bfs } else { args.mode() }.name(),
+            skipped,
             seed,
             symmetry: observed.symmetry.take(),
             bounds,

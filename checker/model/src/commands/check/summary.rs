@@ -68,6 +68,11 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             out += &format!("\n{}", warnings::text(&report.warnings));
         }
     }
+    out += &warnings::text(&report.ignored_flags);
+    if !report.skipped().is_empty() {
+        let skipped = Vec::from_iter(report.skipped()).join("; ");
+        out += &format!("\nNot checked: {skipped}.\n");
+    }
     let modification = mutant
         .map(|it| it.id.to_owned())
         .or_else(|| args.inputs.title());
@@ -159,8 +164,7 @@ fn idle_warnings(report: &Report) -> String {
 /// What a search by stateright covers.
 fn engine_note(report: &Report) -> Option<String> {
     let engine = report.runs.first()?.engine?;
-    let mut note =
-        format!("\nSearched by {engine}, on the actor model. Liveness was not checked.\n");
+    let mut note = format!("\nSearched by {engine}, on the actor model.\n");
     let disabled = report.runs.iter().flat_map(|run| &run.disabled_reductions);
     let disabled = Vec::from_iter(BTreeSet::from_iter(disabled.copied()));
     if !disabled.is_empty() {
@@ -280,15 +284,22 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
             masked.join(", ")
         ),
     };
+    let passed = if report.skipped().is_empty() {
+        "OK"
+    } else {
+        "PARTIAL"
+    };
     match (report.is_ok(), modification) {
         (true, change) if !repaired.is_empty() => {
             let change = change.as_deref().unwrap_or("the rule change");
-            format!("OK: {change} repairs {repaired} and causes no new violation here{caveat}")
+            format!(
+                "{passed}: {change} repairs {repaired} and causes no new violation here{caveat}"
+            )
         }
-        (true, Some(change)) => format!("OK: {change} causes no new violation here{caveat}"),
-        (true, None) if !masked.is_empty() => format!("OK: no new violation here{caveat}"),
-        (true, None) if shown.is_empty() => "OK: nothing unexpected".to_owned(),
-        (true, None) => "OK: only known violations".to_owned(),
+        (true, Some(change)) => format!("{passed}: {change} causes no new violation here{caveat}"),
+        (true, None) if !masked.is_empty() => format!("{passed}: no new violation here{caveat}"),
+        (true, None) if shown.is_empty() => format!("{passed}: nothing unexpected"),
+        (true, None) => format!("{passed}: only known violations"),
         (false, _) if new.is_empty() => {
             match report.runs.iter().any(|it| lacks_expected_result(&it)) {
                 true => "FAILED: see above".to_owned(),

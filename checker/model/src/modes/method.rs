@@ -1,4 +1,4 @@
-//! Builds a search plan from the flags of `fencepost check`, and validates their combination.
+//! The engine, mode and storage of a search, from the flags of `fencepost check`. Validates their combination.
 
 use crate::args::{Check, CheckProfile, Engine, Mode, Switch};
 use crate::exit::Failure;
@@ -14,7 +14,7 @@ const STEPS: u32 = 10_000;
 
 /// How every run of a command is searched.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
+pub struct Method {
     /// The model checker.
     pub engine: Engine,
     /// The search mode.
@@ -25,8 +25,8 @@ pub struct Plan {
     pub spill: Option<usize>,
     /// The budget of the visited set, in bytes.
     pub visited_memory: Option<usize>,
-    /// Whether to print a trace that shows how a fault pair interacts. Only on request.
-    pub shows_interaction: bool,
+    /// Whether to spend further searches on how a fault pair interacts and on idle actors. Only for named scenarios.
+    pub reports_details: bool,
 }
 
 /// The order in which states are visited.
@@ -56,8 +56,18 @@ impl Store {
     }
 }
 
-impl Plan {
-    /// Builds the plan from the flags, for the runs with these names.
+impl Method {
+    /// Our engine, breadth first and in memory.
+    pub(crate) const IN_MEMORY: Self = Self {
+        engine: Engine::Fencepost,
+        how: How::Bfs(None),
+        symmetry: false,
+        spill: None,
+        visited_memory: None,
+        reports_details: false,
+    };
+
+    /// Builds the method from the flags, for the runs with these names.
     ///
     /// # Errors
     /// [`Failure::Usage`] for conflicting flags, or if the directory to resume from has no checkpoint of these runs.
@@ -93,20 +103,8 @@ impl Plan {
             visited_memory: args
                 .visited_memory
                 .map(|bytes| bytes.try_into().unwrap_or(usize::MAX)),
-            shows_interaction: !args.is_of_all(),
+            reports_details: !args.is_of_all(),
         })
-    }
-
-    /// Whether the flags ask for a checkpoint, or for states or the visited set on disk.
-    pub(crate) fn uses_disk(&self) -> bool {
-        matches!(self.how, How::Bfs(Some(_)))
-            || self.spill.is_some()
-            || self.visited_memory.is_some()
-    }
-
-    /// Whether liveness is also checked. That needs the whole state graph, and therefore a breadth-first search.
-    pub fn checks_liveness(&self) -> bool {
-        self.engine == Engine::Fencepost && matches!(self.how, How::Bfs(_))
     }
 }
 

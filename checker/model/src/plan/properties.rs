@@ -1,0 +1,152 @@
+//! The searches that check a target's properties: one of its states, terminal ones included, and one of its fair cycles.
+
+use super::{has_cycle_search, may_retry_for_ever};
+use crate::args::Engine;
+use crate::exit::Failure;
+use crate::model::Target;
+use crate::modes::{How, Method};
+use crate::regression::{Comparison, baseline};
+use crate::search::{Searched, search};
+use crate::{actor_model, idle};
+use fencepost_search::{Options, StorageError};
+use fencepost_spec::properties::Id;
+use fencepost_spec::properties::fair::ON_CYCLES;
+
+/// One search of a plan.
+pub(crate) struct Search {
+    pub target: Target,
+    baseline: Target,
+    skipped: Vec<&'static str>,
+    /// The known violations that it must find.
+    required: Vec<Id>,
+}
+
+/// The result of one search.
+pub struct Checked {
+    pub target: Target,
+    pub searched: Searched,
+    pub comparison: Comparison,
+    /// What the method cannot check, even without limits.
+    pub skipped: Vec<&'static str>,
+    /// The known violations that it should have found, and did not.
+    pub missing: Vec<Id>,
+}
+
+/// The searches of `target`, which is the scenario as `written` with a mutant or rule changes.
+pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<Search> {
+    let mut cycles = on_cycles(target);
+    let (mut skipped, mut required) = (Vec::new(), target.known_violations());
+    if method.engine == Engine::Stateright {
+        skipped.push("liveness, which stateright's engine does not check");
+        required.retain(|id| actor_model::is_checked(*id));
+        cycles = None;
+    } else if matches!(method.how, How::Simulate(_)) {
+        skipped.push("the states that no random walk visited");
+        skipped.extend(cycles.take().map(|_| "liveness on cycles"));
+        required.clear();
+    } else if may_retry_for_ever(target) {
+        // A livelock has no terminal state, and the search of cycles finds the violations that have one too.
+        required.retain(|id| !ON_CYCLES.contains(id));
+    }
+    let states = Search {
+        target,
+        baseline: baseline(written),
+        skipped,
+        required,
+    };
+    let cycles = cycles.map(|target| Search {
+        target,
+        baseline: states.baseline,
+        skipped: Vec::new(),
+        required: target.known_violations(),
+    });
+    [states].into_iter().chain(cycles).collect()
+}
+
+/// The target for the search of fair cycles, if that is a separate one.
+fn on_cycles(target: Target) -> Option<Target> {
+    (!target.fair && has_cycle_search(target)).then_some(Target {
+        fair: true,
+        ..target
+    })
+}
+
+/// Runs all [`searches`], breadth first and in memory.
+pub fn check(written: Target, target: Target, options: &Options) -> Result<Vec<Checked>, Failure> {
+    let method = Method::IN_MEMORY;
+    let searches = searches(written, target, &method);
+    searches.iter().map(|it| it.run(&method, options)).collect()
+}
+
+/// The violations that [`check`] finds, without its comparison and coverage. It stops once the `wanted` property is decided. The
+/// statistics are those of the first search.
+pub fn violations(
+    target: Target,
+    wanted: Option<Id>,
+    options: Options,
+) -> Result<Searched, Failure> {
+    let options = Options {
+        stop_when: wanted.map_or(0, |id| id.bit().into()),
+        ..options
+    };
+    let mut all = search(target, None, &options)?;
+    let is_open = wanted.is_none_or(|id| ON_CYCLES.contains(&id) && all.trace(id).is_none());
+    if let Some(target) = on_cycles(target).filter(|_| is_open && all.stats.incomplete.is_none()) {
+        let mut cycles = search(target, None, &options)?;
+        cycles
+            .counterexamples
+            .retain(|lasso| all.trace(lasso.property).is_none());
+        all.counterexamples.extend(cycles.counterexamples);
+        all.stats.incomplete = cycles.stats.incomplete;
+    }
+    Ok(all)
+}
+
+impl Search {
+    pub(crate) fn run(&self, method: &Method, options: &Options) -> Result<Checked, Failure> {
+        let (target, mut searched) = self.execute(method, options)?;
+        // Further searches are exhaustive, so they would exceed a limit that this one has reached.
+        let is_complete = searched.stats.incomplete.is_none();
+        let more = is_complete.then_some(options);
+        let comparison = Comparison::of(target, self.baseline, &mut searched, more)?;
+        let is_user_defined = target
+            .protocol()
+            .is_some_and(|(entry, _)| !entry.is_built_in());
+        if method.reports_details && method.engine == Engine::Stateright {
+            // With its reductions, our engine covers at least as much in as many states.
+            let mut options = options.clone();
+            options.max_states = Some(searched.stats.generated + 1);
+            searched.observed.idle = idle::search(target, &options)?;
+        } else if searched.observed.resumed && is_complete && is_user_defined {
+            searched.observed.idle = idle::search(target, options)?;
+        }
+        let mut missing = self.required.clone();
+        missing.retain(|id| searched.trace(*id).is_none());
+        Ok(Checked {
+            target,
+            searched,
+            comparison,
+            skipped: self.skipped.clone(),
+            missing,
+        })
+    }
+
+    /// The result, with the target that it belongs to: a checkpoint of an earlier release resumes with that release's rules.
+    fn execute(&self, method: &Method, options: &Options) -> Result<(Target, Searched), Failure> {
+        if method.engine == Engine::Stateright {
+            return Ok((self.target, actor_model::search(self.target, options)?));
+        }
+        match search(self.target, Some(method), options) {
+            Err(
+                failure @ Failure::Checkpoint {
+                    source: StorageError::OtherModel { .. },
+                    ..
+                },
+            ) => {
+                let target = self.target.with_released_producer().ok_or(failure)?;
+                Ok((target, search(target, Some(method), options)?))
+            }
+            searched => Ok((self.target, searched?)),
+        }
+    }
+}
