@@ -2,6 +2,7 @@
 //!
 //! They share one binary, so that some compute while others wait. Select a module by its name, such as `--test it cluster::`.
 
+mod agreement;
 mod applications;
 mod bad_input;
 mod bench;

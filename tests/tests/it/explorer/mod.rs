@@ -5,5 +5,5 @@ mod models;
 mod pages;
 #[cfg(target_os = "linux")]
 mod processes;
-mod queries;
+pub(crate) mod queries;
 pub(crate) mod server;

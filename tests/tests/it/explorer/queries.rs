@@ -43,7 +43,7 @@ fn query(fields: &[(&str, &str)]) -> String {
     .join("&")
 }
 
-fn verdict(explorer: &Explorer, fields: &[(&str, &str)]) -> String {
+pub(crate) fn verdict(explorer: &Explorer, fields: &[(&str, &str)]) -> String {
     Search::start(explorer, fields).next("verdict", "")
 }
 
