@@ -16,8 +16,8 @@ use crate::provider::provider;
 use crate::rejection::{Rejection, Role};
 use crate::secret::Secret;
 use crate::store::Store;
-use crate::trust::Trusted;
-use crate::verifier::{ClientVerifier, ServerVerifier, verify_host_name};
+use crate::trust::{Certificate, Trusted};
+use crate::verifier::{ClientVerifier, ServerVerifier};
 
 /// The value of `ssl.client.auth`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -252,14 +252,20 @@ impl SslConfig {
     pub fn check_as_peer(&self, host: &str) -> Result<Option<String>, Error> {
         let (key, trusted) = (self.server_key()?, self.trusted()?);
         let (certificate, intermediates) = (&key.cert[0], &key.cert[1..]);
-        let verify = |role| trusted.verify(certificate, intermediates, role, UnixTime::now());
         let message = |cause| Error::new("peers will reject this node's certificate", cause);
-        let is_named = || {
-            ServerName::try_from(host).is_ok_and(|it| verify_host_name(certificate, &it).is_ok())
-        };
-        if !self.skip_host_name_check && !is_named() {
-            return Err(message(Rejection::HostName(host.to_owned())));
+        let mut name = None;
+        if !self.skip_host_name_check {
+            let host = ServerName::try_from(host)
+                .map_err(|_| message(Rejection::HostName(host.to_owned())))?;
+            Certificate::read(certificate)
+                .and_then(|own| own.check_host(&host))
+                .map_err(message)?;
+            name = Some(host);
         }
+        let verify = |role| {
+            let host = name.as_ref().filter(|_| role == Role::Server);
+            trusted.verify(certificate, intermediates, role, host, UnixTime::now())
+        };
         match [Role::Server, Role::Client].map(verify) {
             [Ok(()), Ok(())] => Ok(None),
             [Err(cause), Err(other)] if cause == other && cause.depends_on_trust_store() => {
@@ -277,7 +283,7 @@ impl SslConfig {
     }
 
     fn trusted(&self) -> Result<Trusted, Error> {
-        Trusted::new(self.trusted_certificates()?).ok_or_else(|| match &self.truststore {
+        Trusted::new(&self.trusted_certificates()?).ok_or_else(|| match &self.truststore {
             Some(store) => store.error("contains no valid certificate"),
             None => Error::new(
                 "ssl.truststore.location",

@@ -6,6 +6,7 @@
 mod algorithms;
 mod config;
 mod error;
+mod https;
 mod jaas;
 mod pem;
 mod private_key;
@@ -20,6 +21,8 @@ mod verifier;
 
 pub use config::{ClientAuth, SslConfig};
 pub use error::Error;
+#[doc(hidden)]
+pub use https::http_agent;
 pub use jaas::JaasConfig;
 pub use provider::provider;
 #[doc(hidden)]

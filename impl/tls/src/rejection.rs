@@ -29,6 +29,10 @@ const UNKNOWN_ISSUER: &str = "neither it nor its CA is in the trust store. Add t
 pub(crate) enum Rejection {
     #[error("it is malformed")]
     Malformed,
+    #[error(
+        "the extension {0} of a certificate in its chain is malformed, or uses an unsupported form"
+    )]
+    MalformedExtension(String),
     #[error("it is valid only from {0} to {1}. Renew it, or correct the clock")]
     Expired(String, String),
     #[error("an intermediate certificate has expired or is not valid yet")]
@@ -36,7 +40,7 @@ pub(crate) enum Rejection {
     #[error("{UNKNOWN_ISSUER}")]
     UnknownIssuer,
     #[error(
-        "its signature does not match the trusted CA of that name, which may have been created again with a new key"
+        "its signature or authority key identifier does not match the CA of that name, which may have been created again"
     )]
     Signature,
     #[error(
@@ -45,7 +49,7 @@ pub(crate) enum Rejection {
     )]
     Algorithm,
     #[error(
-        "its extended key usage, or an intermediate CA's, lacks {usage}. Issue it with `extendedKeyUsage=serverAuth,clientAuth` (keytool: \
+        "its extended key usage lacks {usage}. Issue it with `extendedKeyUsage=serverAuth,clientAuth` (keytool: \
          -ext eku=serverAuth,clientAuth)",
         usage = .0.usage()
     )]
@@ -57,30 +61,32 @@ pub(crate) enum Rejection {
     #[error("its Netscape certificate type excludes this use. Issue it without nsCertType")]
     NetscapeType,
     #[error(
-        "it has the unknown critical extension {0}. Issue it without that extension, or do not mark it as critical"
+        "its chain has the unsupported critical extension {0}. Issue it without that extension, or do not mark it as critical"
     )]
     CriticalExtension(String),
+    #[error("its chain is too long, or exceeds a CA's pathlen")]
+    PathLength,
     #[error(
-        "a chain that has an X.509 version 1 certificate, critical policies, or a first certificate with CA:TRUE, is supported only if the \
-         first certificate's issuer is in the trust store. Add the issuer, or issue the certificates with `openssl x509 -req -extfile FILE`, \
-         where FILE sets basicConstraints"
+        "a name in its chain is outside a CA's name constraints. A common name counts as a host name or an address unless the \
+         subjectAltName has one"
     )]
-    NeedsTrustedIssuer,
+    NameConstraints,
+    #[error("a CA requires an explicit policy, but no policy is valid for the whole chain")]
+    NoPolicy,
+    #[error(
+        "its chain has a critical policy extension with qualifiers. Do not mark it as critical"
+    )]
+    PolicyQualifiers,
     #[error(
         "it does not name the host {0}. Issue it with that subjectAltName (`openssl x509 -req` needs -copy_extensions copy)"
     )]
     HostName(String),
-    #[error("its chain is invalid: {0}")]
-    Chain(String),
 }
 
 impl Rejection {
     /// Whether another trust store could accept the same chain.
     pub(crate) fn depends_on_trust_store(&self) -> bool {
-        matches!(
-            self,
-            Self::UnknownIssuer | Self::Signature | Self::NeedsTrustedIssuer
-        )
+        matches!(self, Self::UnknownIssuer | Self::Signature)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Subject names as `X500Principal.getName()` prints them, the form that ACLs and principal mapping rules match.
 
-use x509_parser::asn1_rs::{Tag, ToDer};
+use x509_parser::asn1_rs::{Oid, Tag, ToDer};
 use x509_parser::x509::AttributeTypeAndValue;
 
 use crate::error::Error;
@@ -43,7 +43,7 @@ fn invalid(cause: impl std::fmt::Display) -> Error {
 
 fn attribute(attribute: &AttributeTypeAndValue<'_>) -> Result<String, Error> {
     let oid = attribute.attr_type().to_id_string();
-    let keyword = KEYWORDS.iter().find(|it| it.0 == oid).map(|it| it.1);
+    let keyword = keyword(attribute.attr_type());
     let value = attribute.attr_value();
     if let (Some(keyword), Some(text)) = (keyword, text(value.tag(), value.data)) {
         return Ok(format!("{keyword}={}", escape(&text)));
@@ -53,8 +53,13 @@ fn attribute(attribute: &AttributeTypeAndValue<'_>) -> Result<String, Error> {
     Ok(format!("{}=#{}", keyword.unwrap_or(&oid), hex.concat()))
 }
 
+pub(crate) fn keyword(oid: &Oid<'_>) -> Option<&'static str> {
+    let oid = oid.to_id_string();
+    KEYWORDS.iter().find(|it| it.0 == oid).map(|it| it.1)
+}
+
 /// Never lossy: two subjects must not become one principal.
-fn text(tag: Tag, bytes: &[u8]) -> Option<String> {
+pub(crate) fn text(tag: Tag, bytes: &[u8]) -> Option<String> {
     match tag {
         Tag::Utf8String | Tag::PrintableString | Tag::Ia5String | Tag::GeneralString => {
             String::from_utf8(bytes.to_vec()).ok()

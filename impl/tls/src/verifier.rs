@@ -1,23 +1,19 @@
 //! rustls's verifiers of servers and clients.
 //!
-//! As in Kafka's clients, the host name check can be skipped, and it matches the common name of a certificate that has no
-//! subjectAltName.
+//! As in Kafka's clients, the host name check can be skipped.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::verify_server_name;
 use rustls::crypto::verify_tls13_signature_with_raw_key;
 use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
-use rustls::server::ParsedCertificate;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, PeerMisbehaved,
     SignatureScheme,
 };
-use x509_parser::certificate::X509Certificate;
 
 use crate::algorithms::ALGORITHMS;
 use crate::rejection::{Rejection, Role};
-use crate::trust::{Trusted, parse};
+use crate::trust::{Certificate, Trusted};
 
 /// The methods that both of rustls's traits have. They use the bare key, because webpki cannot parse every accepted certificate.
 macro_rules! handshake_signatures {
@@ -66,11 +62,9 @@ impl ServerCertVerifier for ServerVerifier {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
+        let host = self.check_host_name.then_some(name);
         self.trusted
-            .verify(end_entity, intermediates, Role::Server, now)?;
-        if self.check_host_name {
-            verify_host_name(end_entity, name)?;
-        }
+            .verify(end_entity, intermediates, Role::Server, host, now)?;
         Ok(ServerCertVerified::assertion())
     }
 
@@ -110,17 +104,15 @@ impl ClientCertVerifier for ClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         self.trusted
-            .verify(end_entity, intermediates, Role::Client, now)?;
+            .verify(end_entity, intermediates, Role::Client, None, now)?;
         Ok(ClientCertVerified::assertion())
     }
 
     handshake_signatures!();
 }
 
-fn public_key<'a>(
-    certificate: &'a CertificateDer<'_>,
-) -> Result<SubjectPublicKeyInfoDer<'a>, Error> {
-    Ok(parse(certificate)?.tbs_certificate.subject_pki.raw.into())
+fn public_key(certificate: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
+    Ok(Certificate::read(certificate)?.key)
 }
 
 /// In TLS 1.2 an ECDSA scheme names no curve, so it has several algorithms.
@@ -147,45 +139,4 @@ fn verify_tls12_signature(
         true => Ok(HandshakeSignatureValid::assertion()),
         false => Err(CertificateError::BadSignature.into()),
     }
-}
-
-pub(crate) fn verify_host_name(
-    certificate: &CertificateDer<'_>,
-    name: &ServerName<'_>,
-) -> Result<(), Error> {
-    if common_name_matches(&parse(certificate)?, name) {
-        return Ok(());
-    }
-    match ParsedCertificate::try_from(certificate) {
-        Ok(parsed) => verify_server_name(&parsed, name),
-        Err(_) if alternative_name_matches(&parse(certificate)?, name) => Ok(()),
-        Err(_) => Err(Rejection::HostName(name.to_str().into_owned()).into()),
-    }
-}
-
-/// RFC 2818, section 3.1, without wildcards.
-fn common_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>) -> bool {
-    let (ServerName::DnsName(host), Ok(None)) = (name, certificate.subject_alternative_name())
-    else {
-        return false;
-    };
-    let common_name = certificate.subject().iter_common_name().last();
-    common_name
-        .and_then(|it| it.as_str().ok())
-        .is_some_and(|it| it.eq_ignore_ascii_case(host.as_ref()))
-}
-
-/// Without wildcards, for a certificate that webpki cannot parse.
-fn alternative_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>) -> bool {
-    use rustls::pki_types::IpAddr::{V4, V6};
-    use x509_parser::extensions::GeneralName::{DNSName, IPAddress};
-    let Ok(Some(names)) = certificate.subject_alternative_name() else {
-        return false;
-    };
-    names.value.general_names.iter().any(|it| match (it, name) {
-        (DNSName(it), ServerName::DnsName(host)) => it.eq_ignore_ascii_case(host.as_ref()),
-        (IPAddress(it), ServerName::IpAddress(V4(address))) => *it == address.as_ref(),
-        (IPAddress(it), ServerName::IpAddress(V6(address))) => *it == address.as_ref(),
-        _ => false,
-    })
 }

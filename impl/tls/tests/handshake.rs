@@ -96,7 +96,7 @@ fn the_client_checks_the_issuer_and_the_host_name() {
             Some("UnknownIssuer"),
         ),
         // The common name does not count beside a subjectAltName.
-        (SERVER, CLIENT, "broker", Some("NotValidForName")),
+        (SERVER, CLIENT, "broker", Some("HostName")),
         (
             SERVER,
             "ca.location=ca.pem|endpoint.identification.algorithm=",
@@ -113,7 +113,7 @@ fn the_client_checks_the_issuer_and_the_host_name() {
             self_signed,
             "ca.location=self-signed.pem",
             "other",
-            Some("NotValidForName"),
+            Some("HostName"),
         ),
         (self_signed, CLIENT, "localhost", Some("InvalidCertificate")),
     ] {

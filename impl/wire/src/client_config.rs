@@ -262,16 +262,16 @@ impl Properties {
                     .map(|it| (format!("ssl.ca.{form}"), it)),
             );
         }
-        let roots = match url.expose().starts_with("https") {
-            true => jaas.take_ssl()?.trusted_certificates().map_err(invalid)?,
-            false => Vec::new(),
+        let tls = match url.expose().starts_with("https") {
+            true => Some(jaas.take_ssl()?.client_config().map_err(invalid)?),
+            false => None,
         };
         let endpoint = TokenEndpoint {
             url,
             client_id,
             client_secret,
             scope,
-            roots,
+            tls,
         };
         Ok(OAuth::new(TokenSource::Endpoint(endpoint), extensions))
     }

@@ -15,10 +15,9 @@ use fencepost_tls::{ClientAuth, SslConfig, describe};
 use tempfile::TempDir;
 
 /// Part of our error, for each kind of certificate that only Kafka accepts.
-const KAFKA_ONLY: [&str; 4] = [
+const KAFKA_ONLY: [&str; 3] = [
     // SHA-1, and CAs with RSA-PSS or short keys.
     "Sign it with SHA-256",
-    "issuer is in the trust store",
     // Java does not check the dates of a certificate that is itself in the trust store.
     "has expired",
     "the key is not RSA",

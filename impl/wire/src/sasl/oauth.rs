@@ -5,13 +5,12 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use fencepost_tls::Secret;
-use fencepost_tls::rustls::pki_types::CertificateDer;
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use fencepost_tls::rustls::ClientConfig;
+use fencepost_tls::{Secret, http_agent};
 
 use super::rejected;
 
@@ -40,7 +39,7 @@ pub(crate) struct TokenEndpoint {
     pub(crate) client_id: Secret,
     pub(crate) client_secret: Secret,
     pub(crate) scope: Option<Secret>,
-    pub(crate) roots: Vec<CertificateDer<'static>>,
+    pub(crate) tls: Option<Arc<ClientConfig>>,
 }
 
 impl OAuth {
@@ -97,16 +96,7 @@ impl OAuth {
 impl TokenEndpoint {
     /// A token, and the middle of its lifetime.
     fn request(&self) -> io::Result<(Secret, Instant)> {
-        let roots: Vec<_> = self
-            .roots
-            .iter()
-            .map(|it| Certificate::from_der(it).to_owned())
-            .collect();
-        let tls = TlsConfig::builder()
-            .unversioned_rustls_crypto_provider(fencepost_tls::provider())
-            .root_certs(RootCerts::new_with_certs(&roots));
         let config = ureq::Agent::config_builder()
-            .tls_config(tls.build())
             .timeout_global(Some(TIMEOUT))
             .max_redirects(0);
         let basic = BASE64_STANDARD.encode(format!(
@@ -116,9 +106,7 @@ impl TokenEndpoint {
         ));
         let scope = self.scope.iter().map(|it| ("scope", it.expose()));
         let start = Instant::now();
-        let response = config
-            .build()
-            .new_agent()
+        let response = http_agent(config.build(), self.tls.clone())
             .post(self.url.expose())
             .header("Authorization", format!("Basic {basic}"))
             .header("Accept", "application/json")

@@ -5,10 +5,9 @@ use std::fs::File;
 use std::io::Read;
 use std::time::Duration;
 
-use fencepost_tls::SslConfig;
+use fencepost_tls::{SslConfig, http_agent};
 use percent_encoding::percent_decode_str;
 use ureq::Agent;
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 use super::jwks::KeySet;
 use crate::security::refreshed::{Refreshed, Schedule};
@@ -50,23 +49,15 @@ fn load(url: &str, ssl: &SslConfig) -> Result<KeySet, Box<dyn Error>> {
 
 /// Connects only to the configured host: redirects and proxy variables are not followed.
 fn get(url: &str, ssl: &SslConfig) -> Result<impl Read + use<>, Box<dyn Error>> {
-    let mut config = Agent::config_builder()
+    let config = Agent::config_builder()
         .timeout_global(Some(TIMEOUT))
         .max_redirects(0)
         .proxy(None)
         .http_status_as_error(false);
-    if url.starts_with("https:") {
-        let trusted = ssl.trusted_certificates()?;
-        let roots: Vec<_> = trusted
-            .iter()
-            .map(|it| Certificate::from_der(it).to_owned())
-            .collect();
-        let tls = TlsConfig::builder()
-            .root_certs(RootCerts::new_with_certs(&roots))
-            .unversioned_rustls_crypto_provider(fencepost_tls::provider());
-        config = config.tls_config(tls.build());
-    }
-    let response = config.build().new_agent().get(url).call()?;
+    let tls = url.starts_with("https:").then(|| ssl.client_config());
+    let response = http_agent(config.build(), tls.transpose()?)
+        .get(url)
+        .call()?;
     if !response.status().is_success() {
         return Err(format!("HTTP status {}", response.status()).into());
     }

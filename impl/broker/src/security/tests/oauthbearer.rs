@@ -169,6 +169,18 @@ fn the_provider_must_be_trusted_and_cannot_redirect() {
 }
 
 #[test]
+fn the_provider_may_be_trusted_by_its_own_certificate() {
+    let (provider, file) = with_provider();
+    provider
+        .send((200, SigningKey(1).jwks().to_string()))
+        .unwrap();
+    assert!(admits(
+        &start(&file.replace("/ca.pem", "/server.pem")),
+        &bearer(1)
+    ));
+}
+
+#[test]
 fn an_unknown_key_causes_a_reload_that_survives_an_outage() {
     let (provider, file) = with_provider();
     provider
