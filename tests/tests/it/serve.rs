@@ -14,7 +14,7 @@ use fencepost_harness::process::LogForwarder;
 use fencepost_tests::serve::{Serve, restartable};
 use serde_json::Value;
 
-use crate::support::{code, fencepost, program};
+use crate::support::{code, fencepost, program, root};
 
 fn json(arguments: &[&str]) -> Value {
     let output = fencepost(arguments);
@@ -202,6 +202,18 @@ fn an_unusable_data_directory_or_setting_is_rejected() {
         assert_eq!(code(&output), 2, "{printed}");
         assert!(printed.contains(expected), "{printed}");
     }
+}
+
+#[test]
+fn the_systemd_unit_retries_a_start_that_fails_on_a_port_in_use() {
+    let occupant = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = occupant.local_addr().expect("an address").to_string();
+    let exit = code(&fencepost(&["serve", "--listen", &address]));
+    let unit = fs::read_to_string(root().join("packaging/fencepost.service")).expect("the unit");
+    let values = |key| unit.lines().filter_map(move |line| line.strip_prefix(key));
+    assert!(exit != 0 && values("Restart=").eq(["on-failure"]));
+    let mut prevented = values("RestartPreventExitStatus=").flat_map(str::split_whitespace);
+    assert!(prevented.all(|status| status != exit.to_string()));
 }
 
 /// A client test in any language can move the coordinator in the middle of a transaction.
