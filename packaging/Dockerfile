@@ -6,6 +6,8 @@ COPY . .
 RUN cargo build --release --locked --bin fencepost
 
 FROM debian:bookworm-slim
+# For an identity provider with a public CA.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 1000 --no-create-home fencepost && install -d -m 700 -o fencepost /var/lib/fencepost
 COPY --from=build /src/target/release/fencepost /usr/local/bin/
 USER 1000
