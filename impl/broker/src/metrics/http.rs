@@ -1,5 +1,6 @@
 //! `GET /metrics`, and the probes `/livez` and `/readyz`.
 
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::future::Future;
 use std::io;
@@ -16,14 +17,17 @@ use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
+use tokio::task::{JoinHandle, yield_now};
 use tokio::time::{sleep, timeout};
 use tracing::debug;
 
 use super::Listener;
 
-/// The maximum number of concurrent scrapes; further connections wait.
+/// The maximum number of pages of metrics that are rendered at once. Probes do not wait for them.
 const AT_ONCE: usize = 8;
-/// The timeout for one scrape.
+/// A further connection closes the oldest, so that idle or slow clients can neither block a probe nor use up file descriptors.
+pub(super) const MAX_CONNECTIONS: usize = 64;
+/// The timeout for one request.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
 
@@ -51,24 +55,49 @@ where
     F: Future<Output = Content> + Send + 'static,
 {
     let listener = tokio::net::TcpListener::from_std(listener.0)?;
-    let (text, permits) = (Arc::new(text), Arc::new(Semaphore::new(AT_ONCE)));
+    let permits = Arc::new(Semaphore::new(AT_ONCE));
+    let text = Arc::new(move |page| limited(page, Arc::clone(&permits), text(page)));
     Ok(async move {
-        // The semaphore is never closed.
-        while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
+        let mut open = VecDeque::<JoinHandle<()>>::new();
+        loop {
             let Ok((stream, _)) = listener.accept().await else {
                 // Usually file descriptor exhaustion.
                 sleep(Duration::from_millis(100)).await;
                 continue;
             };
+            open.retain(|task| !task.is_finished());
+            if open.len() == MAX_CONNECTIONS
+                && let Some(oldest) = open.pop_front()
+            {
+                oldest.abort();
+            }
             let text = Arc::clone(&text);
-            tokio::spawn(async move {
+            open.push_back(tokio::spawn(async move {
                 if timeout(TIMEOUT, connection(stream, &*text)).await.is_err() {
                     debug!("a metrics request timed out");
                 }
-                drop(permit);
-            });
+            }));
+            // A backlog of connections must not displace this one before it has run.
+            yield_now().await;
         }
     })
+}
+
+async fn limited(
+    page: Page,
+    permits: Arc<Semaphore>,
+    content: impl Future<Output = Content> + Send + 'static,
+) -> Content {
+    if page != Page::Metrics {
+        return content.await;
+    }
+    let permit = permits.acquire_owned().await;
+    // Rendering continues if the connection closes, so its own task holds the permit.
+    let rendering = tokio::spawn(async move {
+        let _permit = permit;
+        content.await
+    });
+    rendering.await.unwrap_or(Err("the broker is stopping"))
 }
 
 async fn connection<F>(stream: TcpStream, text: &(impl Fn(Page) -> F + Sync))
@@ -90,7 +119,7 @@ where
         }
     });
     let served = http1::Builder::new()
-        // One connection per scrape, so that an idle client does not hold a permit.
+        // One connection per scrape, so that an idle client does not stay connected.
         .keep_alive(false)
         .serve_connection(TokioIo::new(stream), service)
         .await;

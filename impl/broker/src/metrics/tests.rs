@@ -166,3 +166,35 @@ fn metrics_reflect_a_transaction() -> Result<(), Error> {
     assert!(get(address, "POST /metrics").starts_with("HTTP/1.1 405 "));
     Ok(())
 }
+
+fn start() -> (Broker, SocketAddr) {
+    let mut settings = Settings::default();
+    for (key, value) in [("listeners", "127.0.0.1:0"), ("metrics.listener", "0")] {
+        assert_eq!(settings.set(key, value, "a test"), Ok(()));
+    }
+    let broker = Broker::start(&settings).expect("a broker");
+    let address = broker.metrics().expect("it listens for this");
+    (broker, address)
+}
+
+#[test]
+fn idle_and_slow_connections_delay_no_request() -> Result<(), Error> {
+    let (_broker, address) = start();
+    let mut idle = Vec::new();
+    for start in ["", "GET /metr"].repeat(super::http::MAX_CONNECTIONS) {
+        let mut stream = TcpStream::connect(address)?;
+        stream.write_all(start.as_bytes())?;
+        idle.push(stream);
+    }
+    for request in ["GET /livez", "GET /readyz", "GET /metrics"] {
+        assert!(get(address, request).starts_with("HTTP/1.1 200 "));
+    }
+    assert_eq!(idle[0].read(&mut [0])?, 0, "the oldest is closed");
+    // The requests did not wait for this one, which is still open.
+    let mut recent = idle.swap_remove(idle.len() - 17);
+    recent.write_all(b"ics HTTP/1.1\r\n\r\n")?;
+    let mut status = [0; 12];
+    recent.read_exact(&mut status)?;
+    assert_eq!(&status, b"HTTP/1.1 200");
+    Ok(())
+}
