@@ -19,6 +19,8 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use std::{io, iter};
 
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::ApiKey;
 use prometheus_client::encoding::prometheus_text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -106,6 +108,12 @@ impl Metrics {
     pub(crate) fn new(journal: Option<PathBuf>) -> Self {
         let mut registry = Registry::default();
         let all = &mut registry;
+        let errors = Family::<_, Counter>::default();
+        // Exported as 0, or an alert on their rate would miss the first ones.
+        for api in [ApiKey::Produce, ApiKey::Fetch, ApiKey::ListOffsets] {
+            let series = Failed(api as i16, ResponseError::KafkaStorageError.code());
+            errors.get_or_create(&series).inc_by(0);
+        }
         Self {
             began: Instant::now(),
             journal,
@@ -121,7 +129,7 @@ impl Metrics {
                 "kafka_network_request_errors",
                 "Error codes in responses, including NONE, one per partition or other resource \
                  (kafka.network:type=RequestMetrics,name=ErrorsPerSec)",
-                Family::default(),
+                errors,
             ),
             bytes_in: add(
                 all,

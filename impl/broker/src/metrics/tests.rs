@@ -198,3 +198,11 @@ fn idle_and_slow_connections_delay_no_request() -> Result<(), Error> {
     assert_eq!(&status, b"HTTP/1.1 200");
     Ok(())
 }
+
+#[test]
+fn storage_errors_are_exported_before_the_first() {
+    let (_broker, address) = start();
+    let series =
+        r#"kafka_network_request_errors_total{request="Produce",error="KAFKA_STORAGE_ERROR"}"#;
+    assert_eq!(scrape(address).get(series), Some(&0.0));
+}
