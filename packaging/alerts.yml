@@ -97,6 +97,24 @@ groups:
           summary: "An open transaction hides {{ $value }} records of {{ $labels.topic }} from read_committed consumers."
           description: Run `fencepost txn list`, then `fencepost txn hanging`.
 
+      # A new leader's usage jumps from zero, which looks like growth, so the first condition excludes low usage.
+      - alert: FencepostClientStateFilling
+        expr: >-
+          fencepost_client_state_bytes / fencepost_client_state_capacity_bytes > 0.4
+          and predict_linear(fencepost_client_state_bytes[1h], 3 * 86400) > fencepost_client_state_capacity_bytes
+        for: 90m
+        labels: { severity: warning }
+        annotations:
+          summary: "At this rate, {{ $labels.instance }} rejects new {{ $labels.kind }} within three days."
+          description: Raise max.client.state.bytes, or let that state expire sooner.
+
+      - alert: FencepostClientStateFull
+        expr: fencepost_client_state_bytes / fencepost_client_state_capacity_bytes > 0.9
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its capacity for {{ $labels.kind }}."
+          description: At 100%, new clients get POLICY_VIOLATION. Raise max.client.state.bytes.
+
   - name: fencepost-security
     rules:
       - alert: FencepostAuthenticationFailures

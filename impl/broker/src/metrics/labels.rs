@@ -7,6 +7,7 @@ use kafka_protocol::messages::ApiKey;
 use prometheus_client::encoding::{EncodeLabel, EncodeLabelSet, LabelSetEncoder};
 
 use crate::protocol::ErrorCode;
+use crate::state::budget::Pool;
 
 /// A request type, by API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -29,6 +30,21 @@ pub(super) struct GroupTopic(pub(super) GroupId, pub(super) TopicName);
 /// A group state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct State(pub(super) &'static str);
+
+/// A kind of client state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Kind(pub(super) Pool);
+
+impl EncodeLabelSet for Kind {
+    fn encode(&self, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
+        let kind = match self.0 {
+            Pool::Groups => "groups",
+            Pool::Transactions => "transactional_ids",
+            Pool::Producers => "producers",
+        };
+        ("kind", kind).encode(to.encode_label())
+    }
+}
 
 fn request(key: i16, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
     let name = match ApiKey::try_from(key) {

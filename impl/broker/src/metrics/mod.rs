@@ -29,7 +29,8 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Metric, Registry};
 
 use crate::protocol::ResponseFrame;
-use labels::{Failed, OnListener, Partition, Request, State};
+use crate::state::budget::Pool;
+use labels::{Failed, Kind, OnListener, Partition, Request, State};
 
 pub use error_codes::error_codes;
 pub(crate) use http::{Content, Page, serve};
@@ -79,6 +80,8 @@ pub(crate) struct Metrics {
     oldest_transaction: Seconds,
     lags: Family<Partition, Gauge>,
     groups: Family<State, Gauge>,
+    client_state: Family<Kind, Gauge>,
+    client_state_capacity: Family<Kind, Gauge>,
     topics: Gauge,
     partitions: Gauge,
     acls: Gauge,
@@ -192,6 +195,18 @@ impl Metrics {
                 all,
                 "kafka_coordinator_group_groups",
                 "Consumer groups by state (kafka.coordinator.group:type=GroupMetadataManager,name=NumGroups*)",
+                Family::default(),
+            ),
+            client_state: add(
+                all,
+                "fencepost_client_state_bytes",
+                "Estimated memory of groups, transactional IDs and producers; that of groups and producers is updated as clients add state, within ten minutes",
+                Family::default(),
+            ),
+            client_state_capacity: add(
+                all,
+                "fencepost_client_state_capacity_bytes",
+                "The usage from which max.client.state.bytes rejects new clients of each kind",
                 Family::default(),
             ),
             topics: add(
@@ -308,6 +323,12 @@ impl Metrics {
         for (state, count) in &node.groups {
             let groups = self.groups.get_or_create(&State(state));
             groups.set(gauge(*count));
+        }
+        for pool in Pool::ALL {
+            let used = self.client_state.get_or_create(&Kind(pool));
+            used.set(gauge(node.client_state_bytes(pool)));
+            let capacity = self.client_state_capacity.get_or_create(&Kind(pool));
+            capacity.set(gauge(pool.capacity(node.max_client_state_bytes)));
         }
         let journal = self.journal.iter().map(|it| process::folder_bytes(it));
         self.journal_bytes.set(journal.chain(iter::once(0)).sum());

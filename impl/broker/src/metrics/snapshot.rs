@@ -11,6 +11,7 @@ use fencepost::types::{Timestamp, TopicPartition};
 
 use super::usage::Usage;
 use crate::state::State;
+use crate::state::budget::{Pool, transaction_bytes};
 use crate::state::replicas::{Groups, Replicas};
 use crate::state::topics::{Topics, is_internal};
 use crate::state::topology::Topology;
@@ -44,6 +45,8 @@ pub(crate) struct Measured {
     pub(crate) acls: usize,
     /// Denied operations by API key.
     pub(crate) denials: BTreeMap<i16, u64>,
+    client_state: [usize; 3],
+    pub(super) max_client_state_bytes: usize,
     now: Timestamp,
     coordinated: Vec<LedPartition>,
 }
@@ -72,6 +75,8 @@ impl Measured {
             usage: Usage::of(state),
             acls: state.metadata.authorizer().acls().len(),
             denials: state.config.denials.counts(),
+            client_state: state.budget.measured(),
+            max_client_state_bytes: state.config.max_client_state_bytes,
             now: state.timers.now(),
             coordinated: state
                 .coordinator
@@ -80,6 +85,14 @@ impl Measured {
                 .filter_map(led)
                 .cloned()
                 .collect(),
+        }
+    }
+
+    /// Only transactional IDs can be measured outside the node's thread.
+    pub(super) fn client_state_bytes(&self, pool: Pool) -> usize {
+        match pool {
+            Pool::Transactions => transaction_bytes(self.coordinated.iter()),
+            Pool::Groups | Pool::Producers => self.client_state[pool as usize],
         }
     }
 

@@ -113,6 +113,9 @@ fn metrics_reflect_a_transaction() -> Result<(), Error> {
     let open = scrape(address);
     assert_eq!(number(&open, "fencepost_open_transactions"), 1.0);
     assert_eq!(number(&open, lag), 2.0);
+    let ids = |name| format!(r#"fencepost_client_state_{name}{{kind="transactional_ids"}}"#);
+    assert_eq!(number(&open, &ids("bytes")), 846.0, "an ID and a partition");
+    assert_eq!(number(&open, &ids("capacity_bytes")), f64::from(384 << 20));
     assert_eq!(number(&open, "kafka_controller_topics"), 1.0);
     assert!(number(&open, "kafka_network_connections") >= 1.0);
     assert!(number(&open, "kafka_log_flush_time_seconds_count") >= 2.0);

@@ -1,13 +1,13 @@
 //! `max.client.state.bytes`: limits the state that clients accumulate over many requests.
 //!
-//! Each input is charged what it may add, and nothing is credited. Only when the charges reach the limit is the state measured,
+//! Each input is charged what it may add, and nothing is credited. The state is measured only after many charges or a long time,
 //! so expiry, recovery and failed appends need no bookkeeping. Recovery ignores the limit.
 
 use std::time::Duration;
 
 use fencepost::coordinator::{
-    AddPartitionsToTxnForm, Authorization, Coordinator, Input, Ownership, PartitionAccess, Request,
-    partition_for,
+    AddPartitionsToTxnForm, Authorization, Coordinator, Input, LedPartition, Ownership,
+    PartitionAccess, Request, partition_for,
 };
 use fencepost::group::{self, GroupCoordinator};
 use fencepost::partition::{self, Partition, WriteTxnMarker};
@@ -28,13 +28,27 @@ const PRODUCER: usize = 320;
 const DECODED: usize = 8;
 /// How soon a full pool notices that state has expired or was deleted.
 const RECHECK: Duration = Duration::from_secs(1);
+/// How soon the metrics and the warning notice slow growth.
+const REFRESH: Duration = Duration::from_secs(600);
 
 /// Each has the whole limit, so that a flood of one kind leaves the others usable.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Pool {
     Groups,
     Transactions,
     Producers,
+}
+
+impl Pool {
+    pub(crate) const ALL: [Self; 3] = [Self::Groups, Self::Transactions, Self::Producers];
+
+    /// The usage from which new clients are rejected.
+    pub(crate) fn capacity(self, limit: usize) -> usize {
+        match self {
+            Self::Groups | Self::Transactions => limit / 4 * 3,
+            Self::Producers => limit,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -51,6 +65,7 @@ struct Usage {
     /// The charges since the measurement.
     charged: usize,
     has_warned: bool,
+    is_half_full: bool,
 }
 
 /// The usage of each [`Pool`].
@@ -58,6 +73,11 @@ struct Usage {
 pub(crate) struct Budget([Usage; 3]);
 
 impl Budget {
+    /// The last measurement of each [`Pool`].
+    pub(crate) fn measured(&self) -> [usize; 3] {
+        self.0.each_ref().map(|usage| usage.measured)
+    }
+
     /// Charges a group coordinator's append, because a small heartbeat can cause a large assignment.
     pub(super) fn charge_group_records(&mut self, bytes: usize) {
         self.charge(Pool::Groups, bytes * DECODED);
@@ -206,19 +226,27 @@ impl Admission<'_> {
             return true;
         }
         let ceiling = match priority {
-            Priority::New => self.limit / 4 * 3,
+            Priority::New => pool.capacity(self.limit),
             Priority::Existing => self.limit,
         };
         let usage = &mut self.budget.0[pool as usize];
         let may_exceed = usage.charged.saturating_add(usage.measured + bytes) > ceiling;
-        let is_stale = |at| usage.charged >= self.limit / 16 || self.elapsed >= at + RECHECK;
-        if usage
-            .measured_at
-            .is_none_or(|at| may_exceed && is_stale(at))
-        {
+        let max_age = if may_exceed { RECHECK } else { REFRESH };
+        let is_stale = |at| usage.charged >= self.limit / 16 || self.elapsed >= at + max_age;
+        if usage.measured_at.is_none_or(is_stale) {
             usage.measured = measure(pool, self.coordinator, self.replicas);
             (usage.measured_at, usage.charged) = (Some(self.elapsed), 0);
             usage.has_warned &= usage.measured > self.limit / 2;
+            let capacity = pool.capacity(self.limit);
+            let is_half_full = usage.measured > capacity / 2;
+            if !std::mem::replace(&mut usage.is_half_full, is_half_full) && is_half_full {
+                warn!(
+                    ?pool,
+                    used = usage.measured,
+                    capacity,
+                    "client state is over half of the capacity at which new clients are rejected: raise max.client.state.bytes, or let it expire sooner"
+                );
+            }
         }
         if usage.measured + bytes > ceiling {
             if !std::mem::replace(&mut usage.has_warned, true) {
@@ -259,21 +287,10 @@ pub(crate) fn measure(pool: Pool, coordinator: &Coordinator, replicas: &Replicas
             .map(GroupCoordinator::estimated_bytes)
             .sum(),
         Pool::Transactions => {
-            let led = coordinator.partitions().values().filter_map(|it| match it {
-                Ownership::Led(led) => Some(led.transactions()),
+            transaction_bytes(coordinator.partitions().values().filter_map(|it| match it {
+                Ownership::Led(led) => Some(led),
                 Ownership::Loading(_) => None,
-            });
-            let sizes = led.flatten().map(|(id, slot)| {
-                id_bytes(id)
-                    + slot
-                        .current()
-                        .partitions
-                        .as_slice()
-                        .iter()
-                        .map(added_bytes)
-                        .sum::<usize>()
-            });
-            sizes.sum()
+            }))
         }
         Pool::Producers => {
             let user = replicas.topics.iter().flat_map(|(_, it)| &it.partitions);
@@ -283,4 +300,13 @@ pub(crate) fn measure(pool: Pool, coordinator: &Coordinator, replicas: &Replicas
             user.chain(offsets).map(count).sum::<usize>() * PRODUCER
         }
     }
+}
+
+pub(crate) fn transaction_bytes<'a>(partitions: impl Iterator<Item = &'a LedPartition>) -> usize {
+    let ids = partitions.flat_map(LedPartition::transactions);
+    let sizes = ids.map(|(id, slot)| {
+        let added = slot.current().partitions.as_slice().iter();
+        id_bytes(id) + added.map(added_bytes).sum::<usize>()
+    });
+    sizes.sum()
 }

@@ -68,7 +68,7 @@ use watch::Watch;
 /// Everything that a node owns. Request handlers borrow single fields, never the whole.
 pub(crate) struct State {
     pub(crate) config: NodeConfig,
-    budget: Budget,
+    pub(crate) budget: Budget,
     pub(crate) timers: Timers,
     pub(crate) ids: IdGenerator,
     pub(crate) controller: Controller,

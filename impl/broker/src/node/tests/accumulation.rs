@@ -142,6 +142,21 @@ fn each_kind_of_client_state_stops_growing_at_the_limit() {
 }
 
 #[test]
+fn the_measured_usage_follows_growth_long_before_the_limit() {
+    for (kind, pool, client) in CLIENTS {
+        let mut node = fixture();
+        let used = |node: &Node| measure(pool, &node.state.coordinator, &node.state.replicas);
+        for number in 0.. {
+            if client(&mut node, number) != 0 || used(&node) > LIMIT / 2 {
+                break;
+            }
+        }
+        let measured = node.state.budget.measured()[pool as usize];
+        assert!(measured > LIMIT * 3 / 8, "{kind}: {measured}");
+    }
+}
+
+#[test]
 fn existing_clients_keep_working_and_the_node_restarts_above_the_limit() {
     let disk = SimDisk::new(1);
     let (node, mut writer, background) = open(&disk);
