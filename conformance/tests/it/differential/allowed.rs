@@ -46,7 +46,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
     Allowed {
         case: "ApiVersions: APIs",
         kind: Kind::ValidRequest,
-        kafka: "also lists the APIs of share groups, streams groups, KRaft, quota changes, delegation tokens and client metrics",
+        kafka: "also lists the other APIs of share groups, and those of streams groups, KRaft, quota changes, delegation tokens and client metrics",
         fencepost: "does not list them",
         reason: "They are not implemented. Clients report an unsupported API.",
         covers: |it| {

@@ -68,6 +68,15 @@ impl Kafka {
             client,
             server,
         };
+        // Fencepost responds as Kafka does with share groups disabled.
+        let update = json!({"Feature": "share.version", "MaxVersionLevel": 0, "UpgradeType": 2});
+        let update = json!({"FeatureUpdates": [update], "TimeoutMs": 60_000});
+        let update = request("UpdateFeatures", 1, update);
+        assert!(
+            kafka
+                .client
+                .poll(&update, |response| response["ErrorCode"] == 0)
+        );
         assert!(
             kafka.await_coordinators(),
             "Kafka's coordinators did not load"

@@ -59,6 +59,7 @@ pub(crate) mod quorum;
 mod remove_raft_voter;
 mod sasl_authenticate;
 mod sasl_handshake;
+mod share_group_heartbeat;
 mod sync_group;
 mod txn_offset_commit;
 mod update_features;
@@ -267,6 +268,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         }
         ApiKey::ListPartitionReassignments => list_partition_reassignments::handle(cx),
         ApiKey::OffsetDelete => offset_delete::handle(cx, replicas),
+        ApiKey::ShareGroupHeartbeat => share_group_heartbeat::handle(cx),
         ApiKey::DescribeClientQuotas => describe_client_quotas::handle(cx),
         ApiKey::DescribeUserScramCredentials => {
             describe_user_scram_credentials::handle(cx, image.users())

@@ -96,7 +96,7 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
         AlterReplicaLogDirs | DescribeLogDirs
         | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | WriteTxnMarkers
         | AddPartitionsToTxn | AddOffsetsToTxn | EndTxn | DescribeTransactions | ListTransactions
-        | JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat
+        | JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat | ShareGroupHeartbeat
         | OffsetCommit | OffsetFetch | OffsetDelete | TxnOffsetCommit
         | DescribeGroups | ConsumerGroupDescribe | ListGroups | DeleteGroups => Route::Local,
 

@@ -164,6 +164,7 @@ fn of_body(api: ApiKey, version: i16, body: Bytes) -> Option<Vec<i16>> {
             each!(response.responses)
         }
         ApiKey::ConsumerGroupHeartbeat
+        | ApiKey::ShareGroupHeartbeat
         | ApiKey::UpdateFeatures
         | ApiKey::DescribeCluster
         | ApiKey::ListTransactions => at(THROTTLE, &body)?,

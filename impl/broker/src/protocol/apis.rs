@@ -90,6 +90,7 @@ pub static APIS: &[Api] = &[
     api(ConsumerGroupDescribe, 0..=1, &CONSUMER_GROUP_DESCRIBE),
     api(ListConfigResources, 0..=1, &LIST_CONFIG_RESOURCES),
     api(DescribeTopicPartitions, 0..=0, &DESCRIBE_TOPIC_PARTITIONS),
+    api(ShareGroupHeartbeat, 1..=1, &SHARE_GROUP_HEARTBEAT),
 ];
 
 /// Served only by the members of a cluster.

@@ -382,6 +382,9 @@ pub(super) static CONSUMER_GROUP_HEARTBEAT: Shape = shape(
     ],
 );
 
+pub(super) static SHARE_GROUP_HEARTBEAT: Shape =
+    shape(0, &[TEXT, TEXT, INT32, TEXT, Field::always(Texts)]);
+
 pub(super) static CONSUMER_GROUP_DESCRIBE: Shape = shape(0, &[Field::always(Texts), INT8]);
 
 pub(super) static DELETE_GROUPS: Shape = shape(2, &[Field::always(Texts)]);

@@ -49,6 +49,7 @@ const APIS: &[Api] = &[
     api::<ListPartitionReassignmentsRequest>(0),
     api::<SaslAuthenticateRequest>(0),
     api::<SaslHandshakeRequest>(0),
+    api::<ShareGroupHeartbeatRequest>(0),
     api::<TxnOffsetCommitRequest>(6),
     api::<WriteTxnMarkersRequest>(0),
 ];

@@ -31,6 +31,12 @@ pub(super) const ACTIONS: &[Action] = &[
     (2, update_features),
 ];
 
+/// The response never varies, so it is not one of the random actions.
+pub(super) fn share_group_heartbeat(s: &mut Session) -> Step {
+    let body = json!({"GroupId": s.name("g"), "MemberId": "member", "SubscribedTopicNames": [s.name("a")]});
+    s.send("ShareGroupHeartbeat", body).map(drop)
+}
+
 fn find_coordinator(s: &mut Session, f: &mut Fixture) -> Step {
     let body = json!({"Key": f.group, "KeyType": s.rng.u8(..2), "CoordinatorKeys": [f.group, s.name("p")]});
     s.fuzz("FindCoordinator", body).map(drop)

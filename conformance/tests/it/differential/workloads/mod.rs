@@ -55,6 +55,7 @@ const fn workload(
 pub(super) const WORKLOADS: &[Workload] = &[
     workload("versions", 15, versions),
     workload("cluster", 1, |s, _| random(s, 150, &[cluster::ACTIONS])),
+    workload("share", 1, |s, _| cluster::share_group_heartbeat(s)),
     workload("topics", 3, |s, _| random(s, 40, &[topics::ACTIONS])),
     workload("listing", 1, |s, _| random(s, 300, &[listing::ACTIONS])),
     workload("configs", 1, |s, _| configs::run(s)),

@@ -233,6 +233,10 @@ fn groups(s: &Session, f: &Fixture) -> Requests {
             }),
         ),
         (
+            "ShareGroupHeartbeat",
+            json!({"GroupId": all[2], "MemberId": "member"}),
+        ),
+        (
             "ConsumerGroupDescribe",
             json!({"GroupIds": all, "IncludeAuthorizedOperations": true}),
         ),

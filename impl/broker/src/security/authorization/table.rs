@@ -27,6 +27,8 @@ pub(crate) type Permissions = &'static [(Operation, ResourceType)];
 pub(crate) const fn permissions(api: Api) -> Permissions {
     match api {
         Api::ApiVersions | Api::SaslHandshake | Api::SaslAuthenticate => &[],
+        // It is always rejected.
+        Api::ShareGroupHeartbeat => &[],
 
         // The transactional ID counts if any batch is transactional.
         Api::Produce => &[(Write, Txn), (Write, Topic)],
