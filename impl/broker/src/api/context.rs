@@ -122,6 +122,23 @@ impl RequestContext<'_> {
         })
     }
 
+    /// As [`Self::brokers`], for the voters that are offline. One whose address is unknown has an empty host and port -1.
+    pub(super) fn offline_brokers(&self, config: &NodeConfig) -> Vec<(BrokerId, StrBytes, i32)> {
+        let topology = &config.topology;
+        let Some(cluster) = &topology.cluster else {
+            return Vec::new();
+        };
+        let known = self.on_own_listener(&cluster.last_seen);
+        let voters = topology
+            .shards()
+            .flat_map(|shard| topology.replicas_of(shard));
+        let offline = voters.filter(|id| !topology.is_online(*id)).map(|id| {
+            let found = known.iter().find(|broker| broker.0 == id);
+            found.cloned().unwrap_or((id, StrBytes::default(), -1))
+        });
+        offline.collect()
+    }
+
     fn on_own_listener(
         &self,
         brokers: &BTreeMap<i32, Vec<Endpoint>>,

@@ -30,11 +30,17 @@ pub(super) fn handle(
     if request.include_cluster_authorized_operations {
         response.cluster_authorized_operations = cx.access.authorized_operations(Resource::Cluster);
     }
-    let brokers = cx.brokers(config).into_iter().map(|(id, host, port)| {
+    let mut brokers = cx.brokers(config);
+    // KIP-1073.
+    if request.include_fenced_brokers {
+        brokers.extend(cx.offline_brokers(config));
+    }
+    let brokers = brokers.into_iter().map(|(id, host, port)| {
         DescribeClusterBroker::default()
             .with_broker_id(id)
             .with_host(host)
             .with_port(port)
+            .with_is_fenced(!config.topology.is_online(id))
     });
     cx.respond(
         &response

@@ -173,6 +173,7 @@ impl NodeConfig {
     #[doc(hidden)]
     pub fn join_empty_cluster(&mut self) {
         self.topology.cluster = Some(Cluster {
+            last_seen: Default::default(),
             status_time: Timestamp::from_millis(0),
             name: String::new(),
             status: Default::default(),

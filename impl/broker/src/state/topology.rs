@@ -84,6 +84,8 @@ pub(crate) struct Cluster {
     /// When the status arrived. Its durations end then.
     pub(crate) status_time: Timestamp,
     pub(crate) brokers: Brokers,
+    /// The last listeners of every broker that has been live since this one started.
+    pub(crate) last_seen: BTreeMap<i32, Vec<Endpoint>>,
 }
 
 /// The listeners of each broker.
@@ -117,6 +119,7 @@ impl Topology {
             status: Status::default(),
             status_time: Timestamp::from_millis(0),
             brokers: Brokers::default(),
+            last_seen: BTreeMap::new(),
         };
         Self {
             node: identity.id.node,
@@ -139,6 +142,9 @@ impl Topology {
         if let Some(cluster) = &mut self.cluster {
             if cluster.status != *status {
                 (cluster.status, cluster.status_time) = (status.clone(), now);
+            }
+            if cluster.brokers.live != brokers.live {
+                cluster.last_seen.extend(brokers.live.clone());
             }
             cluster.brokers.clone_from(brokers);
         }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use fencepost_broker::testing::{Producer, TransactionVersion};
 use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition};
 use fencepost_tests::cluster::eventually;
+use kafka_protocol::messages::DescribeClusterRequest;
 
 use super::support::{SIX_BROKERS, assert_fails, client, commit_twice, ids, start};
 use crate::cluster::support::{SLOW_ELECTIONS, expect, http_get, metric};
@@ -58,6 +59,16 @@ fn outage(down: usize) {
     assert_eq!(
         metric(&cluster, up as i32 + 1, "shard_requests").unwrap(),
         1.0
+    );
+    let fenced = |include| {
+        let request = DescribeClusterRequest::default().with_include_fenced_brokers(include);
+        let brokers = client.send(2, &request).brokers.into_iter();
+        Vec::from_iter(brokers.filter(|it| it.is_fenced).map(|it| it.port))
+    };
+    let port = cluster.addresses(down as i32 + 1).client.port();
+    assert_eq!(
+        [fenced(false), fenced(true)],
+        [vec![], vec![i32::from(port)]]
     );
     let pending = client.expect(0, &format!("describe {}", ids[up]));
     assert!(pending.to_string().contains("PrepareCommit"), "{pending}");

@@ -5,10 +5,10 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use fencepost_conformance::suite::wire::{
-    Batch, Connection, CoordinatorKey, ErrorCode, Frame, InitProducerId, IsolationLevel, Producer,
+    Batch, Connection, CoordinatorKey, ErrorCode, InitProducerId, IsolationLevel, Producer,
     TopicPartition, TopicSpec, TransactionResult,
 };
-use kafka_protocol::protocol::{HeaderVersion, Request};
+use kafka_protocol::protocol::Request;
 use serde_json::Value;
 
 use crate::support::{code, fencepost, stderr};
@@ -61,17 +61,9 @@ impl Fixture {
         Connection::open(self.0, TIMEOUT).expect("the broker listens")
     }
 
-    /// Sends an admin request. Callers wait for its effect, so the response is not decoded.
-    pub(crate) fn send<R: Request>(self, version: i16, request: &R) {
-        let mut body = Vec::new();
-        request.encode(&mut body, version).expect("a valid request");
-        let frame = Frame {
-            api_key: R::KEY,
-            api_version: version,
-            request_header: R::header_version(version),
-            response_header: R::Response::header_version(version),
-        };
-        self.connect().call_raw(frame, &body).expect("a response");
+    pub(crate) fn send<R: Request>(self, version: i16, request: &R) -> R::Response {
+        let response = self.connect().call_unvalidated(version, request);
+        response.expect("a response")
     }
 
     pub(crate) fn broker(self, id: i32) -> Option<Connection> {
