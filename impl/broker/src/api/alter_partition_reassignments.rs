@@ -1,7 +1,11 @@
 //! AlterPartitionReassignments (KIP-455). Every voter holds every partition of its shard, so an assignment within that shard
 //! succeeds and changes nothing. A partition cannot move to another shard.
 
+use std::collections::BTreeMap;
+
 use fencepost::types::TopicPartition;
+use fencepost_cluster::ShardId;
+use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
@@ -9,6 +13,7 @@ use kafka_protocol::messages::alter_partition_reassignments_response::{
 use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
 };
+use kafka_protocol::protocol::StrBytes;
 
 use super::context::{Handled, RequestContext};
 use crate::security::authorization::acl::Resource;
@@ -23,6 +28,8 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Top
         .require(Resource::Cluster)
         .err()
         .map(|it| it.code());
+    // A request can list many partitions, which share these.
+    let mut reasons = BTreeMap::new();
     let topics = request.topics.into_iter().map(|topic| {
         let name = fencepost::types::TopicName::new(&topic.name);
         let partitions = topic.partitions.iter().map(|it| {
@@ -38,10 +45,17 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Top
                 (Some(_), Some(brokers)) if shard_of(brokers) == Some(shard) => 0,
                 (Some(_), Some(_)) => ResponseError::InvalidReplicaAssignment.code(),
             };
+            let code = denied.unwrap_or(code);
+            let message = (code == ResponseError::InvalidReplicaAssignment.code()).then(|| {
+                reasons
+                    .entry(shard)
+                    .or_insert_with(|| reason(topology, shard))
+                    .clone()
+            });
             ReassignablePartitionResponse::default()
                 .with_partition_index(at.partition)
-                .with_error_code(denied.unwrap_or(code))
-                .with_error_message(None)
+                .with_error_code(code)
+                .with_error_message(message)
         });
         ReassignableTopicResponse::default()
             .with_partitions(partitions.collect())
@@ -56,4 +70,10 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, topology: &Top
             .with_error_message(None)
             .with_responses(topics.collect()),
     )
+}
+
+fn reason(topology: &Topology, shard: ShardId) -> StrBytes {
+    let brokers = topology.replicas_of(shard).into_iter().map(|id| id.0);
+    let brokers = brokers.sorted().join(", ");
+    format!("A partition cannot leave its shard: assign distinct brokers among {brokers}.").into()
 }

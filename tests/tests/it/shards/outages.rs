@@ -6,10 +6,28 @@ use std::time::{Duration, Instant};
 use fencepost_broker::testing::{Producer, TransactionVersion};
 use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition};
 use fencepost_tests::cluster::eventually;
-use kafka_protocol::messages::DescribeClusterRequest;
+use kafka_protocol::messages::alter_partition_reassignments_request::{
+    ReassignablePartition, ReassignableTopic,
+};
+use kafka_protocol::messages::{
+    AlterPartitionReassignmentsRequest, DescribeClusterRequest, TopicName,
+};
 
 use super::support::{SIX_BROKERS, assert_fails, client, commit_twice, ids, start};
 use crate::cluster::support::{SLOW_ELECTIONS, expect, http_get, metric};
+use crate::txn::fixture::Fixture;
+
+fn assert_reassignment_names_the_shard(client: Fixture, on_broker_1: &TopicPartition) {
+    let topic = ReassignableTopic::default()
+        .with_name(TopicName(on_broker_1.topic.clone().into()))
+        .with_partitions(vec![
+            ReassignablePartition::default().with_replicas(Some(vec![2.into()])),
+        ]);
+    let request = AlterPartitionReassignmentsRequest::default().with_topics(vec![topic]);
+    let rejected = &client.send(0, &request).responses[0].partitions[0];
+    let message = rejected.error_message.as_deref().unwrap_or_default();
+    assert!(message.ends_with("among 1."), "{rejected:?}");
+}
 
 /// Node `down + 1` is the only voter of the shard that goes down.
 fn outage(down: usize) {
@@ -17,6 +35,7 @@ fn outage(down: usize) {
     let mut cluster = start(&[&[1], &[2]], &[]);
     let client = client(&cluster, up as i32 + 1);
     let [orders, stock] = ["orders", "stock"].map(|it| client.topic_on(it, &[1, 2]));
+    assert_reassignment_names_the_shard(client, &orders[0]);
     let ids = ids("shop");
     let producers = ids.each_ref().map(|id| client.begin_on(id, &orders));
     client.expect(0, "hanging --abort --min-age 0");
