@@ -301,7 +301,9 @@ impl ListenerSettings {
                 .iter()
                 .find(|it| it.name == name && it.address.ip() == address.ip());
             let host = match written {
-                Some(it) if self.is_secured(name) && !it.host.is_empty() => it.host.clone(),
+                Some(it) if !it.host.is_empty() && !address.ip().is_unspecified() => {
+                    it.host.clone()
+                }
                 _ => address.ip().to_string(),
             };
             listeners.push(Listener {

@@ -35,6 +35,10 @@ fn the_lists_are_joined_by_name() {
     for (pairs, expected) in [
         ("listeners=[::1]:1", "PLAINTEXT PLAINTEXT 1 ::1:0"),
         (
+            "listeners=PLAINTEXT://localhost:1",
+            "PLAINTEXT PLAINTEXT 1 localhost:0",
+        ),
+        (
             "listeners=CONTROLLER://:2,ssl://localhost:1",
             "SSL SSL 1 localhost:0",
         ),
