@@ -76,6 +76,27 @@ pub fn decode(bytes: &[u8]) -> Result<String, &'static str> {
     }
 }
 
+/// Joins each line that ends in a backslash with the next, as [`read`] does, and leaves other escapes.
+#[doc(hidden)]
+#[must_use]
+pub fn join_continued_lines(text: &str) -> String {
+    let (mut joined, mut continues) = (String::new(), false);
+    for mut line in text.split_inclusive('\n') {
+        if continues {
+            line = line.trim_start_matches(WHITESPACE);
+        }
+        let content = line.trim_end_matches(['\r', '\n']);
+        // Without a line break, the backslash may end a password.
+        continues = content != line && is_continued(content);
+        joined.push_str(if continues {
+            &content[..content.len() - 1]
+        } else {
+            line
+        });
+    }
+    joined
+}
+
 /// Whether a line ends in an unescaped backslash.
 fn is_continued(line: &str) -> bool {
     line.chars().rev().take_while(|it| *it == '\\').count() % 2 == 1

@@ -95,6 +95,15 @@ mod tests {
     }
 
     #[test]
+    fn a_backslash_continues_a_line_of_a_variable() {
+        let value = format!("{PLAIN_MODULE} required \\\n  user_a=\"b\\\r\n  c\";");
+        let settings = apply(&[("KAFKA_LISTENER_NAME_A_PLAIN_SASL_JAAS_CONFIG", &value)]);
+        let joined = format!("{PLAIN_MODULE} required user_a=\"bc\";");
+        let key = "listener.name.a.plain.sasl.jaas.config";
+        assert_eq!(settings.security.get(key), Some(&*joined));
+    }
+
+    #[test]
     fn listeners_default_to_the_advertised_names_and_ports() {
         let mut variables = vec![
             (

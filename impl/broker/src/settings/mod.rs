@@ -423,7 +423,9 @@ impl Settings {
         variables: impl Iterator<Item = (String, String)>,
     ) -> Vec<SettingError> {
         let (mut source, mut errors) = (Vec::new(), Vec::new());
-        let variables: Vec<_> = variables.collect();
+        // The images write the values into a properties file.
+        let join = fencepost_tls::properties::join_continued_lines;
+        let variables = Vec::from_iter(variables.map(|(name, value)| (name, join(&value))));
         let by_name: BTreeMap<_, _> = variables.iter().cloned().collect();
         for (name, value) in variables {
             if environment::is_cluster_id(&name) && !value.trim().is_empty() {
