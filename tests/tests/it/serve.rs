@@ -10,11 +10,13 @@ use fencepost_conformance::suite::wire::{
     Batch, Connection, CoordinatorKey, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
     TransactionResult,
 };
-use fencepost_harness::process::LogForwarder;
+use fencepost_harness::process::{LogForwarder, read_ready};
 use fencepost_tests::serve::{Serve, restartable};
+use kafka_protocol::messages::DescribeLogDirsRequest;
 use serde_json::Value;
 
-use crate::support::{code, fencepost, program, root};
+use crate::support::{code, command, fencepost, program, root};
+use crate::txn::fixture::Fixture;
 
 fn json(arguments: &[&str]) -> Value {
     let output = fencepost(arguments);
@@ -214,6 +216,31 @@ fn the_systemd_unit_retries_a_start_that_fails_on_a_port_in_use() {
     assert!(exit != 0 && values("Restart=").eq(["on-failure"]));
     let mut prevented = values("RestartPreventExitStatus=").flat_map(str::split_whitespace);
     assert!(prevented.all(|status| status != exit.to_string()));
+}
+
+#[test]
+fn describe_log_dirs_reports_a_relative_data_directory_as_absolute() {
+    let parent = tempfile::tempdir().expect("a directory");
+    let arguments = [
+        "serve",
+        "--listen=127.0.0.1:0",
+        "--data-dir=data",
+        "--orders",
+    ];
+    let mut serve = command(&arguments);
+    serve.current_dir(&parent).stdin(Stdio::piped());
+    let mut broker = serve
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("the broker starts");
+    let mut stdout = BufReader::new(broker.stdout.take().expect("a pipe"));
+    let address = read_ready(&mut stdout).expect("the broker is ready");
+    let client = Fixture(address.parse().expect("an address"));
+    let results = client.send(4, &DescribeLogDirsRequest::default()).results;
+    let expected = parent.path().canonicalize().expect("a path").join("data");
+    assert_eq!(Some(results[0].log_dir.as_str()), expected.to_str());
+    // This closes stdin, which stops the broker.
+    broker.wait().expect("the broker stops");
 }
 
 /// A client test in any language can move the coordinator in the middle of a transaction.

@@ -54,10 +54,15 @@ pub(super) fn handle(cx: RequestContext<'_>, replicas: &Replicas, store: &Store)
     cx.respond(&DescribeLogDirsResponse::default().with_results(vec![result]))
 }
 
+/// As in Kafka, it is absolute, and has no trailing slash.
 pub(super) fn log_directory(store: &Store) -> String {
-    store
-        .reader()
-        .map_or_else(|| "memory".to_owned(), |it| it.directory())
+    let Some(directory) = store.reader().map(|reader| reader.directory()) else {
+        return "memory".to_owned();
+    };
+    let path = std::path::absolute(&directory);
+    path.map_or(directory, |path| {
+        path.components().as_path().display().to_string()
+    })
 }
 
 /// The size includes batches that are only in the journal so far.
