@@ -156,7 +156,7 @@ pub(crate) struct ClusterAccess {
     /// TLS and SASL.
     #[command(flatten)]
     pub client: ClientArgs,
-    /// How long to retry a change. Time in which a new member catches up does not count.
+    /// How long to wait for responses, and to retry a change. Time in which a new member catches up does not count.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = time)]
     pub timeout: Duration,
 }

@@ -24,7 +24,8 @@ pub(crate) struct Txn {
     /// TLS and SASL.
     #[command(flatten)]
     pub client: ClientArgs,
-    /// How long to retry a request while its leader or coordinator is unavailable.
+    /// How long to wait for unavailable leaders and coordinators. After that, each broker has a second to respond; 0 only
+    /// disables retries.
     #[arg(long, value_name = "TIME", global = true, default_value = "10s", value_parser = time_or_zero)]
     pub timeout: Duration,
 }

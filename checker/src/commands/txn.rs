@@ -5,10 +5,12 @@ mod audit;
 mod describe;
 mod hanging;
 
+use std::time::{Duration, Instant};
+
 use crate::args::{Txn, TxnCommand};
 use crate::bootstrap::endpoints;
 use crate::failure;
-use fencepost_admin::check_sasl_is_not_required;
+use fencepost_admin::check_sasl_within;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_wire::Cluster;
 
@@ -16,8 +18,13 @@ use fencepost_wire::Cluster;
 pub(super) fn run(args: &Txn, json: bool) -> Result<Exit, Failure> {
     let cluster = || {
         let bootstrap = endpoints(&args.bootstrap, &args.client)?;
+        let began = Instant::now();
         Cluster::connect(bootstrap.clone(), args.timeout).or_else(|error| {
-            check_sasl_is_not_required(&bootstrap[0]).map_err(failure::of)?;
+            let remaining = match args.timeout.is_zero() {
+                true => Duration::MAX,
+                false => args.timeout.saturating_sub(began.elapsed()),
+            };
+            check_sasl_within(&bootstrap[0], remaining).map_err(failure::of)?;
             Err(failure::of(error))
         })
     };

@@ -39,9 +39,17 @@ impl From<RequestError> for Error {
 
 /// Explains a failure: a SASL listener responds to ApiVersions, and closes the connection on any other request.
 pub fn check_sasl_is_not_required(endpoint: &Endpoint) -> Result<(), Error> {
+    check_sasl_within(endpoint, CONNECT_TIMEOUT)
+}
+
+/// As [`check_sasl_is_not_required`], but it finds nothing if that takes longer than `timeout`.
+#[doc(hidden)]
+pub fn check_sasl_within(endpoint: &Endpoint, timeout: Duration) -> Result<(), Error> {
+    let timeout = timeout.min(CONNECT_TIMEOUT);
     let lacks_sasl = !endpoint.config().protocol().starts_with("SASL");
     if lacks_sasl
-        && Connection::connect(endpoint, CONNECT_TIMEOUT).is_ok_and(Connection::requires_sasl)
+        && !timeout.is_zero()
+        && Connection::connect(endpoint, timeout).is_ok_and(Connection::requires_sasl)
     {
         return Err(Error::Rejected(format!(
             "{endpoint} requires SASL; set security.protocol and the credentials in --command-config"

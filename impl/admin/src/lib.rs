@@ -8,4 +8,4 @@ mod error;
 pub mod txn;
 
 #[doc(hidden)]
-pub use error::{Error, check_sasl_is_not_required};
+pub use error::{Error, check_sasl_is_not_required, check_sasl_within};

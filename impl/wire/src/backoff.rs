@@ -46,10 +46,17 @@ impl Backoff {
     /// Sleeps until the next attempt. Returns false at once if the timeout has passed.
     #[must_use]
     pub fn wait(&mut self) -> bool {
-        if self.since.get_or_insert_with(Instant::now).elapsed() >= self.timeout {
+        self.wait_at_most(Duration::MAX)
+    }
+
+    /// As [`Self::wait`], if only `limit` is left of another timeout.
+    pub(crate) fn wait_at_most(&mut self, limit: Duration) -> bool {
+        let elapsed = self.since.get_or_insert_with(Instant::now).elapsed();
+        let remaining = self.timeout.saturating_sub(elapsed).min(limit);
+        if remaining.is_zero() {
             return false;
         }
-        std::thread::sleep(self.delay);
+        std::thread::sleep(self.delay.min(remaining));
         self.delay = (self.delay * 2).min(self.max_delay);
         true
     }

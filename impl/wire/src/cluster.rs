@@ -1,7 +1,7 @@
 //! Cluster metadata and connections: routes requests to leaders and coordinators, and retries when they move.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
@@ -9,6 +9,8 @@ use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 use crate::{Backoff, Connection, CoordinatorKey, Endpoint, RequestError, TopicPartition};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Once the timeout has passed, the brokers that do respond can still be used.
+const MIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Result<T> = std::result::Result<T, RequestError>;
 
@@ -22,6 +24,9 @@ pub type PerPartition<T> = BTreeMap<TopicPartition, Result<T>>;
 pub struct Cluster {
     bootstrap: Vec<Endpoint>,
     retry_timeout: Duration,
+    /// The time spent on failed connections and between retries. Successive operations share it, so that an outage costs one
+    /// timeout in all.
+    lost: Duration,
     brokers: BTreeMap<BrokerId, (String, u16)>,
     /// A failure stays here until the next refresh, so that a dead broker costs one timeout per attempt.
     connections: BTreeMap<BrokerId, Result<Connection>>,
@@ -30,7 +35,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Loads the metadata. Later requests are retried for `retry_timeout`.
+    /// Loads the metadata. Later requests are retried for `retry_timeout`, which also limits the wait for a response.
     ///
     /// # Errors
     /// Without retrying, if no bootstrap address responds.
@@ -38,6 +43,7 @@ impl Cluster {
         let mut cluster = Self {
             bootstrap,
             retry_timeout,
+            lost: Duration::ZERO,
             brokers: BTreeMap::new(),
             connections: BTreeMap::new(),
             leaders: BTreeMap::new(),
@@ -100,9 +106,11 @@ impl Cluster {
 
     /// Waits and refreshes the metadata before a retry; false once the timeout has passed.
     pub fn prepare_retry(&mut self, backoff: &mut Backoff) -> bool {
-        if !backoff.wait() {
+        let began = Instant::now();
+        if !backoff.wait_at_most(self.retry_timeout.saturating_sub(self.lost)) {
             return false;
         }
+        self.lost += began.elapsed();
         // If this fails, so does the retry, which reports the cause.
         let _ = self.refresh();
         true
@@ -114,15 +122,24 @@ impl Cluster {
         id: BrokerId,
         request: impl FnOnce(&mut Connection) -> Result<T>,
     ) -> Result<T> {
+        let (began, timeout) = (Instant::now(), self.request_timeout());
         let offline =
             || RequestError::Connection(format!("broker {id} is not in the cluster metadata"));
         let (host, port) = self.brokers.get(&id).ok_or_else(offline)?;
         let slot = self
             .connections
             .entry(id)
-            .or_insert_with(|| open(&[self.bootstrap[0].sibling(host, *port)]));
-        match request(slot.as_mut().map_err(|error| error.clone())?) {
+            .or_insert_with(|| open(&self.bootstrap[0].sibling(host, *port), timeout));
+        let connection = slot.as_mut().map_err(|error| {
+            self.lost += began.elapsed();
+            error.clone()
+        })?;
+        connection.set_timeout(timeout)?;
+        let began = Instant::now();
+        match request(connection) {
             Err(RequestError::Connection(cause)) => {
+                // `request` may have had many responses before the one that failed.
+                self.lost += began.elapsed().min(timeout);
                 let error = RequestError::Connection(format!("{host}:{port}: {cause}"));
                 *slot = Err(error.clone());
                 Err(error)
@@ -141,7 +158,35 @@ impl Cluster {
                 result => return result,
             }
         }
-        request(&mut open(&self.bootstrap)?)
+        let mut failures = Vec::new();
+        for endpoint in &self.bootstrap {
+            let began = Instant::now();
+            match open(endpoint, self.request_timeout()).map(|mut broker| request(&mut broker)) {
+                Err(RequestError::Connection(cause)) => failures.push(cause),
+                Ok(Err(RequestError::Connection(cause))) => {
+                    failures.push(format!("{endpoint}: {cause}"))
+                }
+                result => return result?,
+            }
+            self.lost += began.elapsed();
+        }
+        Err(RequestError::Connection(failures.join("; ")))
+    }
+
+    /// A retry timeout of zero only disables retries.
+    fn request_timeout(&self) -> Duration {
+        let remaining = self.retry_timeout.saturating_sub(self.lost);
+        match self.retry_timeout.is_zero() {
+            true => REQUEST_TIMEOUT,
+            false => remaining.clamp(MIN_REQUEST_TIMEOUT, REQUEST_TIMEOUT),
+        }
+    }
+
+    /// An outage that ended in time does not count against the next.
+    fn end_operation(&mut self) {
+        if self.lost < self.retry_timeout {
+            self.lost = Duration::ZERO;
+        }
     }
 
     /// Runs `request` on the coordinator of a transactional ID, looking it up again before every retry.
@@ -158,7 +203,10 @@ impl Cluster {
             });
             match coordinator.and_then(|it| self.on_broker(it, &mut request)) {
                 Err(error) if error.is_retriable() && self.prepare_retry(&mut backoff) => {}
-                result => return result,
+                result => {
+                    self.end_operation();
+                    return result;
+                }
             }
         }
     }
@@ -189,6 +237,7 @@ impl Cluster {
             }
             pending.retain(|it| results[it].as_ref().is_err_and(RequestError::is_retriable));
             if pending.is_empty() || !self.prepare_retry(&mut backoff) {
+                self.end_operation();
                 return results;
             }
         }
@@ -214,21 +263,12 @@ pub fn take<T>(response: &mut Result<PerPartition<T>>, partition: &TopicPartitio
     parts.remove(partition).ok_or_else(omitted)?
 }
 
-fn open(endpoints: &[Endpoint]) -> Result<Connection> {
-    let mut failures = Vec::new();
-    for endpoint in endpoints {
-        match Connection::connect(endpoint, REQUEST_TIMEOUT)
-            .and_then(Connection::negotiate)
-            .map_err(RequestError::from)
-        {
-            Ok(connection) => return Ok(connection),
-            Err(RequestError::Permanent(cause)) => {
-                return Err(RequestError::Permanent(format!("{endpoint}: {cause}")));
-            }
-            Err(error) => failures.push(format!("{endpoint}: {error}")),
-        }
-    }
-    Err(RequestError::Connection(failures.join("; ")))
+fn open(endpoint: &Endpoint, timeout: Duration) -> Result<Connection> {
+    let connection = Connection::connect(endpoint, timeout).and_then(Connection::negotiate);
+    connection.map_err(|error| match RequestError::from(error) {
+        RequestError::Permanent(cause) => RequestError::Permanent(format!("{endpoint}: {cause}")),
+        error => RequestError::Connection(format!("{endpoint}: {error}")),
+    })
 }
 
 fn metadata(broker: &mut Connection) -> Result<MetadataResponse> {

@@ -298,6 +298,17 @@ impl Connection {
         self.next_expected_id != self.next_correlation_id
     }
 
+    /// Sets the timeout of later reads and writes.
+    ///
+    /// # Errors
+    /// [`WireError::Io`] if the timeout is zero.
+    #[doc(hidden)]
+    pub fn set_timeout(&self, timeout: Duration) -> Result<(), WireError> {
+        let socket = self.stream.socket();
+        socket.set_read_timeout(Some(timeout))?;
+        Ok(socket.set_write_timeout(Some(timeout))?)
+    }
+
     /// Discards the oldest outstanding response, waiting up to `timeout`.
     ///
     /// # Errors

@@ -71,6 +71,9 @@ impl From<WireError> for RequestError {
             WireError::Io(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
                 Self::Permanent(error.to_string())
             }
+            WireError::Io(error) if error.kind() == std::io::ErrorKind::WouldBlock => {
+                Self::Connection("the broker did not respond in time".to_owned())
+            }
             WireError::Io(_) | WireError::Malformed(_) => Self::Connection(error.to_string()),
         }
     }

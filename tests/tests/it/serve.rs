@@ -243,6 +243,27 @@ fn describe_log_dirs_reports_a_relative_data_directory_as_absolute() {
     broker.wait().expect("the broker stops");
 }
 
+/// The listener accepts connections, and never responds.
+#[test]
+fn cluster_and_txn_commands_honour_their_timeout() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address");
+    let commands = "cluster status,cluster status --wait 1s,cluster add 2@127.0.0.1:1,cluster remove 2,cluster transfer-leader,\
+        cluster balance,txn list,txn describe a,txn abort a,txn hanging,txn audit a";
+    std::thread::scope(|scope| {
+        for command in commands.split(',') {
+            scope.spawn(move || {
+                let line = format!("{command} --timeout 1s --bootstrap {address}");
+                let began = Instant::now();
+                let output = fencepost(&Vec::from_iter(line.split(' ')));
+                assert!(matches!(code(&output), 1 | 3), "{command}: {output:?}");
+                // Below the default timeout of one request, with a margin for a loaded machine.
+                assert!(began.elapsed() < Duration::from_secs(8), "{command}");
+            });
+        }
+    });
+}
+
 /// A client test in any language can move the coordinator in the middle of a transaction.
 #[test]
 fn an_order_on_stdin_moves_the_coordinator() {

@@ -1,6 +1,7 @@
 //! Sends quorum requests to any member, which forwards them to the leader of the right shard.
 
-use std::time::Duration;
+use std::io::ErrorKind::{PermissionDenied, UnexpectedEof, WouldBlock};
+use std::time::{Duration, Instant};
 
 use fencepost_wire::{Connection, Endpoint, WireError};
 use kafka_protocol::ResponseError;
@@ -11,25 +12,49 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Request, StrBytes};
 
 use super::status::ShardStatus;
-use crate::error::{Error, check_sasl_is_not_required};
+use crate::error::{Error, check_sasl_within};
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
+/// A command that has succeeded near its deadline can still report the result.
+const MIN_RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct QuorumClient {
     /// The first one is used until it fails.
     endpoints: Vec<Endpoint>,
+    /// When the timeout began, and its length.
+    timeout: (Instant, Duration),
 }
 
 impl QuorumClient {
     pub(super) fn new(endpoints: Vec<Endpoint>) -> Self {
-        Self { endpoints }
+        Self {
+            endpoints,
+            timeout: (Instant::now(), Duration::MAX),
+        }
+    }
+
+    pub(super) fn time_out_after(&mut self, timeout: Duration) {
+        self.timeout = (Instant::now(), timeout);
+    }
+
+    pub(super) fn remaining(&self) -> Duration {
+        self.timeout.1.saturating_sub(self.timeout.0.elapsed())
+    }
+
+    /// A member that does not respond leaves half of the time to the others.
+    fn response_timeout(&self) -> Duration {
+        let shares = if self.endpoints.len() > 1 { 2 } else { 1 };
+        (self.remaining() / shares).clamp(MIN_RESPONSE_TIMEOUT, RESPONSE_TIMEOUT)
     }
 
     /// The view of the shard's leader if any endpoint reaches it, or `None` if there is no such shard. The second round covers a
     /// request that was forwarded to a lost leader.
     pub(super) fn describe(&mut self, shard: u16) -> Result<Option<ShardStatus>, Error> {
         let (mut leaderless, mut failures) = (None, Vec::new());
-        for _ in 0..2 * self.endpoints.len() {
+        // A shard without a leader leaves half of the time to the other shards.
+        let reserved = self.remaining() / 2;
+        for attempt in 0..2 * self.endpoints.len() {
+            let began = Instant::now();
             match self.describe_once(shard) {
                 Ok(Some(status @ ShardStatus { leader: None, .. })) => leaderless = Some(status),
                 // This member has not learned of the shard yet.
@@ -41,6 +66,12 @@ impl QuorumClient {
                 Ok(status) => return Ok(status),
             }
             self.endpoints.rotate_left(1);
+            let has_waited = began.elapsed() >= MIN_RESPONSE_TIMEOUT;
+            let needed = leaderless.as_ref().map_or(Duration::ZERO, |_| reserved);
+            // A refused connection takes no time, so the next member is tried even after the timeout.
+            if self.remaining() <= needed && (has_waited || attempt + 1 >= self.endpoints.len()) {
+                break;
+            }
         }
         leaderless
             .map(Some)
@@ -103,20 +134,24 @@ impl QuorumClient {
                 self.endpoints[0]
             )));
         }
-        connection.call(version, request).or_else(|error| {
-            check_sasl_is_not_required(&self.endpoints[0])?;
-            Err(self.failure(error))
-        })
+        let limited = connection.set_timeout(self.response_timeout());
+        limited
+            .and_then(|()| connection.call(version, request))
+            .or_else(|error| {
+                if !matches!(&error, WireError::Io(cause) if cause.kind() == WouldBlock) {
+                    check_sasl_within(&self.endpoints[0], self.response_timeout())?;
+                }
+                Err(self.failure(error))
+            })
     }
 
     fn connect(&self) -> Result<Connection, Error> {
-        Connection::connect(&self.endpoints[0], RESPONSE_TIMEOUT)
+        Connection::connect(&self.endpoints[0], self.response_timeout())
             .and_then(Connection::negotiate)
             .map_err(|error| self.failure(error))
     }
 
     fn failure(&self, error: WireError) -> Error {
-        use std::io::ErrorKind::{PermissionDenied, UnexpectedEof};
         let endpoint = &self.endpoints[0];
         match error {
             WireError::Io(error) if error.kind() == PermissionDenied => {
@@ -124,6 +159,9 @@ impl QuorumClient {
             }
             WireError::Io(error) if error.kind() == UnexpectedEof => Error::Unreachable(format!(
                 "{endpoint} closed the connection, as a node does until it has joined a cluster with a leader; see its log"
+            )),
+            WireError::Io(error) if error.kind() == WouldBlock => Error::Unreachable(format!(
+                "{endpoint} did not respond in time: it is stalled, or reaches no leader"
             )),
             error => Error::Unreachable(format!("{endpoint}: {error}")),
         }

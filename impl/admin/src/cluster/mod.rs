@@ -10,7 +10,7 @@ mod status;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use fencepost_wire::{Backoff, Endpoint};
+use fencepost_wire::Endpoint;
 use kafka_protocol::messages::{
     AddRaftVoterRequest, EndQuorumEpochRequest, RemoveRaftVoterRequest, add_raft_voter_request,
     end_quorum_epoch_request,
@@ -23,27 +23,42 @@ use status::ShardStatus;
 pub use status::Status;
 
 /// How long one AddRaftVoter waits for the new member.
-const ADD_TIMEOUT_MS: i32 = 3000;
+const ADD_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_SHARDS: u16 = 64;
 const BACKOFF: Duration = Duration::from_millis(100);
 
 /// [`Error::Unreachable`] is retriable, and every other failure is final.
 pub struct Admin {
     client: QuorumClient,
-    backoff: Backoff,
+    timeout: Duration,
 }
 
 impl Admin {
-    /// `endpoints` must not be empty. A change fails once it has made no progress for `timeout`.
+    /// `endpoints` must not be empty. An operation fails once it has made no progress for `timeout`.
     pub fn new(endpoints: Vec<Endpoint>, timeout: Duration) -> Self {
         Self {
             client: QuorumClient::new(endpoints),
-            backoff: Backoff::constant(BACKOFF, timeout),
+            timeout,
         }
     }
 
     /// Every shard, as its leader sees it.
     pub fn status(&mut self) -> Result<Status, Error> {
+        self.restart_timeout();
+        self.describe_all()
+    }
+
+    fn restart_timeout(&mut self) {
+        self.client.time_out_after(self.timeout);
+    }
+
+    /// Sleeps until the next attempt. Returns false if the timeout passes first.
+    fn back_off(&self) -> bool {
+        std::thread::sleep(BACKOFF.min(self.client.remaining()));
+        !self.client.remaining().is_zero()
+    }
+
+    fn describe_all(&mut self) -> Result<Status, Error> {
         let mut shards = vec![self.describe(0)?];
         for shard in 1..MAX_SHARDS {
             match self.client.describe(shard)? {
@@ -57,10 +72,11 @@ impl Admin {
     /// Waits until the cluster [is healthy](Status::is_healthy), and every voter has responded to its leader and has what was
     /// committed when the wait began. Returns whether that happened in time, and the last status.
     pub fn await_voters(&mut self, timeout: Duration) -> Result<(bool, Status), Error> {
-        let (mut backoff, mut goals) = (Backoff::constant(BACKOFF, timeout), BTreeMap::new());
+        self.client.time_out_after(timeout);
+        let (mut goals, mut last) = (BTreeMap::new(), None);
         loop {
             let requested = Instant::now();
-            let result = self.status().map(|status| {
+            let result = self.describe_all().map(|status| {
                 let mut is_done = status.is_healthy();
                 for shard in status.shards.iter().filter(|it| it.leader.is_some()) {
                     let (entries, since) = *goals
@@ -74,7 +90,10 @@ impl Admin {
                 (is_done, status)
             });
             match result {
-                Ok((false, _)) | Err(Error::Unreachable(_)) if backoff.wait() => {}
+                Ok((false, status)) if self.back_off() => last = Some((false, status)),
+                Err(Error::Unreachable(_)) if self.back_off() => {}
+                // The deadline may have cut this attempt short.
+                Err(error @ Error::Unreachable(_)) => return last.ok_or(error),
                 result => return result,
             }
         }
@@ -90,6 +109,7 @@ impl Admin {
         shard: Option<u16>,
         on_progress: impl Fn(),
     ) -> Result<Status, Error> {
+        self.restart_timeout();
         let shard = match shard {
             Some(shard) => shard,
             None => self.shard_of(node)?.unwrap_or(0),
@@ -101,14 +121,14 @@ impl Admin {
             .with_port(port.parse().unwrap_or_default());
         let request = AddRaftVoterRequest::default()
             .with_cluster_id(None)
-            .with_timeout_ms(ADD_TIMEOUT_MS)
+            .with_timeout_ms(ADD_TIMEOUT.min(self.timeout / 4).as_millis() as i32)
             .with_voter_id(node)
             .with_listeners(vec![listener]);
         self.prepare(shard)?;
         self.with_leader(shard, |admin, status| {
             if status.is_catching_up(node) {
                 on_progress();
-                admin.backoff.restart();
+                admin.restart_timeout();
             }
             let response = admin.client.call(0, &request)?;
             check(response.error_code, response.error_message)
@@ -118,6 +138,7 @@ impl Admin {
     }
 
     pub fn remove(&mut self, node: i32) -> Result<Status, Error> {
+        self.restart_timeout();
         let shard = self.shard_of(node)?.unwrap_or(0);
         if !self.prepare(shard)?.has(node) {
             return Err(Error::Rejected(format!(
@@ -147,6 +168,7 @@ impl Admin {
         to: Option<i32>,
         shard: Option<u16>,
     ) -> Result<Status, Error> {
+        self.restart_timeout();
         let shard = match (shard, to) {
             (None, Some(node)) => self.shard_of(node)?,
             _ => shard,
@@ -158,7 +180,8 @@ impl Admin {
     /// Spreads the leaders over the hosts of the peer addresses, leaving out shards that have none. Calls `on_transfer` with
     /// the shard and its new leader after each transfer.
     pub fn balance(&mut self, on_transfer: impl Fn(u16, i32)) -> Result<Status, Error> {
-        let mut shards = self.retry(Self::status)?.shards;
+        self.restart_timeout();
+        let mut shards = self.retry(Self::describe_all)?.shards;
         shards.retain(|it| !it.eligible_leaders().is_empty());
         let eligible: Vec<_> = shards.iter().map(ShardStatus::eligible_leaders).collect();
         let hosts: Vec<_> = eligible
@@ -172,11 +195,11 @@ impl Admin {
                 .map(|it| it.node_id);
             if let Some(node) = node.filter(|_| node != shard.leader) {
                 self.transfer(shard.shard, Some(node))?;
-                self.backoff.restart();
+                self.restart_timeout();
                 on_transfer(shard.shard, node);
             }
         }
-        self.retry(Self::status)
+        self.retry(Self::describe_all)
     }
 
     fn transfer(&mut self, shard: u16, to: Option<i32>) -> Result<ShardStatus, Error> {
@@ -234,7 +257,7 @@ impl Admin {
 
     /// The cluster's status, with the view that confirmed a change.
     fn status_with(&mut self, changed: ShardStatus) -> Result<Status, Error> {
-        let mut status = self.retry(Self::status)?;
+        let mut status = self.retry(Self::describe_all)?;
         if let Some(shard) = status.shards.get_mut(usize::from(changed.shard)) {
             *shard = changed;
         }
@@ -256,7 +279,7 @@ impl Admin {
     fn retry<T>(&mut self, attempt: impl Fn(&mut Self) -> Result<T, Error>) -> Result<T, Error> {
         loop {
             match attempt(self) {
-                Err(Error::Unreachable(_)) if self.backoff.wait() => {}
+                Err(Error::Unreachable(_)) if self.back_off() => {}
                 result => return result,
             }
         }
