@@ -152,22 +152,13 @@ fn dev_dependencies_enable_no_extra_features() {
     }
 }
 
-/// `.ci/run` tests the default members and then the rest. Neither selection may rebuild what the other has built.
+/// `cargo test --workspace` must reuse what plain `cargo test` has built.
 #[test]
-fn both_halves_of_the_test_suite_have_the_features_of_the_whole() {
-    let edges = ["--edges", "normal,build,dev"];
-    let whole = built(&[&edges[..], &["--workspace"]].concat());
-    let default_members = built(&["--depth", "0"]);
-    let names = default_members
-        .iter()
-        .filter_map(|package| package.split_whitespace().next());
-    let mut rest = vec!["--workspace"];
-    rest.extend(names.flat_map(|name| ["--exclude", name]));
-    for selection in [&[][..], &rest] {
-        let half = built(&[&edges[..], selection].concat());
-        let again: Vec<_> = half.difference(&whole).collect();
-        assert!(again.is_empty(), "{selection:?}: {again:?}");
-    }
+fn the_main_tests_have_the_features_of_the_complete_suite() {
+    let complete = built(&["--edges", "normal,build,dev", "--workspace"]);
+    let main = built(&["--edges", "normal,build,dev"]);
+    let built_again: Vec<_> = main.difference(&complete).collect();
+    assert!(built_again.is_empty(), "{built_again:?}");
 }
 
 /// The first verdict must not wait for the broker's build.
