@@ -8,3 +8,4 @@ mod recovery;
 mod registration;
 mod security;
 mod support;
+mod upgrade;
