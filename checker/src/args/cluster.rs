@@ -136,7 +136,8 @@ pub(crate) struct ClusterRecover {
     /// Change no file, and print the member's last entry, topics and log end offsets.
     #[arg(long)]
     pub dry_run: bool,
-    /// With --dry-run: also print the topics and offsets that this running cluster would lose.
+    /// With --dry-run: also print the topics, topic configs and offsets that this running cluster would lose. Exits with 3 if a
+    /// partition could not be compared.
     #[arg(long, value_name = "HOST:PORT,...", requires = "dry_run")]
     pub bootstrap: Option<String>,
     /// TLS and SASL for --bootstrap.

@@ -63,7 +63,7 @@ fn await_voters(access: &ClusterAccess, timeout: Duration, json: bool) -> Result
         Ok((is_done, status)) => {
             if !is_done {
                 eprintln!(
-                    "not every voter has responded and caught up, or a warning remains, after {timeout:?}"
+                    "not every voter has responded and caught up within {timeout:?}, or a warning remains"
                 );
             }
             report(is_done, &status, json)
@@ -141,6 +141,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     let (term, index) = (last.term, last.index);
     let mut text = format!("Its last entry has term {term} and index {index}. ");
     let mut fields = json!({ "last_term": term, "last_index": index });
+    let mut exit = Exit::AsExpected;
     if let Some(voters) = args.voters.as_ref().filter(|_| !args.dry_run) {
         let disk = open(&args.data_dir)?;
         // An interruption must not leave a recovered copy with the original's ID.
@@ -148,7 +149,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
             fencepost_cluster::set_cluster_id(&disk, cluster).map_err(usage)?;
         }
         identity = fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(usage)?;
-        text += "It is now the only voter, and fences all transactional producers. Start it with `fencepost serve`, add the other nodes on empty directories, and restart all clients.";
+        text += "It is now the only voter, and fences all transactional producers. Stop all clients before you start it with `fencepost serve`, and add the other nodes on empty directories.";
     } else {
         let topics = stored_topics(fencepost_cluster::contents(&unchanged).map_err(usage)?);
         text += "Recover the directory with the highest term, and among those the highest index.\n";
@@ -159,6 +160,12 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
             let preview =
                 preview(endpoints, identity.sharding.shard, &topics).map_err(failure::of)?;
             text += &format!("\n{preview}");
+            if identity.sharding.shard == fencepost_cluster::CONTROLLER {
+                text += "ACLs, credentials, and broker and group configs would go back too. They were not compared.";
+            }
+            if !preview.is_conclusive() {
+                exit = Exit::Unreachable;
+            }
             fields["preview"] = json!(preview);
         }
     }
@@ -167,24 +174,28 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         &identity,
         text.trim_end(),
         json.then_some(fields),
-    )
+    )?;
+    Ok(exit)
 }
 
 fn stored_topics(contents: Contents) -> Vec<StoredTopic> {
     let topics = contents.metadata.topics.into_iter().map(|(id, topic)| {
-        let end = |partition| {
-            let end = contents.ends.get(&PartitionId {
+        let mut stored = StoredTopic::default();
+        for partition in 0..topic.partitions {
+            let at = PartitionId {
                 topic: id,
                 partition,
-            })?;
-            Some((partition, end.get()))
-        };
-        StoredTopic {
-            end_offsets: (0..topic.partitions).filter_map(end).collect(),
-            name: topic.name,
-            topic_id: id.to_string(),
-            partitions: topic.partitions,
+            };
+            if let Some(end) = contents.ends.get(&at) {
+                stored.end_offsets.insert(partition, end.get());
+                let epochs = contents.epochs.get(&at).into_iter().flatten();
+                let epochs = epochs.map(|(epoch, start)| (epoch.get(), start.get()));
+                stored.epochs.insert(partition, epochs.collect());
+            }
         }
+        (stored.name, stored.topic_id) = (topic.name, id.to_string());
+        (stored.partitions, stored.config) = (topic.partitions, topic.config);
+        stored
     });
     let mut topics = Vec::from_iter(topics);
     topics.sort_by(|a, b| a.name.cmp(&b.name));

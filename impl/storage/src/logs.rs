@@ -5,13 +5,12 @@ use std::io;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use fencepost::types::Offset;
-use uuid::Uuid;
 
 use crate::disk::{Disk, Lock};
 use crate::emptied::Emptied;
 use crate::findings::Findings;
 use crate::journal::{Backlog, Entry, Position};
-use crate::metadata::{Metadata, PartitionId};
+use crate::metadata::{Metadata, PartitionId, remove_topic};
 use crate::options::Options;
 use crate::partition_log::PartitionLog;
 use crate::segments::{LogFiles, StoredLog};
@@ -46,12 +45,6 @@ pub(crate) fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
 
 pub(crate) fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
     lock.write().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Removes a topic's entries without visiting those of other topics.
-pub(crate) fn remove_topic<T>(map: &mut BTreeMap<PartitionId, T>, topic: Uuid) {
-    let [first, last] = [i32::MIN, i32::MAX].map(|partition| PartitionId { topic, partition });
-    map.extract_if(first..=last, |_, _| true).for_each(drop);
 }
 
 impl Logs {

@@ -34,6 +34,12 @@ pub struct PartitionId {
     pub partition: i32,
 }
 
+/// Removes a topic's entries without visiting those of other topics.
+pub(crate) fn remove_topic<T>(map: &mut BTreeMap<PartitionId, T>, topic: Uuid) {
+    let [first, last] = [i32::MIN, i32::MAX].map(|partition| PartitionId { topic, partition });
+    map.extract_if(first..=last, |_, _| true).for_each(drop);
+}
+
 /// Configs, keyed by their Kafka names.
 pub type Config = BTreeMap<String, String>;
 

@@ -4,7 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use fencepost_wire::{Cluster, Endpoint, IsolationLevel, RequestError, TopicPartition};
+use fencepost_wire::{Cluster, Connection, Endpoint, IsolationLevel, RequestError, TopicPartition};
+use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use kafka_protocol::messages::offset_for_leader_epoch_request::{
+    OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
+use kafka_protocol::messages::{DescribeConfigsRequest, OffsetForLeaderEpochRequest, TopicName};
 use serde::Serialize;
 
 use super::client::QuorumClient;
@@ -12,9 +17,15 @@ use crate::error::Error;
 
 /// The comparison is a snapshot, so a partition without a leader is reported rather than awaited.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Kafka's `ConfigResource.Type.TOPIC` and `ConfigSource.DYNAMIC_TOPIC_CONFIG`.
+const TOPIC_RESOURCE: i8 = 2;
+const TOPIC_CONFIG: i8 = 1;
+/// The timestamp with which ListOffsets returns the log start offset.
+const EARLIEST: i64 = -2;
 
 /// A topic in a data directory.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
+#[non_exhaustive]
 pub struct StoredTopic {
     pub name: String,
     /// As a hyphenated UUID.
@@ -22,6 +33,10 @@ pub struct StoredTopic {
     pub partitions: i32,
     /// The end of each partition of which the directory has had a record.
     pub end_offsets: BTreeMap<i32, i64>,
+    pub config: BTreeMap<String, String>,
+    /// Each partition's leader epochs with their first offsets.
+    #[serde(skip)]
+    pub epochs: BTreeMap<i32, Vec<(i32, i64)>>,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -30,6 +45,7 @@ pub struct Preview {
     deleted_topics: Vec<String>,
     /// The deleted topics that would return, with the records of this directory only.
     returning_topics: Vec<String>,
+    reverted_configs: Vec<RevertedConfig>,
     lost_offsets: Vec<LostOffsets>,
     /// The partitions whose leader did not respond, which may belong to any shard.
     not_compared: Vec<String>,
@@ -40,6 +56,17 @@ struct LostOffsets {
     partition: String,
     first: i64,
     last: i64,
+    /// Whether the directory has other records at some of them, which groups would skip.
+    diverges: bool,
+}
+
+/// `None` stands for the default.
+#[derive(Debug, Serialize)]
+struct RevertedConfig {
+    topic: String,
+    name: String,
+    from: Option<String>,
+    to: Option<String>,
 }
 
 /// Compares the topics of a directory of `shard` with the cluster's.
@@ -71,6 +98,8 @@ pub fn preview(
             .filter(only_in_one)
             .cloned()
             .collect();
+        let kept = Vec::from_iter(live.keys().filter_map(in_both).copied());
+        preview.reverted_configs = cluster.on_any(|broker| reverted_configs(broker, &kept))?;
     }
     let may_be_own = |at: &&TopicPartition| {
         cluster
@@ -81,25 +110,114 @@ pub fn preview(
     let partitions = cluster.partitions().filter(may_be_own).cloned().collect();
     let ends = cluster.on_each_leader(partitions, |leader, at| {
         let (error, end) = leader.latest_offset(at, IsolationLevel::ReadUncommitted)?;
-        RequestError::check("ListOffsets", error.0).map(|()| end)
+        RequestError::check("ListOffsets", error.0)?;
+        let topic = in_both(&at.topic);
+        let stored_end = topic.and_then(|topic| topic.end_offsets.get(&at.partition));
+        let stored_end = stored_end.copied().unwrap_or(0);
+        let epochs = topic.and_then(|topic| topic.epochs.get(&at.partition));
+        let first = common_end(leader, at, epochs.map_or(&[], Vec::as_slice), stored_end)?;
+        Ok((end > first).then(|| LostOffsets {
+            partition: format!("{}-{}", at.topic, at.partition),
+            first,
+            last: end - 1,
+            diverges: first < stored_end,
+        }))
     });
-    for (at, end) in ends {
-        let partition = format!("{}-{}", at.topic, at.partition);
-        let first = in_both(&at.topic).and_then(|topic| topic.end_offsets.get(&at.partition));
-        let first = first.copied().unwrap_or(0);
+    for (at, lost) in ends {
         // A partition that had no leader at first may have turned out to be another shard's.
         let is_own = cluster.leader(&at).is_ok_and(|leader| members.has(leader));
-        match end {
-            Ok(end) if is_own && end > first => preview.lost_offsets.push(LostOffsets {
-                partition,
-                first,
-                last: end - 1,
-            }),
-            Ok(_) => {}
-            Err(_) => preview.not_compared.push(partition),
+        match lost {
+            Ok(lost) => preview.lost_offsets.extend(lost.filter(|_| is_own)),
+            Err(_) => preview
+                .not_compared
+                .push(format!("{}-{}", at.topic, at.partition)),
         }
     }
     Ok(preview)
+}
+
+/// The offset up to which the leader's log equals the stored one: the end of the last epoch that both have (KIP-101, KIP-279).
+fn common_end(
+    leader: &mut Connection,
+    at: &TopicPartition,
+    epochs: &[(i32, i64)],
+    mut end: i64,
+) -> Result<i64, RequestError> {
+    let (error, log_start) = leader.offset_of_time(at, EARLIEST)?;
+    RequestError::check("ListOffsets", error.0)?;
+    for &(epoch, start) in epochs.iter().rev() {
+        // A response does not tell whether the leader has had this epoch, but if so, the one before it ends here.
+        let is_shared = epoch == 0 || epoch_end(leader, at, epoch - 1)? == start.max(log_start);
+        match epoch_end(leader, at, epoch)? {
+            shared_end @ 0.. if is_shared => return Ok(end.min(shared_end)),
+            _ => end = start,
+        }
+    }
+    Ok(end)
+}
+
+/// -1 for an epoch after the leader's.
+fn epoch_end(
+    leader: &mut Connection,
+    at: &TopicPartition,
+    epoch: i32,
+) -> Result<i64, RequestError> {
+    let partition = OffsetForLeaderPartition::default()
+        .with_partition(at.partition)
+        .with_leader_epoch(epoch);
+    let topic = OffsetForLeaderTopic::default()
+        .with_topic(TopicName(at.topic.clone().into()))
+        .with_partitions(vec![partition]);
+    let request = OffsetForLeaderEpochRequest::default()
+        .with_replica_id((-1).into())
+        .with_topics(vec![topic]);
+    let topics = leader.call(4, &request)?.topics;
+    let found = topics.into_iter().flat_map(|topic| topic.partitions).next();
+    let found = found.unwrap_or_default();
+    RequestError::check("OffsetForLeaderEpoch", found.error_code)?;
+    Ok(found.end_offset)
+}
+
+fn reverted_configs(
+    broker: &mut Connection,
+    stored: &[&StoredTopic],
+) -> Result<Vec<RevertedConfig>, RequestError> {
+    // DescribeConfigs may respond with another spelling than the stored one.
+    let normalized = |value: Option<&String>| value.map(|it| it.replace(' ', "").to_lowercase());
+    let mut reverted = Vec::new();
+    for topic in stored {
+        let resource = DescribeConfigsResource::default()
+            .with_resource_type(TOPIC_RESOURCE)
+            .with_resource_name(topic.name.clone().into())
+            .with_configuration_keys(None);
+        let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
+        for result in broker.call(4, &request)?.results {
+            RequestError::check("DescribeConfigs", result.error_code)?;
+            for config in result.configs {
+                let from = config
+                    .value
+                    .filter(|_| config.config_source == TOPIC_CONFIG);
+                let from = from.map(|value| value.to_string());
+                let to = topic.config.get(config.name.as_str());
+                if normalized(from.as_ref()) != normalized(to) {
+                    reverted.push(RevertedConfig {
+                        topic: topic.name.clone(),
+                        name: config.name.to_string(),
+                        from,
+                        to: to.cloned(),
+                    });
+                }
+            }
+        }
+    }
+    Ok(reverted)
+}
+
+impl Preview {
+    /// Whether every partition that may be the shard's was compared.
+    pub fn is_conclusive(&self) -> bool {
+        self.not_compared.is_empty()
+    }
 }
 
 impl fmt::Display for Preview {
@@ -111,20 +229,28 @@ impl fmt::Display for Preview {
         for topic in &self.returning_topics {
             lines.push(format!("bring back the deleted topic {topic}"));
         }
-        for LostOffsets {
-            partition,
-            first,
-            last,
-        } in &self.lost_offsets
-        {
-            lines.push(format!("lose offsets {first} to {last} of {partition}"));
+        for config in &self.reverted_configs {
+            let [from, to] =
+                [&config.from, &config.to].map(|value| value.as_deref().unwrap_or("the default"));
+            let (name, topic) = (&config.name, &config.topic);
+            lines.push(format!("change {name} of {topic} from {from} to {to}"));
         }
-        match lines.is_empty() {
-            true => writeln!(
+        for lost in &self.lost_offsets {
+            let (first, last, partition) = (lost.first, lost.last, &lost.partition);
+            lines.push(match lost.diverges {
+                false => format!("lose offsets {first} to {last} of {partition}"),
+                true => format!(
+                    "lose offsets {first} to {last} of {partition}, and put other records there: rewind its groups to {first}"
+                ),
+            });
+        }
+        if !lines.is_empty() {
+            writeln!(out, "In the running cluster, a recovery from it would:")?;
+        } else if self.is_conclusive() {
+            writeln!(
                 out,
-                "No topic or offset of the running cluster was found to be missing from it."
-            )?,
-            false => writeln!(out, "In the running cluster, a recovery from it would:")?,
+                "It has all the topics, topic configs and records that its shard has now."
+            )?;
         }
         for line in lines {
             writeln!(out, "  {}", line.escape_debug())?;

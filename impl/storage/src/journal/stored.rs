@@ -10,8 +10,7 @@ use fencepost::batch::RecordBatch;
 use fencepost::types::Offset;
 
 use super::entry::Entry;
-use crate::logs::remove_topic;
-use crate::metadata::{Metadata, PartitionId};
+use crate::metadata::{Metadata, PartitionId, remove_topic};
 
 /// The offset up to which each log is stored in segments.
 #[derive(Debug)]

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use fencepost::types::Offset;
+use fencepost::types::{LeaderEpoch, Offset};
 
 use super::applier::EncodedGroup;
 use crate::checkpoint::Checkpoint;
 use crate::codec::FormatError;
 use crate::journal::{Entry, Position};
-use crate::logs::remove_topic;
-use crate::metadata::{Metadata, MetadataImage, PartitionId};
+use crate::metadata::{Metadata, MetadataImage, PartitionId, remove_topic};
 
 /// What a replica would hold if all its entries were committed.
 #[doc(hidden)]
@@ -19,15 +18,21 @@ pub struct Contents {
     pub metadata: MetadataImage,
     /// Omits the partitions that have never had a record.
     pub ends: BTreeMap<PartitionId, Offset>,
+    /// The first offset of each leader epoch.
+    pub epochs: BTreeMap<PartitionId, Vec<(LeaderEpoch, Offset)>>,
     applied: Position,
 }
 
 impl Contents {
     pub(super) fn new(checkpoint: Checkpoint) -> Self {
         let logs = checkpoint.partitions.into_iter();
+        let (ends, epochs) = logs
+            .map(|(at, log)| ((at, log.end), (at, log.epochs.clone())))
+            .unzip();
         Self {
             metadata: checkpoint.metadata,
-            ends: logs.map(|(at, log)| (at, log.end)).collect(),
+            ends,
+            epochs,
             applied: checkpoint.journal.applied,
         }
     }
@@ -37,10 +42,17 @@ impl Contents {
         let known = self.applied.0.saturating_sub(group.previous.0);
         for entry in group.decode()?.into_iter().skip(known as usize) {
             match entry {
-                Entry::Batch { at, batch } => drop(self.ends.insert(at, batch.next_offset())),
+                Entry::Batch { at, batch } => {
+                    self.ends.insert(at, batch.next_offset());
+                    let epochs = self.epochs.entry(at).or_default();
+                    let last = epochs.last().map(|(epoch, _)| *epoch);
+                    let new = batch.header().leader_epoch.filter(|it| Some(*it) > last);
+                    epochs.extend(new.map(|epoch| (epoch, batch.base_offset())));
+                }
                 Entry::Metadata(change) => {
                     if let Metadata::TopicDeleted { id } = change {
                         remove_topic(&mut self.ends, id);
+                        remove_topic(&mut self.epochs, id);
                     }
                     self.metadata.apply(&change);
                 }

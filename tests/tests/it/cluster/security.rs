@@ -85,7 +85,7 @@ pub(crate) fn allow_bob(admin: &mut Connection, kind: i8, name: &'static str) ->
     expect(call(admin, 3, &request)?.results[0].error_code, 0)
 }
 
-fn set_config(
+pub(crate) fn set_config(
     admin: &mut Connection,
     (kind, name): (i8, &'static str),
     key: &'static str,

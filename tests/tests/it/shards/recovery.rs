@@ -17,7 +17,8 @@ use tempfile::TempDir;
 
 use super::support::{client, commit_twice, ids, start};
 use crate::cluster::recovery::recover;
-use crate::cluster::support::{expect, metric};
+use crate::cluster::security::set_config;
+use crate::cluster::support::{TOPIC_RESOURCE, expect, metric};
 use crate::txn::fixture::Fixture;
 
 fn back_up(cluster: &mut Cluster, node: i32) -> TempDir {
@@ -121,6 +122,31 @@ fn recover_with(directory: &Path, arguments: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
+fn lost_orders(report: &Value) -> Vec<&Value> {
+    let lost = report["preview"]["lost_offsets"].as_array().unwrap().iter();
+    lost.filter(|lost| lost["partition"].as_str().unwrap().starts_with("orders"))
+        .collect()
+}
+
+#[test]
+fn the_preview_of_a_backup_from_before_a_recovery_finds_where_the_logs_diverge() {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 1);
+    let orders = client.topic_on("orders", &[2]);
+    let [older, newer] = [(); 2].map(|()| {
+        commit_twice(client, &orders);
+        back_up(&mut cluster, 2)
+    });
+    restore(&mut cluster, 2, older);
+    cluster.admin(&["status", "--wait", "2m"]).unwrap();
+    commit_twice(client, &orders);
+
+    let bootstrap = cluster.bootstrap();
+    let report = recover_with(newer.path(), &["--dry-run", "--bootstrap", &bootstrap]);
+    let expected = json!({ "partition": "orders-0", "first": 4, "last": 7, "diverges": true });
+    assert_eq!(lost_orders(&report), [&expected]);
+}
+
 #[test]
 fn a_backup_is_previewed_and_tested_beside_the_running_cluster() {
     let mut cluster = start(&[&[1], &[2]], &[]);
@@ -134,17 +160,19 @@ fn a_backup_is_previewed_and_tested_beside_the_running_cluster() {
     client.topic_on("stock", &[2]);
     let deleted = client.connect().delete_topic("returns").unwrap();
     assert_eq!(deleted, ErrorCode::NONE);
+    let topic = (TOPIC_RESOURCE, "orders");
+    set_config(&mut client.connect(), topic, "retention.ms", "-1").unwrap();
 
     let bootstrap = cluster.bootstrap();
     let report = recover_with(backup.path(), &["--dry-run", "--bootstrap", &bootstrap]);
     let preview = &report["preview"];
     assert_eq!(preview["deleted_topics"], json!(["stock"]));
     assert_eq!(preview["returning_topics"], json!(["returns"]));
+    let reverted = json!([{ "topic": "orders", "name": "retention.ms", "from": "-1", "to": null }]);
+    assert_eq!(preview["reverted_configs"], reverted);
     // Each call of `commit_twice` appends two records and two markers. The other partition is on shard 1.
-    let lost = preview["lost_offsets"].as_array().unwrap().iter();
-    let of_orders = lost.filter(|lost| lost["partition"].as_str().unwrap().starts_with("orders"));
-    let expected = json!({ "partition": "orders-0", "first": 4, "last": 7 });
-    assert_eq!(Vec::from_iter(of_orders), [&expected]);
+    let expected = json!({ "partition": "orders-0", "first": 4, "last": 7, "diverges": false });
+    assert_eq!(lost_orders(&report), [&expected]);
 
     let peer = format!("1@{}", free_address());
     let drill = [
