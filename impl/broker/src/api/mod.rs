@@ -237,6 +237,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             cx,
             ConfigAdmin {
                 config,
+                controller_progress: controller.noted_progress.as_deref(),
                 ids,
                 image,
                 replicas,
@@ -256,6 +257,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             cx,
             ConfigAdmin {
                 config,
+                controller_progress: controller.noted_progress.as_deref(),
                 ids,
                 image,
                 replicas,

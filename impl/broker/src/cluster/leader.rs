@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use fencepost_cluster::{DATA_LOSS_MARKER, Input, ShardSender, Status};
 use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{Group, Position};
+use uuid::Uuid;
 
 use super::shard_peer::{Heartbeat, Packet};
 use super::shard_progress::Progress;
@@ -71,6 +72,8 @@ pub(super) struct Leader {
     is_copying: bool,
     /// Whether it has committed one, or on the controller, another shard has. [`Self::take_confirmation`] resets it.
     is_confirmed: bool,
+    /// How many more of the controller's heartbeats are to be noted in the journal.
+    heartbeats_to_note: u8,
     progress: Progress,
     gate: CommitGate<RaftJournal, (), Held>,
     streams: Streams,
@@ -130,6 +133,7 @@ impl Leader {
             is_recovered,
             is_copying: false,
             is_confirmed: false,
+            heartbeats_to_note: 0,
             streams: Streams::default(),
             held_bytes: 0,
             forwarded: BTreeMap::new(),
@@ -225,9 +229,28 @@ impl Leader {
             };
             self.is_copying |= packet.messages.iter().any(is_complete_update);
             self.is_confirmed |= packet.messages.iter().any(confirms_metadata);
+            let is_update = |message| matches!(message, &ShardMessage::UpdateMetadata(_));
+            if packet.messages.iter().any(is_update) {
+                // The first may have been sent before the update was committed.
+                self.heartbeats_to_note = 2;
+            }
             let outgoing = self.node.receive(from, packet.messages, clock);
             self.hold(outgoing, clock);
         }
+    }
+
+    /// Handles an admitted heartbeat of the controller.
+    pub(super) fn note_controller(&mut self, lineage: Uuid, progress: Progress) {
+        if self.heartbeats_to_note > 0 {
+            self.heartbeats_to_note -= 1;
+            self.node
+                .note_controller_progress(progress.to_text(lineage));
+        }
+    }
+
+    /// The controller's lineage and progress, as this shard has last noted them.
+    pub(super) fn noted_controller(&self) -> Option<(Uuid, Progress)> {
+        Progress::from_text(self.node.state().controller.noted_progress.as_ref()?)
     }
 
     /// Passes the node's messages for other shards to the gate, and returns those that may leave. Call it before [`Self::propose`].

@@ -337,6 +337,7 @@ impl Member {
                     .opened()
                     .for_each(|event| leader.step(event, clock));
                 leader.node.inherit(&self.follower);
+                self.shards.recall_controller(leader.noted_controller());
                 // A fail-over of the controller must not depend on other shards, and only a start can be from a backup.
                 let is_fail_over =
                     self.config.topology.is_in_controller() && self.freshness.has_followed();
@@ -415,15 +416,17 @@ impl Member {
             self.resume();
         }
         self.status = status;
-        self.freshness.update(
-            self.status.is_in_sync,
-            self.other_leader().is_some(),
-            clock.elapsed,
-        );
+        self.update_freshness();
         self.announce();
         self.refresh();
         self.send_heartbeats();
         self.check_links();
+    }
+
+    fn update_freshness(&mut self) {
+        let (is_in_sync, now) = (self.status.is_in_sync, self.clock.elapsed);
+        self.freshness
+            .update(is_in_sync, self.other_leader().is_some(), now);
     }
 
     /// Distrusts the metadata after an interruption.
@@ -488,6 +491,8 @@ impl Member {
                         expires,
                     },
                 );
+                // A leader that begins to hold its clients withdraws its previous announcement.
+                self.update_freshness();
                 self.refresh();
             }
             PeerMessage::Leave => {
@@ -608,6 +613,9 @@ impl Member {
         );
         if self.shards.knows(&from) {
             self.contact(from.shard);
+            if let Some(leader) = self.leader.as_mut().filter(|_| from.shard == CONTROLLER) {
+                leader.note_controller(from.lineage, progress);
+            }
         }
         if has_changed {
             self.refresh();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fencepost_cluster::{CONTROLLER, Input, ShardId, ShardSender, Sharding};
+use uuid::Uuid;
 
 use super::peer::FORMER_LEADER_RETENTION;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
@@ -45,6 +46,8 @@ pub(super) struct ShardDirectory {
     /// A shard has no leader after this time without a heartbeat.
     timeout: Duration,
     last: BTreeMap<ShardId, Received>,
+    /// The controller's lineage and progress in the journal at the last election.
+    noted: Option<(Uuid, Progress)>,
     candidates: Candidates,
     /// Whether another shard has sent this process anything but a probe. A copy of a member that listens elsewhere than its peer
     /// address never receives that. Its heartbeats would pass for the original's, and the responses would stop the original.
@@ -60,6 +63,7 @@ impl ShardDirectory {
             own,
             timeout,
             last: BTreeMap::new(),
+            noted: None,
             candidates: Candidates::default(),
             owns_address: false,
             heartbeats_sent: 0,
@@ -70,6 +74,20 @@ impl ShardDirectory {
     /// Notes that a message has reached this process. Returns whether it may send heartbeats only now.
     pub(super) fn confirm_address(&mut self) -> bool {
         !std::mem::replace(&mut self.owns_address, true)
+    }
+
+    /// Adopts what this shard has noted, and forgets a controller that was admitted without it.
+    pub(super) fn recall_controller(&mut self, noted: Option<(Uuid, Progress)>) {
+        self.noted = noted;
+        let last = self.last.get(&CONTROLLER);
+        if last.is_some_and(|last| self.contradicts_note(&last.from, &last.progress)) {
+            self.last.remove(&CONTROLLER);
+        }
+    }
+
+    fn contradicts_note(&self, from: &ShardSender, progress: &Progress) -> bool {
+        self.noted
+            .is_some_and(|(lineage, noted)| lineage == from.lineage && progress.contradicts(&noted))
     }
 
     /// Fences a sender that would acknowledge writes on an outdated directory, or take over from a shard that still runs.
@@ -95,6 +113,7 @@ impl ShardDirectory {
         };
         match (registry.lineages(from.shard), self.of(from)) {
             ([former @ .., _], _) if former.contains(&from.lineage) => fence(REPLACED),
+            _ if self.contradicts_note(from, progress) => fence(OUTDATED),
             (_, Some(known)) if progress.contradicts(&known.progress) => fence(OUTDATED),
             (_, Some(known)) if !progress.is_after(&known.progress) => Admission::Ignore,
             ([.., current], None) if *current != from.lineage && may_succeed => {

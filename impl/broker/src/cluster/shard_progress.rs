@@ -1,10 +1,13 @@
 //! Orders a shard's heartbeats, and detects a shard that was started on a backup without `cluster recover`.
 //!
 //! Raft cannot notice that all voters have gone back in time, but the other shards remember what the last leader had committed.
+//! They also store that for the controller, because they would copy its outdated metadata and delete topics.
 
 use std::cmp::Ordering;
 
 use fencepost_cluster::wire;
+use itertools::Itertools;
+use uuid::Uuid;
 
 /// How far a leader's journal has got.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +39,27 @@ impl Progress {
             Ordering::Greater => self.start < known.committed,
         }
     }
+
+    /// A stored format.
+    pub(super) fn to_text(self, lineage: Uuid) -> String {
+        format!(
+            "{lineage} {} {} {} {} {}",
+            self.node, self.term, self.elected_at, self.start, self.committed
+        )
+    }
+
+    pub(super) fn from_text(text: &str) -> Option<(Uuid, Self)> {
+        let (lineage, node, term, elected_at, start, committed) = text.split(' ').next_tuple()?;
+        let progress = Self {
+            node: node.parse().ok()?,
+            term: term.parse().ok()?,
+            elected_at: elected_at.parse().ok()?,
+            start: start.parse().ok()?,
+            committed: committed.parse().ok()?,
+            number: 0,
+        };
+        Some((lineage.parse().ok()?, progress))
+    }
 }
 
 #[cfg(test)]
@@ -52,7 +76,9 @@ mod tests {
             committed: start + 10,
             number: 0,
         };
-        let known = progress(1, 5, 100, 20);
+        let stored = "00000000-0000-0000-0000-000000000007 1 5 100 20 30";
+        let (lineage, known) = Progress::from_text(stored).unwrap();
+        assert_eq!(progress(1, 5, 100, 20).to_text(lineage), stored);
         for (case, other, contradicts) in [
             ("the same leader", known, false),
             ("its successor", progress(2, 6, 50, 30), false),

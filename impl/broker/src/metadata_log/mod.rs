@@ -17,6 +17,10 @@ pub(crate) const METADATA_PARTITION: PartitionId = PartitionId {
     partition: 0,
 };
 
+/// The config of this topic in which another shard notes the controller's progress. Earlier releases ignore an unknown config,
+/// but would stop at an unknown record.
+pub(crate) const CONTROLLER_PROGRESS: &str = "controller.progress";
+
 /// The journal entry that precedes the first record.
 pub(crate) fn creation() -> Metadata {
     Metadata::TopicCreated {
@@ -28,8 +32,9 @@ pub(crate) fn creation() -> Metadata {
 }
 
 /// The journal entry that passes the dynamic defaults of topic configs to storage, which does not read the records.
-pub(crate) fn topic_defaults_entry(defaults: &Config) -> Metadata {
+pub(crate) fn config_entry(defaults: &Config, controller_progress: Option<&str>) -> Metadata {
     let mut config = topic_config();
+    config.extend(controller_progress.map(|text| (CONTROLLER_PROGRESS.into(), text.into())));
     config.extend(
         defaults
             .iter()

@@ -186,6 +186,15 @@ impl Node {
         registration::register(&mut self.state, candidate)
     }
 
+    /// Records the controller's progress in the journal, unless it is unchanged.
+    pub(crate) fn note_controller_progress(&mut self, text: String) {
+        let noted = &mut self.state.controller.noted_progress;
+        if noted.as_ref() != Some(&text) {
+            *noted = Some(text);
+            self.state.config_admin().record_config();
+        }
+    }
+
     /// Handles messages that another shard has sent to this term, after all that it sent earlier.
     pub(crate) fn receive(
         &mut self,
