@@ -55,11 +55,13 @@ impl Network {
     /// Both shards copy and commit the metadata, and learn that the other serves requests.
     pub(super) fn synchronize(&mut self) -> Result<(), String> {
         self.publish()?;
-        for shard in [0, 1] {
+        // The controller sends the next update only after the response to the previous one.
+        while let Some(shard) = self.updates.iter().position(Option::is_some) {
             self.deliver_update(shard)?;
             self.shard(shard).commit()?;
+            self.send_heartbeats()?;
         }
-        self.send_heartbeats()
+        Ok(())
     }
 
     /// Brings a leader up to date. Earlier updates were lost, so the controller has to time out and send another.
