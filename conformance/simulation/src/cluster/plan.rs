@@ -32,6 +32,8 @@ pub struct Plan {
     pub(super) has_procedures: bool,
     /// Whether the clients are subject to the ACLs of the resources that have any.
     pub(super) enforces_acls: bool,
+    /// Whether checkpoints are as rare as by default, so that a deleted topic's files outlast a recovery.
+    pub(super) has_default_schedule: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -309,6 +311,7 @@ impl Plan {
             degradation: None,
             has_procedures: false,
             enforces_acls: false,
+            has_default_schedule: false,
             engine,
             workload,
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost_broker::cluster::{self as member, Member, NodeTag};
-use fencepost_broker::maintenance::{Host, Report, Scheduler};
+use fencepost_broker::maintenance::{Host, Report, Schedule, Scheduler};
 use fencepost_broker::node::{Clock, ConnectionId, Event, Job, Reply};
 use fencepost_cluster::{self as engine, Engine, Lane, ReplicaId, Task};
 use fencepost_storage::replica::ReplicaStore;
@@ -91,7 +91,10 @@ impl Process {
         number: u64,
         clock: Clock,
     ) -> Result<Self, Fatal> {
-        let settings = Settings::new(&plan.workload, &plan.swarm);
+        let mut settings = Settings::new(&plan.workload, &plan.swarm);
+        if plan.has_default_schedule {
+            settings.schedule = Schedule::default();
+        }
         let (mut node_config, mut engine_config) = (settings.node.clone(), plan.engine);
         let mut random = Random::new(number);
         (node_config.seed, engine_config.seed) = (random.number(), random.number());
@@ -151,6 +154,14 @@ impl Process {
                     .collect()
             }
         })
+    }
+
+    /// Writes the last checkpoint of an orderly stop.
+    pub(super) fn shut_down(mut self, clock: Clock) -> Result<(), Fatal> {
+        let mut host = Reports(clock, Vec::new());
+        Ok(self
+            .scheduler
+            .shut_down(self.store.background(), &mut host)?)
     }
 
     /// Passes a turn to its thread, which occasionally stalls.

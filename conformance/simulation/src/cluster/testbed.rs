@@ -98,6 +98,15 @@ impl Testbed {
         self.schedule(self.now, host, Turn::Maintenance);
     }
 
+    /// Ends a process after a checkpoint, but without a hand-over.
+    pub(crate) fn stop(&mut self, host: i32) {
+        let process = self.processes.remove(&host);
+        if let Some(Err(error)) = process.map(|process| process.shut_down(self.clock())) {
+            self.exit(host, &error);
+        }
+        self.kill(host);
+    }
+
     pub(crate) fn kill(&mut self, host: i32) {
         self.disks.get(&host).inspect(|disk| disk.kill());
         self.processes.remove(&host);

@@ -73,6 +73,7 @@ impl Operator {
         quiet.topology = plan.topology;
         quiet.migrates_after = None;
         quiet.enforces_acls = true;
+        quiet.has_default_schedule = random.chance(50);
         let mut bed = Testbed::new(quiet, &mut random);
         bed.latency = Duration::from_millis(pick(&mut random, &[0, 2, 40]));
         Self {
@@ -126,6 +127,9 @@ impl Operator {
     }
 
     pub(super) fn conclude(&mut self) {
+        // The records must be on disk, not only in a leader's memory.
+        self.restart_other_shards();
+        self.cluster.await_health();
         self.note("the clients read everything".to_owned());
         self.clients.conclude(&mut self.cluster);
     }
@@ -139,13 +143,25 @@ impl Operator {
 
     fn stop_shard(&mut self, shard: usize) {
         for host in self.cluster.hosts(shard) {
-            self.cluster.bed.kill(host);
+            match self.chance(70) {
+                true => self.cluster.bed.stop(host),
+                false => self.cluster.bed.kill(host),
+            }
         }
     }
 
     fn start_shard(&mut self, shard: usize) {
         for host in self.cluster.hosts(shard) {
             self.cluster.bed.start(host);
+        }
+    }
+
+    /// All but the controller.
+    fn restart_other_shards(&mut self) {
+        self.note("restart the other shards".to_owned());
+        for shard in 1..self.cluster.shards.len() {
+            self.stop_shard(shard);
+            self.start_shard(shard);
         }
     }
 
@@ -161,7 +177,7 @@ impl Operator {
         let members = Vec::from_iter(self.cluster.shards[shard].clone());
         let (node, host) = pick(&mut self.cluster.random, &members);
         self.note(format!("back up node {node} of shard {shard}"));
-        self.cluster.bed.kill(host);
+        self.cluster.bed.stop(host);
         let backup = Backup {
             node,
             host,
@@ -181,6 +197,11 @@ impl Operator {
         }
         self.work();
         if self.chance(50) {
+            // A store treats the logs that it has found at its start differently from later ones.
+            if self.chance(50) {
+                self.restart_other_shards();
+                self.cluster.await_health();
+            }
             self.recreate_topic();
             self.work();
         }
@@ -263,7 +284,7 @@ impl Operator {
         self.start_shard(shard);
     }
 
-    /// A supervisor restarts a backup that was put back without `cluster recover`. The other shards have kept running.
+    /// A supervisor restarts a backup that was put back without `cluster recover`.
     pub(super) fn restore_without_recovery(&mut self) -> Option<()> {
         let shard = self.cluster.any_shard();
         // One backup of several voters has no majority.
@@ -283,7 +304,15 @@ impl Operator {
         if let Some(topic) = self.topic_on(shard) {
             self.clients.write(&mut self.cluster, &topic, &[host]);
         }
+        // Only a controller whose metadata is outdated is recognised after a restart.
+        let restarts_all = shard == CONTROLLER && self.chance(50);
+        if restarts_all {
+            self.recreate_topic();
+        }
         self.cluster.bed.run_for(2);
+        if restarts_all {
+            self.restart_other_shards();
+        }
         self.note(format!(
             "start the backup of shard {shard} without a recovery"
         ));
