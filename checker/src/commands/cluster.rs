@@ -124,7 +124,13 @@ fn report_init(args: &ClusterInit, json: bool) -> Result<Exit, Failure> {
             "The cluster forms once every voter has been started with `fencepost serve`.".to_owned()
         }
     };
-    report_identity(&args.data_dir, &identity, &next, json.then(|| json!({})))
+    report_identity(
+        &args.data_dir,
+        &identity,
+        &next,
+        json.then(|| json!({})),
+        Exit::AsExpected,
+    )
 }
 
 fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
@@ -174,8 +180,8 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         &identity,
         text.trim_end(),
         json.then_some(fields),
-    )?;
-    Ok(exit)
+        exit,
+    )
 }
 
 fn stored_topics(contents: Contents) -> Vec<StoredTopic> {
@@ -232,6 +238,7 @@ fn report_identity(
     identity: &fencepost_cluster::Identity,
     next: &str,
     json: Option<serde_json::Value>,
+    exit: Exit,
 ) -> Result<Exit, Failure> {
     let (cluster, node, address) = (&identity.cluster, identity.id.node, &identity.address);
     match json {
@@ -241,7 +248,7 @@ fn report_identity(
             fields["shard"] = json!(identity.sharding.shard);
             fields["directory_id"] = json!(identity.id.directory.to_string());
             fields["peer_address"] = json!(address);
-            print_json(true, &fields)?;
+            print_json(exit == Exit::AsExpected, &fields)?;
         }
         None => print_text(&format!(
             "{} is node {node} of cluster {cluster}, in shard {}. {next}\n",
@@ -249,5 +256,5 @@ fn report_identity(
             identity.sharding.shard
         ))?,
     }
-    Ok(Exit::AsExpected)
+    Ok(exit)
 }

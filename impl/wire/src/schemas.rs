@@ -3,7 +3,10 @@
 
 use super::preflight::Kind::{Array, Blob, Fixed, Struct, Tagged, Text, Texts, Values};
 use super::preflight::{Field, Shape};
-use super::quorum_schemas::{DESCRIBE_QUORUM_V2, END_QUORUM_EPOCH_V0, VOTER_CHANGE};
+use super::quorum_schemas::{
+    DESCRIBE_CONFIGS_V4, DESCRIBE_QUORUM_V2, END_QUORUM_EPOCH_V0, OFFSET_FOR_LEADER_EPOCH_V4,
+    VOTER_CHANGE,
+};
 
 const INT8: Field = Field::always(Fixed(1));
 const INT16: Field = Field::always(Fixed(2));
@@ -33,6 +36,7 @@ pub(crate) fn response_shape(api_key: i16, version: i16) -> Option<&'static Shap
         20 => &DELETE_TOPICS,
         21 => &DELETE_RECORDS,
         22 => &INIT_PRODUCER_ID,
+        23 if version == 4 => &OFFSET_FOR_LEADER_EPOCH_V4,
         24 if version <= 3 => &ADD_PARTITIONS_TO_TXN,
         24 => &ADD_PARTITIONS_TO_TXN_BATCHED,
         25 => &ADD_OFFSETS_TO_TXN,
@@ -40,6 +44,7 @@ pub(crate) fn response_shape(api_key: i16, version: i16) -> Option<&'static Shap
         27 => &WRITE_TXN_MARKERS,
         28 => &TXN_OFFSET_COMMIT,
         29 => &DESCRIBE_ACLS,
+        32 if version == 4 => &DESCRIBE_CONFIGS_V4,
         36 => &SASL_AUTHENTICATE,
         42 => &DELETE_GROUPS,
         54 if version == 0 => &END_QUORUM_EPOCH_V0,
