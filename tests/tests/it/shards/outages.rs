@@ -44,7 +44,8 @@ fn outage(down: usize) {
 
     cluster.process(down as i32 + 1).kill().unwrap();
     let assert_inconclusive = || {
-        let (exit, report) = client.txn("hanging --abort --min-age 0 --timeout 1s");
+        // A request that was forwarded to the lost controller takes 2 s to fail.
+        let (exit, report) = client.txn("hanging --abort --min-age 0 --timeout 3s");
         assert!(
             exit >= 2 && report["hanging"][0].is_null(),
             "{exit}: {report}"
