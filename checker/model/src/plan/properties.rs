@@ -71,7 +71,7 @@ fn on_cycles(target: Target) -> Option<Target> {
     })
 }
 
-/// Runs all [`searches`], breadth first and in memory.
+/// Runs all searches of a target, breadth first and in memory.
 pub fn check(written: Target, target: Target, options: &Options) -> Result<Vec<Checked>, Failure> {
     let method = Method::IN_MEMORY;
     let searches = searches(written, target, &method);
