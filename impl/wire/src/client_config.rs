@@ -271,7 +271,7 @@ impl Properties {
             client_id,
             client_secret,
             scope,
-            tls,
+            tls: AssertUnwindSafe(tls),
         };
         Ok(OAuth::new(TokenSource::Endpoint(endpoint), extensions))
     }

@@ -4,6 +4,7 @@
 
 use std::fs::File;
 use std::io::{self, Read};
+use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -39,7 +40,8 @@ pub(crate) struct TokenEndpoint {
     pub(crate) client_id: Secret,
     pub(crate) client_secret: Secret,
     pub(crate) scope: Option<Secret>,
-    pub(crate) tls: Option<Arc<ClientConfig>>,
+    /// It is immutable, and a released `Connection` is unwind safe.
+    pub(crate) tls: AssertUnwindSafe<Option<Arc<ClientConfig>>>,
 }
 
 impl OAuth {
@@ -106,7 +108,7 @@ impl TokenEndpoint {
         ));
         let scope = self.scope.iter().map(|it| ("scope", it.expose()));
         let start = Instant::now();
-        let response = http_agent(config.build(), self.tls.clone())
+        let response = http_agent(config.build(), self.tls.0.clone())
             .post(self.url.expose())
             .header("Authorization", format!("Basic {basic}"))
             .header("Accept", "application/json")
