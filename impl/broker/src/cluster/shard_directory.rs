@@ -184,8 +184,8 @@ impl ShardDirectory {
         self.last.get(&shard).map(|it| message.to(&it.from.address))
     }
 
-    /// The engine's inputs that send a heartbeat to every known member of the other shards. The controller's members are told that
-    /// this shard serves only if it `is_current`, so they name its leader for no topic that it has missed.
+    /// The engine's inputs that send a heartbeat to every known member of the other shards. Those to the controller report that
+    /// this shard serves only if it `is_current`, so that it is not advertised for a topic that it lacks.
     pub(super) fn broadcast(
         &mut self,
         (mut progress, heartbeat): (Progress, Heartbeat),
