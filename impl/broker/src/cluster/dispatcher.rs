@@ -55,6 +55,7 @@ impl Dispatcher<'_> {
         recipient: Recipient,
         envelope: Envelope,
     ) {
+        // The network may deliver a request twice, and serving it is not idempotent.
         if !self.forwarded.insert((from, id)) {
             return;
         }
@@ -110,6 +111,7 @@ impl Dispatcher<'_> {
                 .filter(|_| role.is_leading)
                 .map_or(&*self.follower, |it| &it.node);
             let elsewhere = match client.forwarded_to {
+                // Another shard has the previous request, and responses must keep their order.
                 Some(_) => Some(Action::Wait),
                 None => shard_routing::decide(
                     &request.frame,
@@ -123,6 +125,7 @@ impl Dispatcher<'_> {
                 // During a hand-over, requests wait to be redirected.
                 true if self.role.is_stopping => Action::Wait,
                 true => Action::Serve,
+                // The follower would respond before the leader has responded to a forwarded request.
                 false if client.in_progress > 0 => Action::Wait,
                 false => {
                     let state = self.follower.state();

@@ -5,6 +5,7 @@
 //! redirects clients.
 
 mod clients;
+mod commands;
 mod dispatcher;
 mod forwarded;
 pub mod inspect;
@@ -12,10 +13,13 @@ mod interface;
 mod lag;
 mod leader;
 mod member;
+mod membership;
+mod nodes;
 mod peer;
 mod routing;
 mod shard_directory;
 mod shard_freshness;
+mod shard_links;
 mod shard_peer;
 mod shard_progress;
 mod shard_routing;

@@ -1,0 +1,270 @@
+//! A member's side of the protocol between shards: heartbeats, admission, and the search for a leader with better links.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fencepost_cluster::{CONTROLLER, Config, Input, Lane, ShardId, ShardSender, Sharding};
+
+use super::interface::Output;
+use super::leader::{Leader, Recipient};
+use super::membership::Membership;
+use super::nodes::Nodes;
+use super::peer::{Envelope, PeerMessage};
+use super::shard_directory::{Admission, ShardDirectory};
+use super::shard_freshness::Freshness;
+use super::shard_peer::{Heartbeat, ShardPeerMessage};
+use super::shard_progress::Progress;
+use crate::node::{Clock, Reply};
+
+/// This member's own shard, borrowed for one step.
+pub(super) struct Local<'a> {
+    pub(super) nodes: &'a mut Nodes,
+    pub(super) membership: &'a Membership,
+    pub(super) clock: Clock,
+    pub(super) outputs: &'a mut Vec<Output>,
+}
+
+impl Local<'_> {
+    fn respond(&mut self, to: &ShardSender, response: &ShardPeerMessage) {
+        self.outputs.push(Output::Engine(response.to(&to.address)));
+    }
+}
+
+/// What a message from another shard means for this member's clients.
+pub(super) enum Effect {
+    /// This member's leader was fenced, and is gone.
+    Fenced,
+    /// A shard's leader, members or state have changed.
+    ShardChanged { is_new: bool },
+    /// A forwarded request, with its sender's node ID and request ID.
+    Serve((i32, u64), Recipient, Envelope),
+    /// A forwarded request that must not be served.
+    Reject(Recipient),
+    /// The response to the request that this member has forwarded under this ID.
+    Relay(u64, Reply),
+}
+
+#[derive(Debug)]
+pub(super) struct ShardLinks {
+    shard: ShardId,
+    timeout: Duration,
+    pub(super) directory: ShardDirectory,
+    pub(super) freshness: Freshness,
+    /// When a leader that misses a shard next asks its followers.
+    next_link_check: Duration,
+}
+
+impl ShardLinks {
+    pub(super) fn new(sharding: &Sharding, timeouts: &Config) -> Self {
+        Self {
+            shard: sharding.shard,
+            timeout: timeouts.unreachable_after(),
+            directory: ShardDirectory::new(sharding.clone(), timeouts.unreachable_after()),
+            freshness: Freshness::new(timeouts),
+            next_link_check: Duration::ZERO,
+        }
+    }
+
+    pub(super) fn is_controller(&self) -> bool {
+        self.shard == CONTROLLER
+    }
+
+    /// Whether this node has the changes that its shard has missed, or has given up on them.
+    pub(super) fn is_fresh(&self, nodes: &Nodes, now: Duration) -> bool {
+        match nodes.leader {
+            Some(_) => !self.freshness.is_holding(),
+            None => self.is_controller() || self.freshness.has_caught_up(now),
+        }
+    }
+
+    /// Begins the term of the leader that `nodes` has just opened.
+    pub(super) fn elected(&mut self, nodes: &Nodes, now: Duration) {
+        let noted = nodes.leader.as_ref().and_then(Leader::noted_controller);
+        self.directory.recall_controller(noted);
+        // A fail-over of the controller must not depend on other shards, and only a start can be from a backup.
+        let is_fail_over = self.is_controller() && self.freshness.has_followed();
+        if nodes.has_joined() && !is_fail_over {
+            self.freshness.hold(now);
+        }
+        self.next_link_check = now + self.timeout;
+    }
+
+    /// Distrusts the metadata after an interruption.
+    pub(super) fn resume(&mut self, nodes: &mut Nodes, now: Duration) {
+        self.freshness.resume(nodes.has_joined(), now);
+        nodes.leader.iter_mut().for_each(Leader::distrust_update);
+    }
+
+    pub(super) fn receive(
+        &mut self,
+        from: ShardSender,
+        message: ShardPeerMessage,
+        local: &mut Local,
+    ) -> Option<Effect> {
+        let now = local.clock.elapsed;
+        if !matches!(message, ShardPeerMessage::Probe) && self.directory.confirm_address() {
+            self.send_heartbeats(local);
+        }
+        match message {
+            ShardPeerMessage::Probe => {
+                let is_leading = local.nodes.is_leading();
+                local.respond(&from, &ShardPeerMessage::ProbeResponse(is_leading));
+                // The sender has just started, and drops this shard's packets until it has a heartbeat.
+                self.send_heartbeats(local);
+            }
+            ShardPeerMessage::ProbeResponse(true) => self.contact(from.shard, now),
+            // Only a leader can confirm metadata, so a follower is not worth waiting for.
+            ShardPeerMessage::ProbeResponse(false) => {}
+            ShardPeerMessage::Unheard => {
+                if self.directory.knows(&from) {
+                    self.freshness.doubt(now);
+                }
+            }
+            ShardPeerMessage::Heartbeat(progress, heartbeat) => {
+                let registry = local.nodes.registry();
+                match (self.directory).admit(&from, (&progress, &heartbeat), registry, now) {
+                    Admission::Admit => return self.admit(from, progress, heartbeat, local),
+                    Admission::Ignore => {}
+                    Admission::Respond(response) => {
+                        // A recovered shard is worth waiting for, but a copy must not pass for a controller that is cut off.
+                        if self.freshness.is_holding() {
+                            self.contact(from.shard, now);
+                        }
+                        local.respond(&from, &response);
+                    }
+                }
+            }
+            ShardPeerMessage::Fenced(id, reason) => {
+                // A delayed message may concern an earlier term or lineage.
+                local
+                    .nodes
+                    .leader
+                    .take_if(|leader| leader.id() == Some(id))?;
+                local.outputs.push(Output::Engine(Input::Fence(reason)));
+                return Some(Effect::Fenced);
+            }
+            // A metadata update that has queued during an interruption may be stale already.
+            ShardPeerMessage::Stream(packet)
+                if packet.lane() == Lane::ShardBulk && self.freshness.is_draining(now) => {}
+            ShardPeerMessage::Stream(packet) => {
+                if let Some(leader) = &mut local.nodes.leader
+                    && self.directory.knows(&from)
+                {
+                    leader.receive(&from, packet, local.clock);
+                }
+            }
+            ShardPeerMessage::Forward(to, id, envelope) => {
+                let registry = local.nodes.serving().state().metadata.registry();
+                let is_current = registry.lineages(from.shard).last() == Some(&from.lineage);
+                // A restart clears the record of served requests, so a late copy could delete a topic again.
+                let is_for_this_term = local.nodes.term() == Some(to.term);
+                let recipient = Recipient::OtherShard(from.address, id);
+                return Some(match is_for_this_term && is_current {
+                    true => Effect::Serve((from.node, id), recipient, envelope),
+                    false => Effect::Reject(recipient),
+                });
+            }
+            ShardPeerMessage::Reply(id, reply) => return Some(Effect::Relay(id, reply)),
+            ShardPeerMessage::Rejected(reason) => {
+                self.contact(from.shard, now);
+                self.directory.log_rejection(self.shard, &reason);
+            }
+        }
+        None
+    }
+
+    /// Metadata passes only between the controller and another shard, so other links say nothing about its freshness.
+    fn contact(&mut self, shard: ShardId, now: Duration) {
+        if shard == CONTROLLER || self.is_controller() {
+            self.freshness.contact(now);
+        }
+    }
+
+    fn admit(
+        &mut self,
+        from: ShardSender,
+        progress: Progress,
+        heartbeat: Heartbeat,
+        local: &mut Local,
+    ) -> Option<Effect> {
+        let now = local.clock.elapsed;
+        if let Some(leader) = &mut local.nodes.leader
+            && let Err(reason) = leader.node.register_shard(heartbeat.candidate(&from))
+        {
+            self.directory.log_rejection(from.shard, &reason);
+            local.respond(&from, &ShardPeerMessage::Rejected(reason));
+            return None;
+        }
+        let is_new = !self.directory.knows(&from);
+        let registry = local.nodes.registry();
+        let has_changed =
+            (self.directory).insert(from.clone(), (progress, heartbeat), registry, now);
+        // The directory drops the heartbeat of a shard that is not registered yet.
+        if self.directory.knows(&from) {
+            self.contact(from.shard, now);
+            if let Some(leader) = &mut local.nodes.leader
+                && from.shard == CONTROLLER
+            {
+                leader.note_controller(from.lineage, progress);
+            }
+        }
+        has_changed.then_some(Effect::ShardChanged { is_new })
+    }
+
+    pub(super) fn send_heartbeats(&mut self, local: &mut Local) {
+        let now = local.clock.elapsed;
+        let registry = local.nodes.registry();
+        let has_shards = registry.is_sharded() || !self.is_controller();
+        // The controller responds to a heartbeat with an update, which a draining leader would drop.
+        if has_shards
+            && local.nodes.is_leading()
+            && !self.freshness.is_draining(now)
+            && let Some(leader) = &local.nodes.leader
+        {
+            let heartbeat = leader.heartbeat(
+                local.nodes.follower.state(),
+                local.membership.status(),
+                local.membership.brokers(now),
+                self.freshness.is_holding(),
+            );
+            let is_current = self.freshness.is_current(now);
+            let heartbeat = (leader.progress(), heartbeat);
+            let inputs = (self.directory).broadcast(heartbeat, is_current, registry, now);
+            local.outputs.extend(inputs.into_iter().map(Output::Engine));
+        }
+    }
+
+    /// A leader that misses a shard asks its followers whether the fault is in its own links.
+    pub(super) fn check_links(&mut self, local: &mut Local) {
+        let now = local.clock.elapsed;
+        if local.nodes.is_leading() && now >= self.next_link_check {
+            self.next_link_check = now + self.timeout;
+            let reachable = self.directory.reachable(Duration::ZERO, now);
+            if reachable.len() < local.nodes.serving().state().config.topology.others.len() {
+                let message = PeerMessage::Reaches(reachable.into_iter().collect());
+                local.membership.broadcast(&message, local.outputs);
+            }
+        }
+    }
+
+    /// A follower's response to that question, if it reaches more than its leader.
+    pub(super) fn offer_links(
+        &self,
+        leaders: &BTreeSet<ShardId>,
+        now: Duration,
+    ) -> Option<PeerMessage> {
+        // The first heartbeats of a new leader do not reach all members at the same moment.
+        let own = self.directory.reachable(self.timeout, now);
+        exceeds(&own, leaders).then(|| PeerMessage::Reaches(own.into_iter().collect()))
+    }
+
+    /// Whether a follower that reaches these shards should lead instead.
+    pub(super) fn is_outreached(&self, followers: &BTreeSet<ShardId>, now: Duration) -> bool {
+        exceeds(followers, &self.directory.reachable(Duration::ZERO, now))
+    }
+}
+
+/// Leadership moves only to a member that reaches strictly more shards, so it cannot move back and forth.
+fn exceeds(more: &BTreeSet<ShardId>, fewer: &BTreeSet<ShardId>) -> bool {
+    more != fewer && more.is_superset(fewer)
+}
