@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use bytes::{Buf, BufMut, Bytes};
 use fencepost_storage::replica::EncodedGroup;
 use fencepost_storage::{FormatError, PartitionId, Position};
-use openraft::{BasicNode, EntryPayload};
+use openraft::BasicNode;
 use uuid::Uuid;
 
 use crate::identity::ReplicaId;
-use crate::types::{Base, Entry, LogId, Membership, StoredMembership, Vote};
+use crate::types::{Base, Entry, LogId, Membership, Payload, StoredMembership, Vote};
 
 /// A value with a binary encoding.
 pub trait Wire: Sized {
@@ -100,7 +100,7 @@ wire!(struct Base { last, membership, position, generation });
 wire!(struct openraft::impls::leader_id_std::LeaderId<u64, ReplicaId> { term, voted_for });
 wire!(struct Vote { leader_id, committed });
 wire!(struct Entry { log_id, payload });
-wire!(enum EntryPayload<EncodedGroup, ReplicaId, BasicNode> {
+wire!(enum Payload {
     0 => Blank,
     1 => Normal(group),
     2 => Membership(membership),

@@ -8,7 +8,7 @@ use std::io;
 use std::rc::Rc;
 
 use fencepost_storage::replica::ReplicaStore;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::AppendEntriesRequest;
 use tokio::sync::RwLock;
 
 use crate::host::Host;
@@ -51,14 +51,14 @@ impl Discarder {
         if rejects {
             request.entries.clear();
         }
-        let response = raft.append_entries(request).await.ok()?;
+        let result = raft.append_entries(request).await.ok()?;
         drop(appending);
-        if rejects && matches!(response, AppendEntriesResponse::Success) {
+        if rejects && result.is_ok() {
             // The leader would resend the entries at once.
             sleep(self.host.config.heartbeat()).await;
             return Some(Response::Failed(NEEDS_SNAPSHOT.to_owned()));
         }
-        Some(Response::Append(response))
+        Some(Response::Append(result.into()))
     }
 
     pub(crate) fn has_discarded(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use bytes::Bytes;
-use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest};
+use openraft::raft::TransferLeaderRequest;
 use openraft_rt::{Instant as _, WatchReceiver};
 use tokio::sync::Mutex;
 
@@ -12,11 +12,12 @@ use crate::discard::Discarder;
 use crate::identity::ReplicaId;
 use crate::log_store::LogStore;
 use crate::membership::NOT_A_MEMBER;
-use crate::message::{Body, Message, Request, Response};
+use crate::message::{AppendResponse, Body, Message, Request, Response};
 use crate::rpc::Rpc;
 use crate::runtime::{Instant, spawn};
 use crate::snapshot;
 use crate::state_machine::{Raft, StateMachine};
+use crate::types::Vote;
 
 pub(crate) struct Inbound {
     raft: Raft,
@@ -174,6 +175,10 @@ impl Inbound {
             .is_some()
     }
 
+    fn own_vote(&self) -> Vote {
+        self.raft.server_metrics().borrow_watched().vote
+    }
+
     fn probe_response(&self) -> Response {
         Response::Probe(self.rpc.sender(), self.rpc.host.identity.founders_text())
     }
@@ -187,7 +192,7 @@ impl Inbound {
                 let response = self.discarder.append(raft, request).await?;
                 if !matches!(
                     response,
-                    Response::Append(AppendEntriesResponse::HigherVote(_))
+                    Response::Append(AppendResponse::HigherVote(_))
                 ) {
                     rpc.needed_from.set(needed_from);
                     rpc.leader_seen.set(Some(Instant::now()));
@@ -198,8 +203,14 @@ impl Inbound {
             Request::PreVote(_) if raft.is_leader() && !self.is_member(from) => {
                 Some(Response::Failed(NOT_A_MEMBER.to_owned()))
             }
-            Request::PreVote(request) => raft.pre_vote(request).await.ok().map(Response::Vote),
-            Request::Vote(request) => raft.vote(request).await.ok().map(Response::Vote),
+            Request::PreVote(candidacy) => {
+                let request = candidacy.into_request(self.own_vote());
+                raft.pre_vote(request).await.ok().map(Response::Vote)
+            }
+            Request::Vote(candidacy) => {
+                let request = candidacy.into_request(self.own_vote());
+                raft.vote(request).await.ok().map(Response::Vote)
+            }
             Request::TransferLeader(vote, to, last) => {
                 let result = raft
                     .handle_transfer_leader(TransferLeaderRequest::new(vote, to, last))

@@ -5,7 +5,7 @@
 
 use bytes::{Buf, Bytes};
 use fencepost_storage::FormatError;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse};
 use uuid::Uuid;
 
 use crate::codec::Wire;
@@ -54,10 +54,59 @@ pub(crate) enum Request {
     Probe,
     /// With the first index that some member still needs.
     Append(AppendEntriesRequest<Types>, u64),
-    PreVote(VoteRequest<Types>),
-    Vote(VoteRequest<Types>),
+    PreVote(Candidacy),
+    Vote(Candidacy),
     TransferLeader(Vote, ReplicaId, Option<LogId>),
     Snapshot(Chunk),
+}
+
+/// openraft's `VoteRequest`, in the form that every release reads.
+#[derive(Debug)]
+pub(crate) struct Candidacy {
+    vote: Vote,
+    last_log_id: Option<LogId>,
+    is_transfer: bool,
+}
+
+impl From<VoteRequest<Types>> for Candidacy {
+    fn from(request: VoteRequest<Types>) -> Self {
+        Self {
+            vote: request.vote,
+            last_log_id: request.last_log_id,
+            is_transfer: request.leadership_transfer_from.is_some(),
+        }
+    }
+}
+
+impl Candidacy {
+    /// The request for a voter whose vote is `own`. A transfer's target campaigns for the next term, so the term identifies the
+    /// leader that authorized it, and a delayed transfer cannot depose a later leader.
+    pub(crate) fn into_request(self, own: Vote) -> VoteRequest<Types> {
+        let is_authorized = self.is_transfer && own.leader_id.term + 1 == self.vote.leader_id.term;
+        VoteRequest {
+            vote: self.vote,
+            last_log_id: self.last_log_id,
+            leadership_transfer_from: is_authorized.then_some(own),
+        }
+    }
+}
+
+/// openraft's `AppendResult`, without the log IDs that the leader has in its request. A follower accepts all entries or none.
+#[derive(Clone, Debug)]
+pub(crate) enum AppendResponse {
+    Success,
+    Conflict,
+    HigherVote(Vote),
+}
+
+impl From<AppendResult<Types>> for AppendResponse {
+    fn from(result: AppendResult<Types>) -> Self {
+        match result {
+            Ok(_) => Self::Success,
+            Err(AppendError::Conflict { .. }) => Self::Conflict,
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(vote),
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -73,7 +122,7 @@ pub(crate) struct Chunk {
 pub(crate) enum Response {
     /// With the receiver's list of founders.
     Probe(Sender, String),
-    Append(AppendEntriesResponse<Types>),
+    Append(AppendResponse),
     Vote(VoteResponse<Types>),
     Accepted,
     Failed(String),
@@ -86,11 +135,10 @@ wire!(struct Sender { cluster, lineage, id, address });
 wire!(struct Health { is_low_on_space });
 wire!(struct Chunk { vote, base, transfer, sequence, bytes });
 wire!(struct AppendEntriesRequest<Types> { vote, prev_log_id, leader_commit, entries });
-wire!(struct VoteRequest<Types> { vote, last_log_id, leadership_transfer });
+wire!(struct Candidacy { vote, last_log_id, is_transfer });
 wire!(struct VoteResponse<Types> { vote, vote_granted, last_log_id });
-wire!(enum AppendEntriesResponse<Types> {
+wire!(enum AppendResponse {
     0 => Success,
-    1 => PartialSuccess(last),
     2 => Conflict,
     3 => HigherVote(vote),
 });
@@ -192,6 +240,23 @@ mod tests {
             to: Some(id),
             body: Body::Request(7, Request::Append(request, 8)),
         }
+    }
+
+    #[test]
+    fn a_transfer_overrides_only_the_lease_of_the_leader_that_authorized_it() {
+        let id = append().from.id;
+        let authority = |is_transfer, term| {
+            let candidacy = Candidacy {
+                vote: Vote::new(7, id),
+                last_log_id: None,
+                is_transfer,
+            };
+            let request = candidacy.into_request(Vote::new_committed(term, id));
+            request.leadership_transfer_from
+        };
+        assert_eq!(authority(true, 6), Some(Vote::new_committed(6, id)));
+        assert_eq!(authority(true, 7), None);
+        assert_eq!(authority(false, 6), None);
     }
 
     #[test]

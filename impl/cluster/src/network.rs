@@ -8,7 +8,7 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse,
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AsyncRuntime, BasicNode, RaftNetworkFactory, RaftNetworkV2};
@@ -18,7 +18,7 @@ use crate::api::Lane;
 use crate::commit_notice;
 use crate::discard::NEEDS_SNAPSHOT;
 use crate::identity::ReplicaId;
-use crate::message::{Request, Response};
+use crate::message::{AppendResponse, Request, Response};
 use crate::rpc::{Peer, Rpc};
 use crate::runtime::SteppedRuntime;
 use crate::snapshot;
@@ -51,7 +51,7 @@ pub(crate) struct Client {
     matched: Option<LogId>,
 }
 
-type Responses<'s> = BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>;
+type Responses<'s> = BoxStream<'s, Result<AppendResult<Types>, RPCError<Types>>>;
 
 fn unreachable() -> Unreachable<Types> {
     Unreachable::new(&io::Error::from(io::ErrorKind::TimedOut))
@@ -60,13 +60,13 @@ fn unreachable() -> Unreachable<Types> {
 impl Client {
     fn watch_for_reversion(
         &mut self,
-        response: &AppendEntriesResponse<Types>,
+        response: &AppendResponse,
         previous: Option<LogId>,
         last: Option<LogId>,
     ) {
         match response {
-            AppendEntriesResponse::Success => self.matched = self.matched.max(last),
-            AppendEntriesResponse::Conflict if previous <= self.matched => {
+            AppendResponse::Success => self.matched = self.matched.max(last),
+            AppendResponse::Conflict if previous <= self.matched => {
                 self.matched = None;
                 self.rpc.host.warn(format!(
                     "node {} has lost entries that it acknowledged, and receives them again. Its disk ignores fsync, or was restored \
@@ -74,9 +74,8 @@ impl Client {
                     self.peer.id.node
                 ));
             }
-            AppendEntriesResponse::Conflict
-            | AppendEntriesResponse::PartialSuccess(_)
-            | AppendEntriesResponse::HigherVote(_) => {}
+            AppendResponse::Conflict
+            | AppendResponse::HigherVote(_) => {}
         }
     }
 
@@ -109,7 +108,7 @@ impl RaftNetworkV2<Types> for Client {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let lane = if request.entries.is_empty() {
             Lane::Control
         } else {
@@ -136,7 +135,14 @@ impl RaftNetworkV2<Types> for Client {
             return Err(unreachable().into());
         };
         self.watch_for_reversion(&response, previous, last);
-        Ok(response)
+        Ok(match response {
+            AppendResponse::Success => Ok(last),
+            AppendResponse::Conflict => Err(AppendError::Conflict {
+                log_id: previous.ok_or_else(unreachable)?,
+                hint: None,
+            }),
+            AppendResponse::HigherVote(vote) => Err(AppendError::HigherVote(vote)),
+        })
     }
 
     fn stream_append<'s, S>(
@@ -155,7 +161,7 @@ impl RaftNetworkV2<Types> for Client {
         request: VoteRequest<Types>,
         _: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.request_vote(Request::Vote(request)).await
+        self.request_vote(Request::Vote(request.into())).await
     }
 
     async fn pre_vote(
@@ -163,7 +169,7 @@ impl RaftNetworkV2<Types> for Client {
         request: VoteRequest<Types>,
         _: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.request_vote(Request::PreVote(request)).await
+        self.request_vote(Request::PreVote(request.into())).await
     }
 
     async fn transfer_leader(

@@ -19,15 +19,12 @@ openraft::declare_raft_types!(
         AsyncRuntime = SteppedRuntime,
 );
 
-pub(crate) type Entry = openraft::Entry<
-    CommittedLeaderId<u64>,
-    openraft::EntryPayload<EncodedGroup, ReplicaId, BasicNode>,
->;
+pub(crate) type Payload = openraft::EntryPayload<EncodedGroup, Membership>;
+pub(crate) type Entry = openraft::Entry<CommittedLeaderId<u64>, Payload>;
 pub(crate) type LogId = openraft::LogId<CommittedLeaderId<u64>>;
 pub(crate) type Vote = openraft::Vote<LeaderId<u64, ReplicaId>>;
 pub(crate) type Membership = openraft::Membership<ReplicaId, BasicNode>;
-pub(crate) type StoredMembership =
-    openraft::StoredMembership<CommittedLeaderId<u64>, ReplicaId, BasicNode>;
+pub(crate) type StoredMembership = openraft::StoredMembership<CommittedLeaderId<u64>, Membership>;
 pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<Types>;
 pub(crate) type Snapshot = alias::SnapshotOf<Types, Base>;
 pub(crate) type Metrics = openraft::RaftMetrics<Types>;

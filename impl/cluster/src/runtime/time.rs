@@ -18,6 +18,14 @@ impl openraft_rt::Instant for Instant {
     fn now() -> Self {
         Self(ORIGIN + current().now.get())
     }
+
+    fn checked_add(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_add(duration).map(Self)
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_sub(duration).map(Self)
+    }
 }
 
 impl Add<Duration> for Instant {
