@@ -190,10 +190,7 @@ impl Inbound {
             Request::Probe => Some(self.probe_response()),
             Request::Append(request, needed_from) => {
                 let response = self.discarder.append(raft, request).await?;
-                if !matches!(
-                    response,
-                    Response::Append(AppendResponse::HigherVote(_))
-                ) {
+                if !matches!(response, Response::Append(AppendResponse::HigherVote(_))) {
                     rpc.needed_from.set(needed_from);
                     rpc.leader_seen.set(Some(Instant::now()));
                 }

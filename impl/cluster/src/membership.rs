@@ -216,7 +216,10 @@ impl Admin {
             None => {
                 self.change(ChangeMembers::Batch(vec![
                     ChangeMembers::RemoveNodes(
-                        membership.non_write_voter_ids().filter(is_replaced).collect(),
+                        membership
+                            .non_write_voter_ids()
+                            .filter(is_replaced)
+                            .collect(),
                     ),
                     ChangeMembers::AddNodes([(id, node)].into()),
                 ]))
@@ -249,7 +252,10 @@ impl Admin {
         let is_removed =
             |it: &ReplicaId| it.node == node && directory.is_none_or(|id| id == it.directory);
         let membership = self.membership();
-        let learners: BTreeSet<_> = membership.non_write_voter_ids().filter(is_removed).collect();
+        let learners: BTreeSet<_> = membership
+            .non_write_voter_ids()
+            .filter(is_removed)
+            .collect();
         if membership.voter_ids().any(|it| is_removed(&it)) {
             self.set_voters(
                 self.voters()

@@ -8,8 +8,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AsyncRuntime, BasicNode, RaftNetworkFactory, RaftNetworkV2};
 use openraft_rt::Select2;
@@ -74,8 +74,7 @@ impl Client {
                     self.peer.id.node
                 ));
             }
-            AppendResponse::Conflict
-            | AppendResponse::HigherVote(_) => {}
+            AppendResponse::Conflict | AppendResponse::HigherVote(_) => {}
         }
     }
 

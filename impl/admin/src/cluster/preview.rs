@@ -240,7 +240,7 @@ impl fmt::Display for Preview {
             lines.push(match lost.diverges {
                 false => format!("lose offsets {first} to {last} of {partition}"),
                 true => format!(
-                    "lose offsets {first} to {last} of {partition}, and put other records there: rewind its groups to {first}"
+                    "lose offsets {first} to {last} of {partition}, and put other records there"
                 ),
             });
         }

@@ -237,7 +237,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             cx,
             ConfigAdmin {
                 config,
-                controller_progress: controller.noted_progress.as_deref(),
+                notes: &controller.notes,
                 ids,
                 image,
                 replicas,
@@ -257,7 +257,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             cx,
             ConfigAdmin {
                 config,
-                controller_progress: controller.noted_progress.as_deref(),
+                notes: &controller.notes,
                 ids,
                 image,
                 replicas,

@@ -24,7 +24,7 @@ pub enum Content {
     /// To the controller.
     UpdateMetadataResponse,
     /// A request or response that follows a recovery, which the model does not have.
-    LogEnds,
+    Truncations,
 }
 
 /// A packet with one message.
@@ -81,6 +81,8 @@ fn content(message: &ShardMessage) -> Content {
         ShardMessage::WriteMarkerResponse(_, code) => Content::MarkerResponse(*code),
         ShardMessage::UpdateMetadata(_) => Content::UpdateMetadata,
         ShardMessage::UpdateMetadataResponse(..) => Content::UpdateMetadataResponse,
-        ShardMessage::LogEnds(..) | ShardMessage::LogEndsResponse(_) => Content::LogEnds,
+        ShardMessage::Truncations(..) | ShardMessage::TruncationsResponse(_) => {
+            Content::Truncations
+        }
     }
 }

@@ -8,9 +8,10 @@ use fencepost_storage::{Group, Position};
 use uuid::Uuid;
 
 use super::shard_peer::{Heartbeat, Packet};
-use super::shard_progress::Progress;
+use super::shard_progress::{Progress, Reporting, Unreported};
 use super::shard_streams::Streams;
 use crate::commit::{CommitGate, Journal};
+use crate::metadata_log::Note;
 use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Request, StartError, Unwatched};
 use crate::state::State;
 use crate::state::connections::{Action, Output};
@@ -75,6 +76,7 @@ pub(super) struct Leader {
     /// How many more of the controller's heartbeats are to be noted in the journal.
     heartbeats_to_note: u8,
     progress: Progress,
+    reporting: Reporting,
     gate: CommitGate<RaftJournal, (), Held>,
     streams: Streams,
     held_bytes: usize,
@@ -117,17 +119,21 @@ impl Leader {
             proposed: node.recovered(),
             round: None,
         };
+        let noted = node.state().controller.notes.get(&Note::Unreported);
+        let start = noted.and_then(|text| Unreported::parse(text)?.inherited_by(term));
+        let start = start.unwrap_or(node.recovered().0);
         let progress = Progress {
             node: node.state().config.topology.node,
             term,
             elected_at: clock.now.as_millis(),
-            start: node.recovered().0,
-            committed: node.recovered().0,
+            start,
+            committed: start,
             number: 0,
         };
         Ok(Self {
             term,
             progress,
+            reporting: Reporting::From(Position(0)),
             gate: CommitGate::new(journal, node.recovered()),
             node,
             is_recovered,
@@ -197,6 +203,25 @@ impl Leader {
         self.progress
     }
 
+    /// Keeps this term's start for the next one, as long as no other shard can have compared it with what it knows.
+    pub(super) fn withhold_progress(&mut self) {
+        let unreported = Unreported {
+            term: self.term,
+            since: self.progress.start,
+        };
+        self.node
+            .note(Note::Unreported, Some(unreported.to_string()));
+        self.reporting = Reporting::Withheld;
+    }
+
+    /// Ends [`Self::withhold_progress`].
+    pub(super) fn report_progress(&mut self) {
+        if self.reporting == Reporting::Withheld {
+            self.node.note(Note::Unreported, None);
+            self.reporting = Reporting::From(self.node.state().store.position());
+        }
+    }
+
     /// Heartbeats pass no gate, so whatever other shards act on comes from the `committed` state.
     pub(super) fn heartbeat(
         &self,
@@ -243,14 +268,15 @@ impl Leader {
     pub(super) fn note_controller(&mut self, lineage: Uuid, progress: Progress) {
         if self.heartbeats_to_note > 0 {
             self.heartbeats_to_note -= 1;
-            self.node
-                .note_controller_progress(progress.to_text(lineage));
+            let text = progress.to_text(lineage);
+            self.node.note(Note::ControllerProgress, Some(text));
         }
     }
 
     /// The controller's lineage and progress, as this shard has last noted them.
     pub(super) fn noted_controller(&self) -> Option<(Uuid, Progress)> {
-        Progress::from_text(self.node.state().controller.noted_progress.as_ref()?)
+        let notes = &self.node.state().controller.notes;
+        Progress::from_text(notes.get(&Note::ControllerProgress)?)
     }
 
     /// Passes the node's messages for other shards to the gate, and returns those that may leave. Call it before [`Self::propose`].
@@ -275,7 +301,9 @@ impl Leader {
 
     pub(super) fn committed(&mut self) -> Vec<(Recipient, Action)> {
         let position = self.gate.journal().proposed;
-        self.progress.committed = position.0;
+        if matches!(self.reporting, Reporting::From(first) if first <= position) {
+            self.progress.committed = position.0;
+        }
         let mut released = Vec::new();
         for ((), held) in self.gate.commit(position) {
             match held {

@@ -273,7 +273,7 @@ impl Member {
         }
         leader.node.inherit(&self.nodes.follower);
         self.nodes.leader = Some(leader);
-        self.shards.elected(&self.nodes, self.clock.elapsed);
+        self.shards.elected(&mut self.nodes, self.clock.elapsed);
         info!(
             node = self.config.topology.node,
             term, "leading the cluster"

@@ -76,6 +76,10 @@ impl ShardDirectory {
         !std::mem::replace(&mut self.owns_address, true)
     }
 
+    pub(super) fn owns_address(&self) -> bool {
+        self.owns_address
+    }
+
     /// Adopts what this shard has noted, and forgets a controller that was admitted without it.
     pub(super) fn recall_controller(&mut self, noted: Option<(Uuid, Progress)>) {
         self.noted = noted;

@@ -78,13 +78,16 @@ impl ShardLinks {
     }
 
     /// Begins the term of the leader that `nodes` has just opened.
-    pub(super) fn elected(&mut self, nodes: &Nodes, now: Duration) {
+    pub(super) fn elected(&mut self, nodes: &mut Nodes, now: Duration) {
         let noted = nodes.leader.as_ref().and_then(Leader::noted_controller);
         self.directory.recall_controller(noted);
         // A fail-over of the controller must not depend on other shards, and only a start can be from a backup.
         let is_fail_over = self.is_controller() && self.freshness.has_followed();
         if nodes.has_joined() && !is_fail_over {
             self.freshness.hold(now);
+        }
+        if nodes.has_joined() && !self.directory.owns_address() {
+            nodes.leader.iter_mut().for_each(Leader::withhold_progress);
         }
         self.next_link_check = now + self.timeout;
     }
@@ -103,6 +106,11 @@ impl ShardLinks {
     ) -> Option<Effect> {
         let now = local.clock.elapsed;
         if !matches!(message, ShardPeerMessage::Probe) && self.directory.confirm_address() {
+            local
+                .nodes
+                .leader
+                .iter_mut()
+                .for_each(Leader::report_progress);
             self.send_heartbeats(local);
         }
         match message {

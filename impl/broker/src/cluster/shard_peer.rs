@@ -77,10 +77,10 @@ impl Packet {
     }
 }
 
-/// Metadata and log ends can be large, so they have their own connection and their own order.
+/// Metadata and truncations can be large, so they have their own connection and their own order.
 pub(super) fn lane_of(message: &ShardMessage) -> Lane {
     match message {
-        ShardMessage::UpdateMetadata(_) | ShardMessage::LogEnds(..) => Lane::ShardBulk,
+        ShardMessage::UpdateMetadata(_) | ShardMessage::Truncations(..) => Lane::ShardBulk,
         _ => Lane::Shard,
     }
 }

@@ -2,10 +2,15 @@
 //!
 //! Raft cannot notice that all voters have gone back in time, but the other shards remember what the last leader had committed.
 //! They also store that for the controller, because they would copy its outdated metadata and delete topics.
+//!
+//! A backup that runs alone appends entries, and would look current after a restart. So its terms are [`Unreported`], and all have
+//! the first one's start, until it reaches another shard.
 
 use std::cmp::Ordering;
+use std::fmt;
 
 use fencepost_cluster::wire;
+use fencepost_storage::Position;
 use itertools::Itertools;
 use uuid::Uuid;
 
@@ -16,7 +21,7 @@ pub(super) struct Progress {
     pub(super) term: u64,
     /// Wall-clock milliseconds. They only tell apart two elections for one term.
     pub(super) elected_at: i64,
-    /// The committed journal position at the election.
+    /// The committed journal position at the election, or at that of the first [`Unreported`] term before it.
     pub(super) start: u64,
     pub(super) committed: u64,
     /// Counts the heartbeats.
@@ -60,6 +65,42 @@ impl Progress {
         };
         Some((lineage.parse().ok()?, progress))
     }
+}
+
+/// A term whose heartbeats have reported nothing beyond a journal position. Its text is a stored format.
+pub(super) struct Unreported {
+    pub(super) term: u64,
+    pub(super) since: u64,
+}
+
+impl Unreported {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let (term, since) = text.split_once(' ')?;
+        Some(Self {
+            term: term.parse().ok()?,
+            since: since.parse().ok()?,
+        })
+    }
+
+    /// The start of a later term. A leader in between may have reported more, without removing a note that is not its own.
+    pub(super) fn inherited_by(&self, term: u64) -> Option<u64> {
+        (self.term + 1 == term).then_some(self.since)
+    }
+}
+
+impl fmt::Display for Unreported {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{} {}", self.term, self.since)
+    }
+}
+
+/// Whether a leader's heartbeats follow its commits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reporting {
+    /// Its term is noted as [`Unreported`].
+    Withheld,
+    /// Once this position is committed, the next leader cannot find that note. It would otherwise be fenced as outdated.
+    From(Position),
 }
 
 #[cfg(test)]

@@ -8,6 +8,8 @@ pub(crate) mod registry;
 pub(crate) mod shard_record;
 mod sizes;
 
+use std::collections::BTreeMap;
+
 use fencepost_storage::{Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId};
 
 /// Kafka reserves this name and this topic ID for its own metadata log.
@@ -17,9 +19,33 @@ pub(crate) const METADATA_PARTITION: PartitionId = PartitionId {
     partition: 0,
 };
 
-/// The config of this topic in which another shard notes the controller's progress. Earlier releases ignore an unknown config,
-/// but would stop at an unknown record.
-pub(crate) const CONTROLLER_PROGRESS: &str = "controller.progress";
+/// What a shard's leader notes for its successors, in the config of this topic. Earlier releases ignore an unknown config, but
+/// would stop at an unknown record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Note {
+    /// What the controller had committed after its last update.
+    ControllerProgress,
+    /// The journal position since which no other shard has had a heartbeat from this one.
+    Unreported,
+}
+
+pub(crate) type Notes = BTreeMap<Note, String>;
+
+impl Note {
+    fn key(self) -> &'static str {
+        match self {
+            Self::ControllerProgress => "controller.progress",
+            Self::Unreported => "unreported.since",
+        }
+    }
+}
+
+/// The notes in this topic's config.
+pub(crate) fn notes(config: &Config) -> Notes {
+    let all = [Note::ControllerProgress, Note::Unreported].into_iter();
+    all.filter_map(|note| Some((note, config.get(note.key())?.clone())))
+        .collect()
+}
 
 /// The journal entry that precedes the first record.
 pub(crate) fn creation() -> Metadata {
@@ -32,9 +58,13 @@ pub(crate) fn creation() -> Metadata {
 }
 
 /// The journal entry that passes the dynamic defaults of topic configs to storage, which does not read the records.
-pub(crate) fn config_entry(defaults: &Config, controller_progress: Option<&str>) -> Metadata {
+pub(crate) fn config_entry(defaults: &Config, notes: &Notes) -> Metadata {
     let mut config = topic_config();
-    config.extend(controller_progress.map(|text| (CONTROLLER_PROGRESS.into(), text.into())));
+    config.extend(
+        notes
+            .iter()
+            .map(|(note, text)| (note.key().into(), text.clone())),
+    );
     config.extend(
         defaults
             .iter()

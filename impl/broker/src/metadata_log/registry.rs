@@ -8,7 +8,7 @@ use im::OrdMap;
 use itertools::Itertools;
 use uuid::Uuid;
 
-use super::shard_record::{Fencing, Registration, ShardRecord};
+use super::shard_record::{Fencing, Registration, ShardRecord, Truncation};
 
 /// The shard of each partition, by topic ID. Clones share their structure.
 #[derive(Clone, Debug, Default)]
@@ -34,6 +34,7 @@ pub(crate) struct Registry {
     /// The number of placed partitions on each shard.
     loads: BTreeMap<ShardId, usize>,
     fencing: Fencing,
+    truncations: BTreeMap<ShardId, BTreeMap<Uuid, Vec<Truncation>>>,
 }
 
 impl Registry {
@@ -41,6 +42,10 @@ impl Registry {
         match record {
             ShardRecord::Registration(shard, it) => drop(self.shards.insert(shard, it)),
             ShardRecord::Fencing(it) => self.fencing = it,
+            ShardRecord::Truncations(shard, topic, truncations) => {
+                let topics = self.truncations.entry(shard).or_default();
+                topics.insert(topic, truncations);
+            }
             ShardRecord::Placement(topic, shards) => {
                 for shard in self
                     .placements
@@ -104,6 +109,19 @@ impl Registry {
     pub(crate) fn needs_fencing(&self) -> bool {
         self.recoveries()
             .any(|it| !self.fencing.recoveries.contains(&it))
+    }
+
+    /// Whether any partition of a shard has been truncated, as far as this shard knows.
+    pub(crate) fn has_truncations(&self, shard: ShardId) -> bool {
+        self.truncations.contains_key(&shard)
+    }
+
+    /// Oldest first.
+    pub(crate) fn truncations(&self, shard: ShardId, topic: Uuid) -> &[Truncation] {
+        let known = self.truncations.get(&shard);
+        known
+            .and_then(|topics| topics.get(&topic))
+            .map_or(&[], Vec::as_slice)
     }
 
     pub(crate) fn placements(&self) -> &Placements {

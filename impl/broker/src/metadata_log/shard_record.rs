@@ -6,6 +6,7 @@
 //! | 7 | shard (`u16`) | list of lineages, list of members: node ID (`i32`), peer address, is a voter (a byte) |
 //! | 8 | topic ID | list of shards (`u16`) |
 //! | 9 | | list of lineages, producer ID (`i64`) |
+//! | 10 | shard (`u16`), topic ID | list of truncations: ID, list of log end offsets (`i64`) |
 
 use bytes::Bytes;
 use fencepost_cluster::{ShardId, Wire, wire};
@@ -14,6 +15,7 @@ use uuid::Uuid;
 const REGISTRATION: u8 = 7;
 const PLACEMENT: u8 = 8;
 const FENCING: u8 = 9;
+const TRUNCATIONS: u8 = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ShardRecord {
@@ -21,8 +23,9 @@ pub(crate) enum ShardRecord {
     /// The shard of each partition of a topic. It precedes the journal entry that creates a partition, and its tombstone follows
     /// the deletion, because an election can keep the first entries of a step and lose the rest.
     Placement(Uuid, Option<Vec<ShardId>>),
-    /// The only record that each shard writes for itself, instead of copying the controller's.
     Fencing(Fencing),
+    /// The truncations of a topic's partitions on one shard, with which this shard's committed offsets agree.
+    Truncations(ShardId, Uuid, Vec<Truncation>),
 }
 
 /// A shard as the controller knows it. Both lists are empty for a founding shard that has not started yet.
@@ -49,11 +52,28 @@ pub(crate) struct Fencing {
     pub(crate) fenced_below: i64,
 }
 
+/// A recovery may have removed records from the end of a topic's partitions, and other records may have taken their offsets.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Truncation {
+    pub(crate) id: Uuid,
+    /// The log end offset of each partition afterwards. A later partition was empty.
+    pub(crate) ends: Vec<i64>,
+}
+
+wire!(struct Truncation { id, ends });
 wire!(struct Registration { lineages, members });
 wire!(struct ShardMember { node, address, is_voter });
 wire!(struct Fencing { recoveries, fenced_below });
 
 impl ShardRecord {
+    /// Whether each shard writes it for itself, instead of copying the controller's.
+    pub(crate) fn is_local(&self) -> bool {
+        match self {
+            Self::Registration(..) | Self::Placement(..) => false,
+            Self::Fencing(_) | Self::Truncations(..) => true,
+        }
+    }
+
     /// The value lacks its version.
     pub(crate) fn encode(&self) -> (Bytes, Option<Bytes>) {
         match self {
@@ -62,6 +82,10 @@ impl ShardRecord {
                 ((PLACEMENT, *topic).encode(), it.as_ref().map(Wire::encode))
             }
             Self::Fencing(it) => (FENCING.encode(), Some(it.encode())),
+            Self::Truncations(shard, topic, truncations) => (
+                (TRUNCATIONS, (*shard, *topic)).encode(),
+                Some(truncations.encode()),
+            ),
         }
     }
 
@@ -71,6 +95,10 @@ impl ShardRecord {
             (PLACEMENT, Some(value)) => Self::Placement(decode(key)?, Some(decode(value)?)),
             (PLACEMENT, None) => Self::Placement(decode(key)?, None),
             (FENCING, Some(value)) if key.is_empty() => Self::Fencing(decode(value)?),
+            (TRUNCATIONS, Some(value)) => {
+                let (shard, topic) = decode(key)?;
+                Self::Truncations(shard, topic, decode(value)?)
+            }
             _ => return None,
         })
     }

@@ -22,7 +22,7 @@ use crate::api;
 use crate::faults::injector::Injector;
 use crate::faults::{self, Fault};
 use crate::maintenance::Report;
-use crate::metadata_log::METADATA_PARTITION;
+use crate::metadata_log::{METADATA_PARTITION, Note};
 use crate::shards::ShardLeader;
 use crate::shards::registration::{self, Candidate};
 use crate::state::connections::Output;
@@ -186,11 +186,14 @@ impl Node {
         registration::register(&mut self.state, candidate)
     }
 
-    /// Records the controller's progress in the journal, unless it is unchanged.
-    pub(crate) fn note_controller_progress(&mut self, text: String) {
-        let noted = &mut self.state.controller.noted_progress;
-        if noted.as_ref() != Some(&text) {
-            *noted = Some(text);
+    /// Records a note or its removal in the journal, unless it is unchanged.
+    pub(crate) fn note(&mut self, note: Note, text: Option<String>) {
+        let notes = &mut self.state.controller.notes;
+        let previous = match &text {
+            Some(text) => notes.insert(note, text.clone()),
+            None => notes.remove(&note),
+        };
+        if previous != text {
             self.state.config_admin().record_config();
         }
     }

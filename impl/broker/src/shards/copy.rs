@@ -128,7 +128,7 @@ fn append_records(
     larger: &BTreeMap<Uuid, Vec<ShardId>>,
 ) {
     records.retain(|record| match record {
-        Record::Shard(ShardRecord::Fencing(_)) => false,
+        Record::Shard(record) if record.is_local() => false,
         Record::Shard(ShardRecord::Placement(topic, _)) => !larger.contains_key(topic),
         _ => true,
     });

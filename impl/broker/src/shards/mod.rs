@@ -6,16 +6,17 @@
 //! | `registration` | on the controller, admits shards and records their members |
 //! | `publisher`, `copy` | send the controller's metadata, and record it in another shard's journal |
 //! | `fencing` | ends all transactions after a shard was recovered |
-//! | `log_ends` | lowers the committed offsets that lie beyond the recovered logs |
+//! | `truncations`, `offset_limits` | report where recovered logs ended, and lower the committed offsets that lie beyond |
 //!
 //! `cluster` finds the other shards' leaders, and orders the messages between them.
 
 mod copy;
 mod fencing;
-mod log_ends;
+mod offset_limits;
 mod publisher;
 pub(crate) mod registration;
 mod transactions;
+mod truncations;
 
 use std::time::Duration;
 
@@ -30,9 +31,9 @@ use crate::state::router::Router;
 use crate::state::shard_message::ShardMessage;
 use crate::state::topology::LeaderId;
 use fencing::Fencer;
-use log_ends::Reporter;
 use publisher::Publisher;
 use transactions::Verifications;
+use truncations::Reporter;
 
 /// The state of one term. It does nothing in a cluster without shards.
 #[derive(Debug, Default)]
@@ -40,7 +41,7 @@ pub(crate) struct ShardLeader {
     verifications: Verifications,
     publisher: Publisher,
     fencer: Fencer,
-    log_ends: Reporter,
+    truncations: Reporter,
     /// The warnings that were logged last, and when to compare them with the current ones.
     logged: (Vec<String>, Option<Duration>),
 }
@@ -81,23 +82,22 @@ impl ShardLeader {
                         ),
                     }
                     self.verifications.retry(router.state);
+                    self.report_truncations(router);
                 }
                 ShardMessage::UpdateMetadataResponse(version, larger) => {
                     self.publisher.acknowledged(from, version);
                     publisher::restore_partitions(router.state, larger);
                 }
-                ShardMessage::LogEnds(token, ends) => {
+                ShardMessage::Truncations(token, truncations) => {
                     // Queued markers may commit offsets.
                     router.run();
-                    if log_ends::lower_offsets(router, from.shard, ends) {
-                        let response = ShardMessage::LogEndsResponse(token);
+                    if offset_limits::adopt(router, from.shard, truncations) {
+                        let response = ShardMessage::TruncationsResponse(token);
                         router.state.outbox.send(from, response);
                     }
+                    self.report_truncations(router);
                 }
-                ShardMessage::LogEndsResponse(token) => {
-                    let topics = &router.state.replicas.topics;
-                    self.log_ends.responded(topics, from.shard, token);
-                }
+                ShardMessage::TruncationsResponse(token) => self.truncations.responded(from, token),
             }
         }
         router.run();
@@ -108,14 +108,19 @@ impl ShardLeader {
         if router.state.is_sharded() && router.state.replicas.topics.is_leader {
             self.verifications.retry(router.state);
             self.fencer.tick(router);
-            let mut awaited = self.log_ends.tick(router);
-            let state = &mut *router.state;
-            if state.metadata.registry().needs_fencing() {
-                awaited.extend(state.remote_markers());
-            }
-            state.config.topology.recovery_awaits = awaited;
-            self.log_warnings(state);
+            self.report_truncations(router);
+            self.log_warnings(router.state);
         }
+    }
+
+    /// It also follows each message that may be the first sign of a recovery, so that `cluster status` cannot pass in between.
+    fn report_truncations(&mut self, router: &mut Router<'_>) {
+        let mut awaited = self.truncations.report(router);
+        let state = &mut *router.state;
+        if state.metadata.registry().needs_fencing() {
+            awaited.extend(state.remote_markers());
+        }
+        state.config.topology.recovery_awaits = awaited;
     }
 
     /// Samples them, so that an election or a start rarely causes one.

@@ -10,9 +10,9 @@ use super::metadata_writer::MetadataWriter;
 use super::replicas::Replicas;
 use super::store::Store;
 use super::topic_admin::TopicAdmin;
-use crate::metadata_log::config_entry;
 use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
+use crate::metadata_log::{Notes, config_entry};
 use crate::protocol::rejection::ApiError;
 use crate::settings::describe::MIN_ISR;
 use crate::settings::dynamic::{self, Scope};
@@ -26,7 +26,7 @@ pub(crate) enum ConfigResource<'a> {
 /// The parts of the node that a change to a config touches.
 pub(crate) struct ConfigAdmin<'a> {
     pub(crate) config: &'a mut NodeConfig,
-    pub(crate) controller_progress: Option<&'a str>,
+    pub(crate) notes: &'a Notes,
     pub(crate) ids: &'a mut IdGenerator,
     pub(crate) image: &'a mut Image,
     pub(crate) replicas: &'a mut Replicas,
@@ -154,7 +154,6 @@ impl ConfigAdmin<'_> {
     /// Records the config of the metadata topic.
     pub(crate) fn record_config(&mut self) {
         let defaults = self.config.dynamic.topic_defaults();
-        self.store
-            .record(config_entry(&defaults, self.controller_progress));
+        self.store.record(config_entry(&defaults, self.notes));
     }
 }

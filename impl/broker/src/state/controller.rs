@@ -10,7 +10,7 @@ use ring::digest::{SHA256, digest};
 use uuid::Uuid;
 
 use super::store::Store;
-use crate::metadata_log::{CONTROLLER_PROGRESS, METADATA_PARTITION};
+use crate::metadata_log::{self, METADATA_PARTITION, Notes};
 
 /// The part of Kafka's controller that a broker depends on.
 #[derive(Debug)]
@@ -27,8 +27,7 @@ pub(crate) struct Controller {
     feature_changes: i64,
     /// On the other shards, the controller's features epoch, or 0 until it is known.
     pub(crate) copied_features_epoch: Option<i64>,
-    /// On the other shards' leaders, what the controller had committed after its last update.
-    pub(crate) noted_progress: Option<String>,
+    pub(crate) notes: Notes,
 }
 
 impl Controller {
@@ -42,7 +41,7 @@ impl Controller {
             block_size,
             feature_changes: 0,
             copied_features_epoch: None,
-            noted_progress: None,
+            notes: Notes::new(),
         }
     }
 
@@ -54,8 +53,9 @@ impl Controller {
         if shard != CONTROLLER {
             self.next_producer_id = self.next_producer_id.max(first_producer_id(shard));
             self.copied_features_epoch = Some(0);
-            let log = image.topics.get(&METADATA_PARTITION.topic);
-            self.noted_progress = log.and_then(|log| log.config.get(CONTROLLER_PROGRESS).cloned());
+        }
+        if let Some(log) = image.topics.get(&METADATA_PARTITION.topic) {
+            self.notes = metadata_log::notes(&log.config);
         }
     }
 

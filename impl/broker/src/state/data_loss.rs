@@ -9,7 +9,7 @@ use super::router::Router;
 /// The markers of the recovery are deleted last, so the next leader repeats this after a crash.
 pub(crate) fn fence_producers(router: &mut Router<'_>) {
     let state = &*router.state;
-    // Shards must wait for each other, so they do this in `shards::fencing` and `shards::log_ends`.
+    // Shards must wait for each other, so they do this in `shards::fencing` and `shards::truncations`.
     if state.replicas.topics.losses.is_empty() || state.is_sharded() || state.awaits_metadata() {
         return;
     }

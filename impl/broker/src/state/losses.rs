@@ -54,13 +54,14 @@ impl Losses {
     }
 
     pub(crate) fn affects(&self, topic: Uuid) -> bool {
-        let mut losses = self.0.values();
-        losses.any(|topics| topics.is_empty() || topics.contains(&topic))
+        self.of(topic).next().is_some()
     }
 
-    /// The affected topics, or `None` for all.
-    pub(crate) fn topics(&self) -> Option<Vec<Uuid>> {
-        let is_partial = self.0.values().all(|topics| !topics.is_empty());
-        is_partial.then(|| self.0.values().flatten().copied().collect())
+    /// The IDs of the losses that affect a topic.
+    pub(crate) fn of(&self, topic: Uuid) -> impl Iterator<Item = Uuid> {
+        let losses = self.0.iter();
+        let affecting =
+            losses.filter(move |(_, topics)| topics.is_empty() || topics.contains(&topic));
+        affecting.map(|(marker, _)| *marker)
     }
 }

@@ -88,7 +88,9 @@ impl MetadataWriter<'_> {
 fn log(by: &str, record: &Record) {
     match record {
         Record::InitialUser(_)
-        | Record::Shard(ShardRecord::Placement(..) | ShardRecord::Fencing(_)) => {}
+        | Record::Shard(
+            ShardRecord::Placement(..) | ShardRecord::Fencing(_) | ShardRecord::Truncations(..),
+        ) => {}
         Record::Shard(ShardRecord::Registration(shard, it)) => {
             let nodes = it.members.iter().map(|it| it.node).join(",");
             info!(shard, nodes, "shard registry updated");

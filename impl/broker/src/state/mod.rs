@@ -212,7 +212,7 @@ impl State {
     pub(crate) fn config_admin(&mut self) -> ConfigAdmin<'_> {
         ConfigAdmin {
             config: &mut self.config,
-            controller_progress: self.controller.noted_progress.as_deref(),
+            notes: &self.controller.notes,
             ids: &mut self.ids,
             image: &mut self.metadata,
             replicas: &mut self.replicas,

@@ -12,6 +12,8 @@ use fencepost_cluster::{ShardId, Wire, wire};
 use fencepost_storage::{FormatError, PartitionId};
 use uuid::Uuid;
 
+use crate::metadata_log::shard_record::Truncation;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ShardMessage {
     Verify(u64, Verification),
@@ -22,9 +24,9 @@ pub(crate) enum ShardMessage {
     UpdateMetadata(MetadataUpdate),
     /// The version that the shard has copied, and the placement of each topic of which it has more partitions than the update.
     UpdateMetadataResponse(u64, Vec<(Uuid, Vec<ShardId>)>),
-    LogEnds(u64, LogEnds),
-    /// No group of the sender has an offset beyond those ends.
-    LogEndsResponse(u64),
+    Truncations(u64, Truncations),
+    /// The committed offsets of the sender's groups agree with those truncations.
+    TruncationsResponse(u64),
 }
 
 impl ShardMessage {
@@ -38,8 +40,8 @@ impl ShardMessage {
             | Self::WriteMarkerResponse(..)
             | Self::UpdateMetadata(_)
             | Self::UpdateMetadataResponse(..)
-            | Self::LogEnds(..)
-            | Self::LogEndsResponse(_) => true,
+            | Self::Truncations(..)
+            | Self::TruncationsResponse(_) => true,
         }
     }
 }
@@ -86,14 +88,8 @@ pub(crate) struct TopicImage {
     pub(crate) config: Vec<(String, String)>,
 }
 
-/// The log end offsets of the sender's partitions that may have lost records.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LogEnds {
-    /// `None` for all topics.
-    pub(crate) topics: Option<Vec<Uuid>>,
-    /// The partitions that it omits are empty.
-    pub(crate) ends: Vec<(PartitionId, i64)>,
-}
+/// Every truncation of the sender's partitions, by topic ID.
+pub(crate) type Truncations = Vec<(Uuid, Vec<Truncation>)>;
 
 wire!(enum ShardMessage {
     0 => Verify(token, verification),
@@ -102,10 +98,9 @@ wire!(enum ShardMessage {
     3 => WriteMarkerResponse(token, code),
     4 => UpdateMetadata(update),
     5 => UpdateMetadataResponse(version, larger),
-    6 => LogEnds(token, ends),
-    7 => LogEndsResponse(token),
+    8 => Truncations(token, truncations),
+    9 => TruncationsResponse(token),
 });
-wire!(struct LogEnds { topics, ends });
 wire!(struct Verification { transaction, partitions });
 wire!(struct MetadataUpdate { version, is_complete, cluster, transaction_version, features_epoch, topics, records });
 wire!(struct TopicImage { name, partitions, config });
@@ -221,14 +216,17 @@ mod tests {
                 records: vec![("key".into(), None)],
             }),
             ShardMessage::UpdateMetadataResponse(9, vec![(topic, vec![1, 0])]),
-            ShardMessage::LogEnds(
+            ShardMessage::Truncations(
                 11,
-                LogEnds {
-                    topics: Some(vec![topic]),
-                    ends: vec![(partition, 12)],
-                },
+                vec![(
+                    topic,
+                    vec![Truncation {
+                        id: topic,
+                        ends: vec![12],
+                    }],
+                )],
             ),
-            ShardMessage::LogEndsResponse(11),
+            ShardMessage::TruncationsResponse(11),
         ]
     }
 

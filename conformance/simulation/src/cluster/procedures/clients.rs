@@ -18,6 +18,7 @@ use crate::topology::CONTROLLER;
 /// The ACLs of this topic change. It has a partition on each founding shard.
 const GUARDED: &str = "guarded";
 pub(super) const USER: &str = "user";
+const MEMBER: &str = "member";
 const TOPIC_RESOURCE: i8 = 2;
 const DESCRIBE: i8 = 8;
 
@@ -37,6 +38,13 @@ pub(super) struct Expected {
     pub topics: BTreeMap<String, Topic>,
     is_guarded: bool,
     pub has_user: bool,
+}
+
+/// The only member of a group, with its position in each topic.
+pub(super) struct Consumer {
+    group: String,
+    epoch: i32,
+    positions: Vec<(String, u64, i64)>,
 }
 
 #[derive(Default)]
@@ -209,6 +217,65 @@ impl Clients {
             });
             self.offsets.insert((group.clone(), number), end);
         }
+    }
+
+    /// A member joins a group that has read every topic.
+    pub(super) fn start_consumer(&mut self, cluster: &mut Deployment) -> Consumer {
+        let group = pick(
+            &mut cluster.random,
+            &Vec::from_iter(self.groups.keys().cloned()),
+        );
+        let mut positions = Vec::new();
+        for (name, topic) in self.expected.topics.clone() {
+            self.consume(cluster, &name, 100);
+            positions.push((
+                name,
+                topic.number,
+                self.offsets[&(group.clone(), topic.number)],
+            ));
+        }
+        let join = join_consumer(&group, MEMBER, GUARDED);
+        let response = cluster.retry("joining a group", |cluster| {
+            let host = coordinator(cluster, &group, false);
+            cluster.succeed(host, 1, &join)
+        });
+        Consumer {
+            group,
+            epoch: response.member_epoch,
+            positions,
+        }
+    }
+
+    /// It commits its positions, unless the coordinator has removed it, and leaves.
+    pub(super) fn stop_consumer(&mut self, cluster: &mut Deployment, consumer: Consumer) {
+        let Consumer {
+            group,
+            epoch,
+            positions,
+        } = consumer;
+        for (topic, number, position) in positions {
+            if self
+                .expected
+                .topics
+                .get(&topic)
+                .is_some_and(|current| current.number == number)
+            {
+                let mut commit = commit_offset(&group, &topic, 0)
+                    .with_member_id(name(MEMBER))
+                    .with_generation_id_or_member_epoch(epoch);
+                commit.topics[0].partitions[0].committed_offset = position;
+                let host = coordinator(cluster, &group, false);
+                cluster.succeed(host, 9, &commit);
+            }
+        }
+        let leave = leave_group(&group, MEMBER, None);
+        cluster.retry("leaving a group", |cluster| {
+            let host = coordinator(cluster, &group, false);
+            let error = first_error(&cluster.bed.request(host, 4, &leave)?);
+            error
+                .is_none_or(|error| !error.is_retriable())
+                .then_some(())
+        });
     }
 
     /// Leaves a transaction open, with a record and a pending offset. A recovery that has not reached every shard yet may end it.

@@ -62,8 +62,8 @@ struct Backup {
 pub(super) struct Operator {
     cluster: Deployment,
     clients: Clients,
-    /// The last backup of each shard. As the guide says, one is not used after another shard was recovered, added or moved.
-    backups: BTreeMap<usize, Backup>,
+    /// The backups of each shard since the last change of a shard's number or addresses.
+    backups: BTreeMap<usize, Vec<Backup>>,
     steps: Vec<String>,
 }
 
@@ -184,7 +184,7 @@ impl Operator {
             files: self.cluster.read_files(host),
             contents: self.clients.expected.clone(),
         };
-        self.backups.insert(shard, backup);
+        self.backups.entry(shard).or_default().push(backup);
         self.cluster.bed.start(host);
         self.cluster.bed.run_for(8);
         self.cluster.await_health();
@@ -192,7 +192,7 @@ impl Operator {
 
     /// A backup that lacks some records, and perhaps a topic's deletion or creation.
     fn outdated_backup(&mut self, shard: usize) -> Backup {
-        if !self.backups.contains_key(&shard) {
+        if !self.backups.contains_key(&shard) || self.chance(20) {
             self.back_up_shard(shard);
         }
         self.work();
@@ -205,18 +205,29 @@ impl Operator {
             self.recreate_topic();
             self.work();
         }
-        self.backups[&shard].clone()
+        pick(&mut self.cluster.random, &self.backups[&shard])
     }
 
     pub(super) fn restore(&mut self) -> Option<()> {
         let shard = self.cluster.any_shard();
         let backup = self.outdated_backup(shard);
+        let consumer = self
+            .chance(50)
+            .then(|| self.clients.start_consumer(&mut self.cluster));
         self.stop_shard(shard);
-        if self.chance(30) {
+        let moves = self.chance(30);
+        if moves {
             let host = self.cluster.spare_host();
             self.cluster.shards[shard].insert(backup.node, host);
         }
         self.recover(&[(shard, backup)]);
+        if moves {
+            self.backups.retain(|other, _| *other == shard);
+        }
+        if let Some(consumer) = consumer {
+            self.note("a consumer that has kept running commits its positions".to_owned());
+            self.clients.stop_consumer(&mut self.cluster, consumer);
+        }
         Some(())
     }
 
@@ -244,8 +255,6 @@ impl Operator {
         for (shard, backup) in controller.into_iter().chain(others) {
             self.clients.roll_back(*shard, &backup.contents);
         }
-        self.backups
-            .retain(|shard, _| matches!(backups, [(only, _)] if only == shard));
         let shard = backups[0].0;
         if backups.len() == 1 && self.chance(40) {
             self.interrupt_recovery(shard);
@@ -293,13 +302,11 @@ impl Operator {
         };
         self.topic_on(shard)?;
         // No other shard reaches a member that listens elsewhere than its peer address.
-        if self
-            .backups
-            .get(&shard)
-            .is_some_and(|backup| backup.host != host)
-        {
-            return None;
-        }
+        self.backups
+            .get_mut(&shard)
+            .into_iter()
+            .for_each(|backups| backups.retain(|backup| backup.host == host));
+        self.backups.retain(|_, backups| !backups.is_empty());
         let backup = self.outdated_backup(shard);
         if let Some(topic) = self.topic_on(shard) {
             self.clients.write(&mut self.cluster, &topic, &[host]);
@@ -310,7 +317,10 @@ impl Operator {
             self.recreate_topic();
         }
         self.cluster.bed.run_for(2);
-        if restarts_all {
+        let runs_alone = restarts_all && self.chance(50);
+        if runs_alone {
+            (1..self.cluster.shards.len()).for_each(|other| self.stop_shard(other));
+        } else if restarts_all {
             self.restart_other_shards();
         }
         self.note(format!(
@@ -323,6 +333,16 @@ impl Operator {
             .topics
             .iter()
             .filter(|(_, topic)| topic.shard == shard);
+        if runs_alone {
+            self.note("it accepts writes and restarts, before the other shards return".to_owned());
+            self.run_supervised(host, LONG / 2);
+            for (name, _) in topics.clone().cycle().take(100) {
+                self.clients.try_write(&mut self.cluster, name, host);
+            }
+            self.stop_shard(shard);
+            (1..self.cluster.shards.len()).for_each(|other| self.start_shard(other));
+            self.cluster.bed.run_for(4);
+        }
         for _ in 0..LONG {
             self.supervise(host);
             for (name, _) in topics.clone() {

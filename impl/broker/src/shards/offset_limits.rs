@@ -1,0 +1,162 @@
+//! Lowers this shard's committed offsets to where another shard's logs, or its own, differ from the logs that the groups have read.
+//!
+//! The journal records the truncations with which the offsets agree. If the owner reports one more, it has lost records, or this
+//! shard was restored from an earlier backup. If it reports one fewer, the owner was. Either way the logs differ from there on.
+
+use std::collections::BTreeMap;
+
+use fencepost::group::{CommittedOffset, Event, GroupCoordinator, LeaveGroup, Status};
+use fencepost::records::offset_commit::OffsetCommitKey;
+use fencepost::types::{GroupId, MemberId, Offset, RequestId};
+use fencepost_cluster::ShardId;
+use tracing::warn;
+use uuid::Uuid;
+
+use crate::metadata_log::record::Record;
+use crate::metadata_log::shard_record::{ShardRecord, Truncation};
+use crate::state::State;
+use crate::state::queue::Work;
+use crate::state::router::Router;
+use crate::state::shard_message::Truncations;
+use crate::state::topics::Topics;
+
+/// Returns whether no offset for a partition of `owner` is too high any more, pending ones included: those are lowered by a later
+/// attempt if their transaction commits.
+pub(super) fn adopt(router: &mut Router<'_>, owner: ShardId, mut report: Truncations) -> bool {
+    let registry = router.state.metadata.registry();
+    report.retain(|(topic, reported)| registry.truncations(owner, *topic) != reported);
+    if report.is_empty() {
+        return true;
+    }
+    let differences = report.iter().map(|(topic, reported)| {
+        let known = registry.truncations(owner, *topic);
+        let is_on_one_side = |one: &&Truncation| !(known.contains(one) && reported.contains(one));
+        (
+            *topic,
+            known
+                .iter()
+                .chain(reported)
+                .filter(is_on_one_side)
+                .cloned()
+                .collect(),
+        )
+    });
+    let limits = Limits {
+        owner,
+        differences: differences.collect(),
+    };
+    limits.lower_offsets(router.state);
+    router.run();
+    if !limits.are_met(router.state) {
+        return false;
+    }
+    remove_members(router.state);
+    router.run();
+    // It follows the offsets in the journal, so an election cannot keep it and lose them.
+    let records = report.into_iter();
+    let records = records
+        .map(|(topic, reported)| Record::Shard(ShardRecord::Truncations(owner, topic, reported)));
+    router.state.append_metadata(records);
+    true
+}
+
+struct Limits {
+    owner: ShardId,
+    /// By topic ID, the truncations that only one side has.
+    differences: BTreeMap<Uuid, Vec<Truncation>>,
+}
+
+impl Limits {
+    /// The limit of an offset that exceeds it.
+    fn exceeded(
+        &self,
+        topics: &Topics,
+        key: &OffsetCommitKey,
+        offset: &CommittedOffset,
+    ) -> Option<Offset> {
+        let at = topics.partition_id(&key.partition)?;
+        let is_affected = topics.placements.shard(at.topic, at.partition) == self.owner
+            // An offset of a deleted topic of that name is never served.
+            && offset.value.topic_id.is_none_or(|id| id == at.topic.into_bytes());
+        let end_after = |truncation: &Truncation| {
+            truncation
+                .ends
+                .get(at.partition as usize)
+                .copied()
+                .unwrap_or(0)
+        };
+        let end = Offset::from_wire(
+            self.differences
+                .get(&at.topic)?
+                .iter()
+                .map(end_after)
+                .min()?,
+        )?;
+        (is_affected && offset.value.offset > end).then_some(end)
+    }
+
+    fn lower_offsets(&self, state: &mut State) {
+        for (partition, coordinator) in (0..).zip(state.replicas.groups.iter()) {
+            let mut limits = Vec::new();
+            for (key, offset) in coordinator.offsets().iter() {
+                if let Some(end) = self.exceeded(&state.replicas.topics, key, offset) {
+                    let (from, to) = (offset.value.offset.get(), end.get());
+                    warn!(group = ?key.group.as_str(), partition = %key.partition, from, to, "lowering a committed offset, because a recovery has lost its records");
+                    limits.push((key.clone(), end));
+                }
+            }
+            state
+                .queue
+                .push(Work::Group(partition, Event::LowerOffsets(limits)));
+        }
+    }
+
+    fn are_met(&self, state: &State) -> bool {
+        state.replicas.groups.iter().all(|coordinator| {
+            let offsets = coordinator.offsets();
+            let pending = offsets.staged().map(|(_, key, offset)| (key, offset));
+            let mut all = offsets.iter().chain(pending);
+            !matches!(coordinator.status(), Status::Loading(_))
+                && all.all(|(key, offset)| {
+                    self.exceeded(&state.replicas.topics, key, offset).is_none()
+                })
+        })
+    }
+}
+
+/// A running consumer would commit its position in the lost records again. Once removed, it rejoins at the committed offsets. No
+/// group is spared, because a member may have read a partition without committing an offset for it.
+fn remove_members(state: &mut State) {
+    for (partition, coordinator) in (0..).zip(state.replicas.groups.iter()) {
+        for (group, member_id) in members(coordinator) {
+            let leave = LeaveGroup {
+                request: RequestId(state.pending.token()),
+                group,
+                member_id,
+                instance_id: None,
+            };
+            state
+                .queue
+                .push(Work::Group(partition, Event::LeaveGroup(leave)));
+        }
+    }
+}
+
+fn members(coordinator: &GroupCoordinator) -> Vec<(GroupId, MemberId)> {
+    let mut members = Vec::new();
+    for listing in coordinator.list_groups().unwrap_or_default() {
+        let described = coordinator.describe_group(&listing.group).into_iter();
+        let ids = described
+            .flat_map(|group| group.members)
+            .map(|member| member.member_id);
+        members.extend(ids.map(|id| (listing.group.clone(), id)));
+    }
+    for (group, _) in coordinator.consumer_groups().unwrap_or_default() {
+        let described = coordinator.describe_consumer_group(&group).into_iter();
+        let ids = described
+            .flat_map(|group| group.members)
+            .map(|member| member.member_id);
+        members.extend(ids.map(|id| (group.clone(), id)));
+    }
+    members
+}

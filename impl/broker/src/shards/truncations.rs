@@ -1,0 +1,147 @@
+//! Reports to every shard with group coordinators where this shard's logs ended after each recovery.
+//!
+//! The affected partitions accept no records until all those shards have confirmed a new truncation. Any of them may later be
+//! recovered from a backup that predates it, so truncations are kept for ever, and reported in every term to every lineage.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use fencepost::types::TopicPartition;
+use fencepost_cluster::{CONTROLLER, ShardId};
+use uuid::Uuid;
+
+use super::offset_limits;
+use crate::metadata_log::shard_record::Truncation;
+use crate::state::State;
+use crate::state::router::Router;
+use crate::state::shard_message::{ShardMessage, Truncations};
+use crate::state::topics::OFFSETS_TOPIC;
+use crate::state::topology::LeaderId;
+
+#[derive(Debug, Default)]
+pub(super) struct Reporter {
+    /// The number of losses that the requests and confirmations cover.
+    losses: usize,
+    /// Whether this shard's journal has the truncations of those losses.
+    is_recorded: bool,
+    /// The token and the deadline of the last request to each shard. The stream drops any earlier one that it overtakes, so none
+    /// can replace a later report.
+    requests: BTreeMap<ShardId, (u64, Duration)>,
+    /// The lineage of each shard that has confirmed the report.
+    confirmed: BTreeMap<ShardId, Uuid>,
+}
+
+impl Reporter {
+    /// Sends the reports that are due, and returns the shards that it waits for.
+    pub(super) fn report(&mut self, router: &mut Router<'_>) -> BTreeSet<ShardId> {
+        let state = &*router.state;
+        let (own, losses) = (
+            state.config.topology.shard(),
+            state.replicas.topics.losses.len(),
+        );
+        if losses == 0 && !state.metadata.registry().has_truncations(own) {
+            return BTreeSet::new();
+        }
+        if state.awaits_metadata() || state.awaits_registration() {
+            return [CONTROLLER].into();
+        }
+        if losses != self.losses {
+            *self = Self {
+                losses,
+                ..Self::default()
+            };
+        }
+        if !self.is_recorded {
+            let truncations = own_truncations(state);
+            self.is_recorded = offset_limits::adopt(router, own, truncations);
+            if !self.is_recorded {
+                return [own].into();
+            }
+        }
+        let state = &mut *router.state;
+        let awaited = self.unconfirmed(state);
+        for shard in &awaited {
+            self.request(state, *shard);
+        }
+        if awaited.is_empty() {
+            for entry in state.replicas.topics.losses.clear() {
+                state.store.record(entry);
+            }
+            self.losses = 0;
+        }
+        awaited
+    }
+
+    fn unconfirmed(&self, state: &State) -> BTreeSet<ShardId> {
+        let (topics, topology) = (&state.replicas.topics, &state.config.topology);
+        let coordinators = topics
+            .topic(OFFSETS_TOPIC)
+            .map(|topic| topics.shards_of(topic));
+        let is_awaited = |shard: &ShardId| {
+            let confirmed = self.confirmed.get(shard);
+            match topology.others.get(shard).and_then(|other| other.elected) {
+                Some(leader) => confirmed != Some(&leader.lineage),
+                // Without a new loss, a shard needs the report only if it returns.
+                None => *shard != topology.shard() && confirmed.is_none() && self.losses > 0,
+            }
+        };
+        coordinators
+            .into_iter()
+            .flatten()
+            .filter(is_awaited)
+            .collect()
+    }
+
+    fn request(&mut self, state: &mut State, shard: ShardId) {
+        let (now, topology) = (state.timers.clock().elapsed, &state.config.topology);
+        let is_due = self
+            .requests
+            .get(&shard)
+            .is_none_or(|(_, deadline)| *deadline <= now);
+        if is_due && let Some(leader) = topology.serving(shard) {
+            let token = state.pending.token();
+            self.requests
+                .insert(shard, (token, now + topology.shard_timeout));
+            let report = ShardMessage::Truncations(token, own_truncations(state));
+            state.outbox.send(leader, report);
+        }
+    }
+
+    pub(super) fn responded(&mut self, from: LeaderId, token: u64) {
+        if self
+            .requests
+            .get(&from.shard)
+            .is_some_and(|(last, _)| *last == token)
+        {
+            self.requests.remove(&from.shard);
+            self.confirmed.insert(from.shard, from.lineage);
+        }
+    }
+}
+
+/// Those in the journal, and one for each loss that is not there yet. Its partitions accept no records, so it has their current ends.
+fn own_truncations(state: &State) -> Truncations {
+    let (topics, own) = (&state.replicas.topics, state.config.topology.shard());
+    let own_topics = topics.iter().filter(|(name, topic)| {
+        topics.user_topic(name).is_some() && topics.shards_of(topic).contains(&own)
+    });
+    let truncated = own_topics.filter_map(|(name, topic)| {
+        let mut truncations = state
+            .metadata
+            .registry()
+            .truncations(own, topic.id)
+            .to_vec();
+        let end = |partition| {
+            let replica = topics.get(&TopicPartition::new(name, partition));
+            replica.map_or(0, |replica| replica.log().end_offset().get())
+        };
+        for id in topics.losses.of(topic.id) {
+            if truncations.iter().all(|known| known.id != id) {
+                let ends = (0..topic.partition_count()).map(end).collect();
+                truncations.push(Truncation { id, ends });
+            }
+        }
+        (!truncations.is_empty()).then_some((topic.id, truncations))
+    });
+    truncated.collect()
+}
