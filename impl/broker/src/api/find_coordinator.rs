@@ -27,7 +27,7 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
             GROUP | TRANSACTION => None,
             _ => Some(ResponseError::InvalidRequest),
         });
-    let brokers = cx.brokers(config);
+    let brokers = [cx.brokers(config), cx.former_leaders(config)].concat();
     let internal = match request.key_type {
         TRANSACTION => TRANSACTIONS_TOPIC,
         _ => OFFSETS_TOPIC,
@@ -41,7 +41,7 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
         };
         let leader = config
             .topology
-            .leader_of(topics.coordinator_shard(internal, key));
+            .presumed_leader_of(topics.coordinator_shard(internal, key));
         let leader = brokers.iter().find(|(id, ..)| Some(id.0) == leader);
         match (verdict.err().or(error), leader.cloned()) {
             (None, Some((id, host, port))) => (0, id.0, host, port),

@@ -56,7 +56,7 @@ pub(super) fn handle(
             .topics
             .iter()
             .filter(|(name, _)| cx.access.allows(Resource::Topic(name)))
-            .filter_map(|(name, _)| describe(&admin, name))
+            .filter_map(|(name, _)| describe(&admin, name, false))
             .collect_vec(),
         // An ID takes precedence over the name beside it.
         Some(topics) => topics
@@ -123,7 +123,7 @@ fn find_or_create(
         let name = admin.topics.name(requested.topic_id);
         name.map_or(Ok(()), |it| access.require(Resource::Topic(it)))?;
         return name
-            .and_then(|name| describe(admin, name))
+            .and_then(|name| describe(admin, name, true))
             .ok_or(ResponseError::UnknownTopicId);
     };
     access.require(Resource::Topic(name))?;
@@ -145,7 +145,7 @@ fn find_or_create(
                 .map_err(|it| it.error)?;
         }
     }
-    describe(admin, name).ok_or(ResponseError::UnknownTopicOrPartition)
+    describe(admin, name, true).ok_or(ResponseError::UnknownTopicOrPartition)
 }
 
 fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataResponseTopic {
@@ -155,17 +155,20 @@ fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataR
         .with_error_code(error.code())
 }
 
-fn describe(admin: &TopicAdmin<'_>, name: &str) -> Option<MetadataResponseTopic> {
+/// Only a request that names its topics gets the address of a presumed leader.
+fn describe(admin: &TopicAdmin<'_>, name: &str, is_named: bool) -> Option<MetadataResponseTopic> {
     let (topic, topology) = (admin.topics.topic(name)?, &admin.config.topology);
+    // A shard that is out of touch may still have a deleted topic of this name, and would acknowledge writes to it.
+    let may_presume = is_named && !admin.topics.former_placements.contains(name);
     let of_shard = |shard| {
         let it = topology.leadership(shard, admin.topics.leader_epoch);
+        let leader = match may_presume {
+            true => topology.presumed_leader_of(shard),
+            false => topology.leader_of(shard),
+        };
         MetadataResponsePartition::default()
-            .with_error_code(
-                topology
-                    .leader_of(shard)
-                    .map_or(ResponseError::LeaderNotAvailable.code(), |_| 0),
-            )
-            .with_leader_id(it.leader)
+            .with_error_code(leader.map_or(ResponseError::LeaderNotAvailable.code(), |_| 0))
+            .with_leader_id(leader.unwrap_or(-1).into())
             .with_leader_epoch(it.epoch)
             .with_replica_nodes(it.replicas)
             .with_isr_nodes(it.online)

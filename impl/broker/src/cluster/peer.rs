@@ -88,7 +88,7 @@ pub(super) struct Announcement {
 
 /// How long a stopped leader stays in the Metadata of producers and consumers. librdkafka blocks for good if its cached group
 /// coordinator leaves Metadata before it has looked up the new one (librdkafka issue 5511).
-pub(super) const FORMER_LEADER_RETENTION: Duration = Duration::from_secs(60);
+const FORMER_LEADER_RETENTION: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 pub(super) struct Announcements {

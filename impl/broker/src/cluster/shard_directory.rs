@@ -6,7 +6,6 @@ use std::time::Duration;
 use fencepost_cluster::{CONTROLLER, Input, ShardId, ShardSender, Sharding};
 use uuid::Uuid;
 
-use super::peer::FORMER_LEADER_RETENTION;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
 use super::shard_progress::Progress;
 use super::shard_succession::{Candidates, Succession};
@@ -319,7 +318,7 @@ impl Received {
             brokers
                 .former_leaders
                 .extend(heartbeat.former_leaders.clone());
-        } else if has_joined && now < *expires + FORMER_LEADER_RETENTION {
+        } else if has_joined {
             let leader = heartbeat.live.iter().find(|(node, _)| *node == from.node);
             brokers.former_leaders.extend(leader.cloned());
         }
@@ -330,6 +329,7 @@ impl Received {
                 term: progress.term,
             }),
             leader: is_serving.then_some(from.node),
+            last_leader: has_joined.then_some(from.node),
             term: progress.term,
             members: heartbeat.members.clone(),
             fenced_below: heartbeat.fenced_below,

@@ -20,6 +20,10 @@ impl FormerPlacements {
         self.0.truncate(MAX_TOPICS);
     }
 
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        self.of(name).next().is_some()
+    }
+
     /// The shard of each partition, for every deleted topic of this name.
     pub(super) fn of<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a [ShardId]> {
         let topics = self.0.iter().filter(move |(former, _)| **former == *name);

@@ -50,6 +50,8 @@ pub(crate) struct OtherShard {
     pub(crate) elected: Option<LeaderId>,
     /// Its node ID, once it has the metadata and serves clients.
     pub(crate) leader: Option<i32>,
+    /// The last leader that was heard from. Clients may reach it although this node does not.
+    pub(crate) last_leader: Option<i32>,
     /// The last known term, or 0.
     pub(crate) term: u64,
     pub(crate) members: Vec<ShardMember>,
@@ -193,6 +195,13 @@ impl Topology {
             true => self.leader,
             false => self.others.get(&shard)?.leader,
         }
+    }
+
+    /// Where clients should look for a shard's leader. This node cannot tell an outage of another shard from a cut between the
+    /// two, and a client keeps asking the same broker for as long as it responds.
+    pub(crate) fn presumed_leader_of(&self, shard: ShardId) -> Option<i32> {
+        let last = || self.others.get(&shard)?.last_leader;
+        self.leader_of(shard).or_else(last)
     }
 
     /// The leader of another shard, if it serves requests.

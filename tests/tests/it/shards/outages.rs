@@ -63,12 +63,18 @@ fn outage(down: usize) {
             );
         }
     };
-    // Metadata names the lost leader at first.
     assert_inconclusive();
     client.commit(&ids[up], producers[up]);
-    eventually(|| expect(client.leader_id(&orders[down]), Some(-1)));
-    assert_inconclusive();
     let warning = format!("no heartbeats arrive from shard {down}");
+    eventually(|| {
+        expect(
+            http_get(&cluster, up as i32 + 1, "/readyz")?.contains(&warning),
+            true,
+        )
+    });
+    // It may be only cut off, so clients are still sent there.
+    assert_eq!(client.leader_id(&orders[down]), Some(down as i32 + 1));
+    assert_inconclusive();
     assert_fails(&cluster, &["status"], 1, &warning);
     let probe = http_get(&cluster, up as i32 + 1, "/readyz").unwrap();
     assert!(

@@ -165,6 +165,23 @@ impl Clients {
         );
     }
 
+    /// The controller sends clients to the partitions and coordinators of a founding shard that it cannot reach.
+    pub(super) fn locate(&self, cluster: &mut Deployment, shard: usize) {
+        cluster.retry("locating a shard across a cut", |cluster| {
+            let host = cluster.any_host(CONTROLLER);
+            let response = cluster.succeed(host, 12, &metadata(GUARDED))?;
+            let leader = response.topics[0].partitions[shard].leader_id;
+            response
+                .brokers
+                .iter()
+                .find(|broker| broker.node_id == leader)
+                .map(drop)
+        });
+        for group in self.groups.keys() {
+            coordinator(cluster, group, false);
+        }
+    }
+
     /// Writes a record to the leader that one of these hosts names.
     pub(super) fn write(&mut self, cluster: &mut Deployment, name: &str, bootstrap: &[i32]) {
         let value = self.next_number();

@@ -452,6 +452,7 @@ impl Operator {
         if stopped.is_empty() {
             // The shard serves its own clients meanwhile, but the controller must not send it any before it has the changes.
             cluster.bed.run_for(2);
+            clients.locate(cluster, shard);
             cluster.bed.cut.clear();
             clients.write(cluster, &topic, &controller);
             return Some(());
