@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use fencepost::types::GroupId;
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::list_groups_response::ListedGroup;
 use kafka_protocol::messages::{ListGroupsRequest, ListGroupsResponse};
 
@@ -11,7 +12,7 @@ use super::convert::text;
 use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Groups;
 
-pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
+pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups, is_handing_over: bool) -> Handled {
     let request: ListGroupsRequest = cx.decode()?;
     // Kafka trims states, but not types.
     let states = request
@@ -26,6 +27,10 @@ pub(super) fn handle(cx: RequestContext<'_>, groups: &Groups) -> Handled {
         move |value: &str| filter.is_empty() || filter.contains(&value.to_ascii_lowercase())
     });
     let mut response = ListGroupsResponse::default();
+    if is_handing_over {
+        return cx
+            .respond(&response.with_error_code(ResponseError::CoordinatorLoadInProgress.code()));
+    }
     let sees_all = cx.access.allows(Resource::Cluster);
     let mut list = |id: &GroupId, group_type, protocol_type: &str, state| {
         if states(state)

@@ -26,8 +26,12 @@ const STATES: [State; 8] = [
     State::PrepareEpochFence,
 ];
 
-pub(super) fn handle(mut cx: RequestContext<'_>) -> Handled {
+pub(super) fn handle(mut cx: RequestContext<'_>, is_handing_over: bool) -> Handled {
     let request: ListTransactionsRequest = cx.decode()?;
+    if is_handing_over {
+        let code = ResponseError::CoordinatorLoadInProgress.code();
+        return cx.respond(&ListTransactionsResponse::default().with_error_code(code));
+    }
     let (states, ids) = (&request.state_filters, &request.producer_id_filters);
     let parse = |name: &StrBytes| {
         STATES

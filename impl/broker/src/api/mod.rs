@@ -206,7 +206,9 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::LeaveGroup => leave_group::handle(cx),
         ApiKey::SyncGroup => sync_group::handle(cx, &replicas.groups),
         ApiKey::DescribeGroups => describe_groups::handle(cx, &replicas.groups),
-        ApiKey::ListGroups => list_groups::handle(cx, &replicas.groups),
+        ApiKey::ListGroups => {
+            list_groups::handle(cx, &replicas.groups, config.topology.is_handing_over(now))
+        }
         ApiKey::SaslHandshake => sasl_handshake::handle(cx),
         ApiKey::SaslAuthenticate => sasl_authenticate::handle(cx),
         ApiKey::ApiVersions => api_versions::handle(cx, config, controller, &replicas.topics),
@@ -282,7 +284,9 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::DescribeCluster => describe_cluster::handle(cx, config, controller),
         ApiKey::DescribeProducers => describe_producers::handle(cx, replicas),
         ApiKey::DescribeTransactions => describe_transactions::handle(cx),
-        ApiKey::ListTransactions => list_transactions::handle(cx),
+        ApiKey::ListTransactions => {
+            list_transactions::handle(cx, config.topology.is_handing_over(now))
+        }
         ApiKey::ConsumerGroupHeartbeat => {
             consumer_group_heartbeat::handle(cx, &replicas.groups, regexes, visible_matches, ids)
         }

@@ -175,6 +175,7 @@ impl NodeConfig {
         self.topology.cluster = Some(Cluster {
             last_seen: Default::default(),
             status_time: Timestamp::from_millis(0),
+            led_at: None,
             name: String::new(),
             status: Default::default(),
             brokers: Default::default(),

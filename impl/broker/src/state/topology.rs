@@ -85,6 +85,8 @@ pub(crate) struct Cluster {
     pub(crate) status: Status,
     /// When the status arrived. Its durations end then.
     pub(crate) status_time: Timestamp,
+    /// When a status last named this node as the leader.
+    pub(super) led_at: Option<Timestamp>,
     pub(crate) brokers: Brokers,
     /// The last listeners of every broker that has been live since this one started.
     pub(crate) last_seen: BTreeMap<i32, Vec<Endpoint>>,
@@ -120,6 +122,7 @@ impl Topology {
             name: identity.cluster.clone(),
             status: Status::default(),
             status_time: Timestamp::from_millis(0),
+            led_at: None,
             brokers: Brokers::default(),
             last_seen: BTreeMap::new(),
         };
@@ -142,6 +145,12 @@ impl Topology {
     ) {
         self.leader = leader;
         if let Some(cluster) = &mut self.cluster {
+            if [&cluster.status, status]
+                .iter()
+                .any(|status| status.leader == Some(self.node))
+            {
+                cluster.led_at = Some(now);
+            }
             if cluster.status != *status {
                 (cluster.status, cluster.status_time) = (status.clone(), now);
             }
@@ -150,6 +159,15 @@ impl Topology {
             }
             cluster.brokers.clone_from(brokers);
         }
+    }
+
+    /// Whether this node has just stopped leading. A client that lists groups or transactions asks every broker, and may have asked
+    /// the successor before its election, so an empty list from this one would hide them all.
+    pub(crate) fn is_handing_over(&self, now: Timestamp) -> bool {
+        let grace = self.shard_timeout.as_millis() as i64 / 2;
+        let led_at = self.cluster.as_ref().and_then(|cluster| cluster.led_at);
+        self.leader != Some(self.node)
+            && led_at.is_some_and(|at| (at..at.plus_millis(grace)).contains(&now))
     }
 
     /// The leader's ID as a response carries it.

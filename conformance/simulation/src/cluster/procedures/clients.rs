@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost::batch::{NewRecord, RecordBatch};
 use kafka_protocol::ResponseError::{
-    ResourceNotFound, TopicAlreadyExists, TopicAuthorizationFailed, UnknownTopicOrPartition,
+    CoordinatorLoadInProgress, ResourceNotFound, TopicAlreadyExists, TopicAuthorizationFailed,
+    UnknownTopicOrPartition,
 };
 use kafka_protocol::messages::*;
 use kafka_protocol::records::RecordBatchDecoder;
@@ -404,6 +405,20 @@ impl Clients {
             }
         }
     }
+}
+
+/// A leader that hands over must not list nothing without an error, because its successor may have done so just before.
+pub(super) fn await_incomplete_lists(cluster: &mut Deployment, host: i32) {
+    cluster.retry("a retriable error from a former leader", |cluster| {
+        let groups = cluster
+            .bed
+            .request(host, 4, &ListGroupsRequest::default())?;
+        let transactions = cluster
+            .bed
+            .request(host, 1, &ListTransactionsRequest::default())?;
+        let codes = [groups.error_code, transactions.error_code];
+        (codes == [CoordinatorLoadInProgress.code(); 2]).then_some(())
+    });
 }
 
 fn record(value: u64) -> RecordBatch {

@@ -546,6 +546,7 @@ impl Operator {
         self.note(format!("cut host {leader} off from the other shards"));
         let others = self.cluster.other_hosts(shard);
         self.cluster.bed.separate(&[leader], &others);
+        clients::await_incomplete_lists(&mut self.cluster, leader);
         self.cluster.bed.run_for(LONG);
         self.cluster.await_health();
         self.cluster.bed.cut.clear();
