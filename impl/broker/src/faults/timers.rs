@@ -36,7 +36,7 @@ pub(crate) fn fire(timer: Timer, router: &mut Router<'_>) -> Option<()> {
                 .rev()
                 .filter(is_for_partition)
                 .nth(newer)?;
-            state.outbox.finish(token);
+            state.outbox.finish(token, state.timers.clock().elapsed);
             router.time_out(token);
             router.run_with(Input::RetryCompletions);
         }

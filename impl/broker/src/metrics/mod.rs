@@ -6,6 +6,7 @@ mod labels;
 mod process;
 mod quorum;
 mod snapshot;
+mod stages;
 mod usage;
 
 #[cfg(test)]
@@ -36,6 +37,7 @@ pub use error_codes::error_codes;
 pub(crate) use http::{Content, Page, serve};
 pub(crate) use labels::Authentication;
 pub(crate) use snapshot::Measured;
+pub(crate) use stages::{Stage, Stages};
 
 type Seconds = Gauge<f64, AtomicU64>;
 
@@ -69,6 +71,7 @@ pub(crate) struct Metrics {
     began: Instant,
     journal: Option<PathBuf>,
     request_time: Family<Request, Histogram, fn() -> Histogram>,
+    stages: Stages,
     errors: Family<Failed, Counter>,
     bytes_in: Counter,
     bytes_out: Counter,
@@ -127,6 +130,7 @@ impl Metrics {
                  (kafka.network:type=RequestMetrics,name=TotalTimeMs)",
                 Family::new_with_constructor(times as fn() -> Histogram),
             ),
+            stages: Stages::new(all),
             errors: add(
                 all,
                 "kafka_network_request_errors",
@@ -251,6 +255,10 @@ impl Metrics {
             registry,
             scrape_lock: Mutex::default(),
         }
+    }
+
+    pub(crate) fn stages(metrics: Option<&Self>) -> Stages {
+        metrics.map_or_else(Stages::default, |metrics| metrics.stages.clone())
     }
 
     /// Records the size of a received request, including its length prefix.

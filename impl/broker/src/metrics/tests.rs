@@ -132,6 +132,19 @@ fn metrics_reflect_a_transaction() -> Result<(), Error> {
     assert_eq!(number(&done, written), 2.0);
     let taken = r#"kafka_network_request_time_seconds_count{request="EndTxn"}"#;
     assert_eq!(number(&done, taken), 1.0);
+    let stage = |name| {
+        number(
+            &done,
+            &format!(r#"fencepost_stage_time_seconds_sum{{stage="{name}"}}"#),
+        )
+    };
+    assert!(
+        ["queue", "handling", "disk"]
+            .map(stage)
+            .iter()
+            .all(|sum| *sum > 0.0)
+    );
+    assert_eq!(["quorum", "shard"].map(stage), [0.0; 2]);
     for series in [
         "kafka_network_incoming_bytes_total",
         "kafka_network_outgoing_bytes_total",

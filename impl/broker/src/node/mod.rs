@@ -216,6 +216,11 @@ impl Node {
         self.state.outbox.take_messages()
     }
 
+    /// How long each request to another shard has taken, since the last call.
+    pub(crate) fn take_shard_times(&mut self) -> Vec<Duration> {
+        self.state.outbox.take_times()
+    }
+
     /// The quorum changes requested since the last call. Each result must come back through [`Self::complete_command`].
     pub(crate) fn take_commands(&mut self) -> Vec<(u64, Command)> {
         self.state.controller.take_commands()

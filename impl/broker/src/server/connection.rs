@@ -191,7 +191,7 @@ impl RequestReader<'_> {
     ) -> Result<(), CloseReason> {
         // Nothing is pipelined with a Fetch, whose response may be large, or before authentication.
         let is_alone = exchange.is_fetch() || self.login.restrictions().is_some();
-        let api = exchange.api();
+        let (api, received) = (exchange.api(), exchange.began());
         self.track(exchange, if is_alone { MAX_PIPELINED } else { 1 })
             .await?;
         let Some(request) = self
@@ -210,6 +210,7 @@ impl RequestReader<'_> {
             connection: self.connection,
             request,
             memory,
+            received,
             _slot: slot.map_err(|_| CloseReason::Stopping)?,
         };
         if self.inbox.send(request).is_err() {

@@ -15,12 +15,16 @@ use super::workers::Workers;
 use super::writer::LocalJournal;
 use crate::cluster::NodeTag;
 use crate::commit::CommitGate;
-use crate::metrics::Measured;
+use crate::metrics::{Measured, Stage, Stages};
 use crate::node::{Clock, ConnectionId, Event, Node};
 use crate::state::connections::{Action, Output};
 
 /// A response, and the memory of its request, whose records stay in memory until they are committed.
-type Held = (Response, Option<OwnedSemaphorePermit>);
+struct Held {
+    response: Response,
+    _memory: Option<OwnedSemaphorePermit>,
+    since: Option<Instant>,
+}
 
 pub(super) struct Driver {
     node: Node,
@@ -30,6 +34,7 @@ pub(super) struct Driver {
     gate: Option<CommitGate<LocalJournal, ConnectionId, Held>>,
     unsent: Unsent,
     workers: Workers,
+    stages: Stages,
 }
 
 impl Driver {
@@ -38,6 +43,7 @@ impl Driver {
         started: Instant,
         journal: Option<LocalJournal>,
         workers: Workers,
+        stages: Stages,
     ) -> Self {
         Self {
             gate: journal.map(|journal| CommitGate::new(journal, node.recovered())),
@@ -46,6 +52,7 @@ impl Driver {
             outbox: Outbox::default(),
             unsent: Unsent::default(),
             workers,
+            stages,
         }
     }
 
@@ -106,13 +113,17 @@ impl Driver {
                 connection,
                 request,
                 memory,
+                received,
                 ..
             } => {
+                self.stages.end(Stage::Queue, Some(received));
+                let start = self.stages.start();
                 self.outbox.hold_memory(connection, memory);
                 self.step(Event::Request {
                     connection,
                     request,
                 });
+                self.stages.end(Stage::Handling, start);
             }
             Message::Closed(connection) => {
                 self.outbox.close(connection);
@@ -155,7 +166,10 @@ impl Driver {
 
     fn commit(&mut self, position: Position) {
         let released = self.gate.as_mut().map(|gate| gate.commit(position));
-        self.send(released.unwrap_or_default());
+        for (connection, held) in released.unwrap_or_default() {
+            self.stages.end(Stage::Disk, held.since);
+            self.outbox.send(connection, held.response);
+        }
     }
 
     fn submit(
@@ -174,17 +188,17 @@ impl Driver {
                 Response::Close(reason.map(ToString::to_string).unwrap_or_default())
             }
         };
-        let held = (response, self.outbox.take_memory(connection));
+        let held = Held {
+            response,
+            _memory: self.outbox.take_memory(connection),
+            since: self.stages.start(),
+        };
         let released = match &mut self.gate {
             Some(gate) => gate.submit(connection, after, held),
             None => Some((connection, held)),
         };
-        self.send(released);
-    }
-
-    fn send(&self, released: impl IntoIterator<Item = (ConnectionId, Held)>) {
-        for (connection, (response, _memory)) in released {
-            self.outbox.send(connection, response);
+        if let Some((connection, held)) = released {
+            self.outbox.send(connection, held.response);
         }
     }
 }
@@ -213,7 +227,7 @@ mod tests {
         let node = Node::new(config, Clock::system(began), Box::new(Unwatched));
         let (inbox, _events) = Messages::channel(began);
         let (workers, _threads) = Workers::start(false, &inbox).expect("a thread");
-        let mut driver = Driver::new(node, began, None, workers);
+        let mut driver = Driver::new(node, began, None, workers, Stages::default());
         let (responses, _received) = unbounded_channel();
         let connection = ConnectionId(1);
         let host = IpAddr::from(Ipv4Addr::LOCALHOST);
@@ -230,6 +244,7 @@ mod tests {
                 connection,
                 request: Bytes::from_static(frame).into(),
                 memory,
+                received: began,
                 _slot: Arc::clone(&queue)
                     .try_acquire_owned()
                     .expect("a handled request has left the queue"),

@@ -104,6 +104,10 @@ impl Exchange {
         self.client.as_deref()
     }
 
+    pub(super) fn began(&self) -> Instant {
+        self.began
+    }
+
     pub(super) fn took(&self) -> Duration {
         self.began.elapsed()
     }

@@ -68,6 +68,7 @@ pub(super) enum Message {
         connection: ConnectionId,
         request: Request,
         memory: OwnedSemaphorePermit,
+        received: Instant,
         /// Its slot of `queued.max.requests`. Dropping the message frees it, so a long poll holds none.
         _slot: OwnedSemaphorePermit,
     },

@@ -60,6 +60,7 @@ pub(crate) fn start_single(
         schedule,
     } = wiring;
     let (workers, mut others) = Workers::start(disk.is_some(), &inbox)?;
+    let stages = Metrics::stages(metrics.as_deref());
     let (mut journal, mut stop_maintenance) = (None, None);
     if let Some((writer, background)) = disk {
         let (local, thread) = LocalJournal::start(writer, metrics, &inbox)?;
@@ -72,7 +73,7 @@ pub(crate) fn start_single(
         (journal, stop_maintenance) = (Some(local), Some(stopper));
     }
     let (_, checks) = watch::channel(node.checks());
-    let driver = Driver::new(node, started, journal, workers);
+    let driver = Driver::new(node, started, journal, workers, stages);
     let node = Box::pin(async move {
         let ended = driver.run(&mut messages).await;
         messages.close().await;

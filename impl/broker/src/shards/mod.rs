@@ -166,7 +166,8 @@ fn publishes(state: &State) -> bool {
 
 /// The response to a request that has timed out is ignored.
 fn complete(router: &mut Router<'_>, token: u64, outcome: Outcome) {
-    if router.state.outbox.finish(token) {
+    let now = router.state.timers.clock().elapsed;
+    if router.state.outbox.finish(token, now) {
         router.complete(token, outcome);
     }
 }

@@ -6,12 +6,17 @@ use std::time::Duration;
 use super::shard_message::ShardMessage;
 use super::topology::{LeaderId, Topology};
 
+/// A node whose owner never takes them keeps no more times than this.
+const MAX_TIMES: usize = 4096;
+
 #[derive(Debug, Default)]
 pub(crate) struct ShardOutbox {
     /// A message is addressed when it is created. Later, a deposed leader could name a term that began after its successor's.
     messages: Vec<(LeaderId, ShardMessage)>,
     /// The receiver and the sending time of each request, by token.
     outstanding: BTreeMap<u64, (LeaderId, Duration)>,
+    /// How long the requests that have ended took, for the metrics.
+    times: Vec<Duration>,
 }
 
 impl ShardOutbox {
@@ -40,8 +45,18 @@ impl ShardOutbox {
     }
 
     /// Ends a request. Returns whether it was still outstanding.
-    pub(crate) fn finish(&mut self, token: u64) -> bool {
-        self.outstanding.remove(&token).is_some()
+    pub(crate) fn finish(&mut self, token: u64, now: Duration) -> bool {
+        let Some((_, sent)) = self.outstanding.remove(&token) else {
+            return false;
+        };
+        if self.times.len() < MAX_TIMES {
+            self.times.push(now.saturating_sub(sent));
+        }
+        true
+    }
+
+    pub(crate) fn take_times(&mut self) -> Vec<Duration> {
+        std::mem::take(&mut self.times)
     }
 
     /// The outstanding requests, oldest first.
@@ -51,9 +66,11 @@ impl ShardOutbox {
 
     /// Ends the requests that have timed out or whose receiver no longer leads, and returns their tokens.
     pub(super) fn take_failed(&mut self, topology: &Topology, now: Duration) -> Vec<u64> {
-        let failed = self.outstanding.extract_if(.., |_, (to, sent)| {
+        let failed = self.outstanding.iter().filter(|(_, (to, sent))| {
             now >= *sent + topology.shard_timeout || topology.serving(to.shard) != Some(*to)
         });
-        failed.map(|(token, _)| token).collect()
+        let mut tokens = Vec::from_iter(failed.map(|(token, _)| *token));
+        tokens.retain(|token| self.finish(*token, now));
+        tokens
     }
 }

@@ -38,6 +38,15 @@ fn outage(down: usize) {
     assert_reassignment_names_the_shard(client, &orders[0]);
     let ids = ids("shop");
     let producers = ids.each_ref().map(|id| client.begin_on(id, &orders));
+    // Each shard has asked the other to verify a write.
+    let metrics = http_get(&cluster, up as i32 + 1, "/metrics").unwrap();
+    for stage in ["queue", "handling", "quorum", "shard"] {
+        let series = format!("fencepost_stage_time_seconds_count{{stage=\"{stage}\"}} ");
+        let (_, count) = metrics
+            .split_once(&series)
+            .expect("every stage is exported");
+        assert!(!count.starts_with('0'), "{stage} is not measured");
+    }
     client.expect(0, "hanging --abort --min-age 0");
     let listed = client.expect(0, "list").to_string();
     assert!(ids.iter().all(|id| listed.contains(id)), "{listed}");

@@ -7,8 +7,8 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
 use crate::cluster::{Input, Member, Output};
-use crate::metrics::Measured;
-use crate::node::{Checks, Clock, Event};
+use crate::metrics::{Measured, Stage, Stages};
+use crate::node::{Checks, Clock, Event, Node};
 use crate::server::message::{Message, Messages};
 use crate::server::outbox::Outbox;
 use crate::server::unsent::{Response, Unsent};
@@ -23,6 +23,9 @@ pub(super) struct MemberDriver {
     checks: watch::Sender<Checks>,
     outbox: Outbox,
     unsent: Unsent,
+    stages: Stages,
+    /// When the last quorum round was proposed.
+    round: Option<Instant>,
 }
 
 impl MemberDriver {
@@ -32,6 +35,7 @@ impl MemberDriver {
         engine: UnboundedSender<fencepost_cluster::Input>,
         workers: Workers,
         checks: watch::Sender<Checks>,
+        stages: Stages,
     ) -> Self {
         Self {
             member,
@@ -41,6 +45,8 @@ impl MemberDriver {
             checks,
             outbox: Outbox::default(),
             unsent: Unsent::default(),
+            stages,
+            round: None,
         }
     }
 
@@ -55,6 +61,10 @@ impl MemberDriver {
             batch.drain(..).try_for_each(|it| self.handle(it))?;
             for output in self.member.poll() {
                 self.output(output);
+            }
+            let leader = self.member.leader_node();
+            for time in leader.map(Node::take_shard_times).unwrap_or_default() {
+                self.stages.record(Stage::Shard, time);
             }
         }
         Ok(())
@@ -74,19 +84,26 @@ impl MemberDriver {
                 connection,
                 request,
                 memory,
+                received,
                 ..
             } => {
+                self.stages.end(Stage::Queue, Some(received));
+                let start = self.stages.start();
                 self.outbox.hold_memory(connection, memory);
                 self.step(Input::Client(Event::Request {
                     connection,
                     request,
                 }))?;
+                self.stages.end(Stage::Handling, start);
             }
             Message::Closed(connection) => {
                 self.outbox.close(connection);
                 self.step(Input::Client(Event::Closed { connection }))?;
             }
             Message::Engine(event) => {
+                if matches!(event, fencepost_cluster::Event::Committed) {
+                    self.stages.end(Stage::Quorum, self.round.take());
+                }
                 self.step(Input::Engine(event))?;
                 self.checks.send_replace(self.member.node().checks());
             }
@@ -124,8 +141,13 @@ impl MemberDriver {
             Output::Close(connection, reason) => {
                 self.outbox.send(connection, Response::Close(reason))
             }
-            // An engine that has stopped sends `Message::Failed`.
-            Output::Engine(input) => _ = self.engine.send(input),
+            Output::Engine(input) => {
+                if matches!(input, fencepost_cluster::Input::Propose { .. }) {
+                    self.round = self.stages.start();
+                }
+                // An engine that has stopped sends `Message::Failed`.
+                let _ = self.engine.send(input);
+            }
             Output::Job(tag, job) => self.workers.submit(tag, job),
         }
     }

@@ -17,6 +17,7 @@ use super::maintenance::MaintenanceThread;
 use super::threads::{Threads, Wiring};
 use super::workers::Workers;
 use crate::cluster::Member;
+use crate::metrics::Metrics;
 use driver::MemberDriver;
 use engine::EngineThread;
 pub(crate) use peers::{PeerListener, PeerSecurity};
@@ -45,6 +46,7 @@ pub(crate) fn start(
             .upgrade()
             .map(|it| it.send(fencepost_cluster::Input::Wake))
     };
+    let stages = Metrics::stages(metrics.as_deref());
     let engine = EngineThread {
         started,
         metrics,
@@ -59,7 +61,7 @@ pub(crate) fn start(
         maintenance.run_replica(store, schedule, wake_engine)
     })?);
     let (publisher, checks) = watch::channel(member.node().checks());
-    let driver = MemberDriver::new(member, started, to_engine, workers, publisher);
+    let driver = MemberDriver::new(member, started, to_engine, workers, publisher, stages);
     let node = Box::pin(async move {
         let ended = driver.run(&mut messages).await;
         messages.close().await;
