@@ -21,6 +21,7 @@ const GUARDED: &str = "guarded";
 pub(super) const USER: &str = "user";
 const MEMBER: &str = "member";
 const TOPIC_RESOURCE: i8 = 2;
+const GROUP_RESOURCE: i8 = 32;
 const DESCRIBE: i8 = 8;
 
 /// A topic of one partition.
@@ -252,6 +253,13 @@ impl Clients {
                 self.offsets[&(group.clone(), topic.number)],
             ));
         }
+        // It sends no heartbeats, so its session must outlast a recovery.
+        let session = set_config(
+            (GROUP_RESOURCE, &group),
+            "consumer.session.timeout.ms",
+            "60000",
+        );
+        cluster.administer(1, &session, None);
         let join = join_consumer(&group, MEMBER, GUARDED);
         let response = cluster.retry("joining a group", |cluster| {
             let host = coordinator(cluster, &group, false);

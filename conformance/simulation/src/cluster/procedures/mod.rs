@@ -23,9 +23,10 @@ const PROCEDURES_PER_RUN: usize = 5;
 type Procedure = fn(&mut Operator) -> Option<()>;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 10] = [
+const PROCEDURES: [(&str, usize, Procedure); 11] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
+    ("restores in a row", 2, Operator::restore_twice),
     ("restore of several shards", 1, Operator::restore_several),
     (
         "restore without a recovery",

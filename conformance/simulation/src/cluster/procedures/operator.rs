@@ -62,7 +62,7 @@ struct Backup {
 pub(super) struct Operator {
     cluster: Deployment,
     clients: Clients,
-    /// The backups of each shard since the last change of a shard's number or addresses.
+    /// The backups of each shard that are newer than the last new shard or address.
     backups: BTreeMap<usize, Vec<Backup>>,
     steps: Vec<String>,
 }
@@ -171,7 +171,7 @@ impl Operator {
         Some(())
     }
 
-    fn back_up_shard(&mut self, shard: usize) {
+    fn back_up_shard(&mut self, shard: usize) -> Backup {
         // Every member gets time to receive all entries, also by a snapshot.
         self.cluster.bed.run_for(4);
         let members = Vec::from_iter(self.cluster.shards[shard].clone());
@@ -184,10 +184,11 @@ impl Operator {
             files: self.cluster.read_files(host),
             contents: self.clients.expected.clone(),
         };
-        self.backups.entry(shard).or_default().push(backup);
+        self.backups.entry(shard).or_default().push(backup.clone());
         self.cluster.bed.start(host);
         self.cluster.bed.run_for(8);
         self.cluster.await_health();
+        backup
     }
 
     /// A backup that lacks some records, and perhaps a topic's deletion or creation.
@@ -237,6 +238,22 @@ impl Operator {
         let backups = shards.map(|shard| (shard, self.outdated_backup(shard)));
         shards.iter().for_each(|shard| self.stop_shard(*shard));
         self.recover(&backups);
+        Some(())
+    }
+
+    /// The second backup is newer than the first, and older than the first recovery.
+    pub(super) fn restore_twice(&mut self) -> Option<()> {
+        let backups = [(); 2].map(|()| {
+            let shard = self.cluster.any_shard();
+            let backup = self.back_up_shard(shard);
+            self.work();
+            (shard, backup)
+        });
+        for (shard, backup) in backups {
+            self.stop_shard(shard);
+            self.recover(&[(shard, backup)]);
+            self.work();
+        }
         Some(())
     }
 
@@ -302,10 +319,9 @@ impl Operator {
         };
         self.topic_on(shard)?;
         // No other shard reaches a member that listens elsewhere than its peer address.
-        self.backups
-            .get_mut(&shard)
-            .into_iter()
-            .for_each(|backups| backups.retain(|backup| backup.host == host));
+        if let Some(backups) = self.backups.get_mut(&shard) {
+            backups.retain(|backup| backup.host == host);
+        }
         self.backups.retain(|_, backups| !backups.is_empty());
         let backup = self.outdated_backup(shard);
         if let Some(topic) = self.topic_on(shard) {
