@@ -2,8 +2,8 @@
 //! [`violated`](super::violated). Properties that no single record demonstrates yield no records.
 
 use super::Id;
+use super::logs::deciding_marker;
 use super::outcome::{commit_requested, outcome};
-use super::safety::deciding_marker;
 use crate::client::Outcome;
 use crate::partition::{Record, RecordKind};
 use crate::types::*;

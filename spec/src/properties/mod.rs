@@ -3,8 +3,9 @@
 mod evidence;
 mod exactly_once;
 pub mod fair;
+mod logs;
 pub(crate) mod outcome;
-mod safety;
+pub(crate) mod safety;
 mod terminal;
 pub mod witness;
 

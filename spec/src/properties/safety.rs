@@ -1,134 +1,194 @@
-//! Safety invariants of a single state: compares the logs with the applications' requests and acknowledgements.
+//! The invariants of a single state, one function each. They compare the logs with what the applications requested and were told.
+//!
+//! S5, S10, S12 and S13 constrain steps, and so do parts of some others. `world::monitor` has those.
 
 use super::Id;
 use super::exactly_once::{input_is_lost, out_of_order};
+use super::logs::{DataRecord, Logs, deciding_marker};
 use super::outcome::{commit_requested, outcome};
 use crate::client::{Held, Item, Outcome, Producer};
-use crate::coordinator::Role;
+use crate::coordinator::{Role, TransactionMetadata};
 use crate::message::Message;
 use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
 use crate::types::*;
 use crate::world::exemptions::is_rejected_without_cause;
 use crate::world::{Seed, State, World};
 
-/// The outcomes of one transaction across all logs.
-#[derive(Clone, Copy, Default)]
-struct Verdicts {
-    committed: bool,
-    aborted: bool,
-}
-
 /// The safety properties that `state` violates, excluding violations recorded during a step.
 pub(super) fn violated(world: &World, state: &State) -> u32 {
-    let mut broken = 0;
-    let mut verdicts = [[Verdicts::default(); 4]; 4];
-    for partition in &state.partitions {
-        broken |= log_broken(world, state, partition, &mut verdicts);
-    }
-    for producer in &state.producers {
-        broken |= outcomes_broken(world, state, producer, &verdicts);
-        if is_rejected_without_cause(world, state, producer) {
-            broken |= Id::S7.bit();
-        }
-    }
-    broken |= published_broken(world, state);
-    if input_is_lost(world, state) {
-        broken |= Id::S6.bit();
-    }
-    broken | identities_broken(state) | coordinators_broken(world, state)
+    let logs = &Logs::of(world, state);
+    let check = |id: Id, holds: bool| if holds { 0 } else { id.bit() };
+    check(Id::S1, no_lost_commit(world, state, logs))
+        | check(Id::S2, no_aborted_read(world, state, logs))
+        | check(Id::S3, atomicity(logs))
+        | check(Id::S4, markers_end_their_own_transaction(logs))
+        | check(Id::S6, exactly_once_and_in_order(world, state, logs))
+        | check(Id::S7, accurate_responses(world, state, logs))
+        | check(Id::S8, unique_producer_epochs(state))
+        | check(Id::S9, state_matches_the_log(world, state))
+        | check(Id::S11, bounded_last_stable_offset(state, logs))
+        | check(Id::S14, last_epoch_is_reserved(state))
 }
 
-/// S2 for offsets: every committed offset belongs to a transaction whose commit was requested.
-fn published_broken(world: &World, state: &State) -> u32 {
-    let unasked = state
-        .group
+/// S1: consumers receive every committed record below the last stable offset, and whatever was acknowledged is in the log and
+/// not aborted.
+fn no_lost_commit(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+    let is_hidden =
+        |data: &DataRecord<'_>| data.is_committed() && data.is_stable && !data.is_visible;
+    let is_lost = |(producer, txn)| {
+        logs.has_aborted((producer, txn)) || something_is_missing(world, state, producer, txn)
+    };
+    let loses_idempotent_write = |producer: &Producer| {
+        world.workload(producer.index).transactional_id.is_none()
+            && acked_is_missing(world, state, producer)
+    };
+    !logs.records().any(is_hidden)
+        && !transactions_with(world, state, Outcome::CommitTold).any(is_lost)
+        && !state
+            .producers
+            .iter()
+            .any(|producer| loses_idempotent_write(producer))
+}
+
+/// S2: consumers receive only committed records, and a record or offset is committed only at its application's request.
+fn no_aborted_read(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+    let is_requested = |(producer, txn)| commit_requested(world, state, producer, txn);
+    let is_legitimate = |data: &DataRecord<'_>| match data.is_committed() {
+        true => data.transaction.is_none_or(is_requested),
+        false => !data.is_visible,
+    };
+    let offsets = state.group.iter().flat_map(|group| &group.ghost_published);
+    let mut owners = offsets.filter_map(|ghost| ghost.ghost_reveal(world.scenario.ghost_key));
+    logs.records().all(is_legitimate)
+        && owners.all(is_requested)
+        && !state
+            .partitions
+            .iter()
+            .any(|partition| exposes_uncommitted(world, partition))
+}
+
+/// S3: no transaction has both a committed and an aborted record.
+fn atomicity(logs: &Logs<'_>) -> bool {
+    let committed = logs.records().filter(|data| data.is_committed());
+    !committed
+        .filter_map(|data| data.transaction)
+        .any(|transaction| logs.has_aborted(transaction))
+}
+
+/// S4: the marker that decides a record was written for that record's transaction.
+fn markers_end_their_own_transaction(logs: &Logs<'_>) -> bool {
+    logs.records().all(|data| {
+        data.marker
+            .is_none_or(|marker| marker.ghost == data.record.ghost)
+    })
+}
+
+/// S6: each data partition has its committed records once and in order, and the committed offset skips no input.
+fn exactly_once_and_in_order(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+    let is_in_order = |partition: PartitionIndex| {
+        let own = logs
+            .records()
+            .filter(|data| data.partition.index == partition);
+        let committed = own.filter(|data| data.is_committed());
+        let committed: List<&Record, 6> = committed.map(|data| data.record).collect();
+        !out_of_order(world, partition, &committed)
+    };
+    (0..world.scenario.partitions)
+        .map(PartitionIndex)
+        .all(is_in_order)
+        && !input_is_lost(world, state)
+}
+
+/// S7: nothing is committed after a definite error, and every rejection has a cause.
+fn accurate_responses(world: &World, state: &State, logs: &Logs<'_>) -> bool {
+    let mut failed = transactions_with(world, state, Outcome::ErrorTold);
+    let mut producers = state.producers.iter();
+    !failed.any(|transaction| logs.has_committed(transaction))
+        && !producers.any(|producer| is_rejected_without_cause(world, state, producer))
+}
+
+/// S8: no epoch decreases or overflows, and no two instances hold, have held or are about to receive the same one.
+fn unique_producer_epochs(state: &State) -> bool {
+    let slots = state
+        .coordinators
         .iter()
-        .flat_map(|g| &g.ghost_published)
-        .any(|ghost| {
-            ghost
-                .ghost_reveal(world.scenario.ghost_key)
-                .is_some_and(|(producer, txn)| !commit_requested(world, state, producer, txn))
+        .flat_map(|coordinator| &coordinator.slots);
+    let mut cached = slots.filter_map(|slot| slot.metadata.as_ref());
+    let is_unique = |at: usize, producer: &Producer| {
+        let overflows = producer
+            .identity
+            .is_some_and(|held| held.producer_epoch.0 < 0);
+        let is_shared = state.producers[..at].iter().any(|other| {
+            all_held(producer).any(|mine| all_held(other).any(|theirs| mine.overlaps(&theirs)))
         });
-    if unasked { Id::S2.bit() } else { 0 }
+        !(producer.ghost_went_back
+            || overflows
+            || is_shared
+            || receives_foreign_producer_epoch(state, producer))
+    };
+    let mut producers = state.producers.iter().enumerate();
+    cached.all(|metadata| metadata.producer_epoch.0 >= 0)
+        && producers.all(|(at, producer)| is_unique(at, producer))
 }
 
-/// One log: S1 and S2 by record, S4 by marker, S6 by partition, S11.
-fn log_broken(
+/// S9: unless a transition is under way, the current coordinator's cache equals the log.
+pub(crate) fn state_matches_the_log(world: &World, state: &State) -> bool {
+    // Kafka 4.4.0 does not log the previous epoch. S7 shows the consequence.
+    let logs_last_epoch = world.rules.log.log_last_epoch;
+    let comparable = |metadata: TransactionMetadata| TransactionMetadata {
+        last_producer_epoch: metadata.last_producer_epoch.filter(|_| logs_last_epoch),
+        ..metadata
+    };
+    let current = state.coordinators.iter().filter(|coordinator| {
+        coordinator.role == Role::Leader && coordinator.epoch == state.log.epoch
+    });
+    current
+        .flat_map(|coordinator| coordinator.slots.iter().zip(&state.log.committed))
+        .filter(|(slot, _)| slot.pending.is_none() && !slot.has_failed_epoch_fence)
+        .all(|(slot, logged)| slot.metadata.map(comparable) == logged.map(comparable))
+}
+
+/// S11: the last stable offset is at most the high watermark, and every record below it has a replicated outcome.
+fn bounded_last_stable_offset(state: &State, logs: &Logs<'_>) -> bool {
+    let mut serving = state
+        .partitions
+        .iter()
+        .filter(|partition| !partition.recovering);
+    let has_replicated_outcome = |data: &DataRecord<'_>| {
+        let is_replicated = |marker: &Record| marker.offset < data.partition.high_watermark;
+        data.result.is_some() && data.marker.is_none_or(is_replicated)
+    };
+    serving.all(|partition| partition.last_stable_offset() <= partition.high_watermark)
+        && logs
+            .records()
+            .filter(|data| data.is_stable)
+            .all(has_replicated_outcome)
+}
+
+/// S14: no client holds epoch 32767.
+fn last_epoch_is_reserved(state: &State) -> bool {
+    let mut held = state
+        .producers
+        .iter()
+        .filter_map(|producer| producer.identity);
+    held.all(|identity| identity.producer_epoch != ProducerEpoch::MAX)
+}
+
+/// The transactions that have this outcome, as far as the applications know.
+fn transactions_with(
     world: &World,
     state: &State,
-    partition: &Partition,
-    verdicts: &mut [[Verdicts; 4]; 4],
-) -> u32 {
-    let mut broken = 0;
-    let key = world.scenario.ghost_key;
-    let stable = partition.last_stable_offset();
-    let served = !partition.recovering;
-    let view = if served {
-        let below = partition.log.iter().filter(|r| r.offset < stable);
-        read_committed_view(below, &partition.aborted)
-    } else {
-        List::new()
-    };
-    if served && stable > partition.high_watermark {
-        broken |= Id::S11.bit();
-    }
-    if exposes_uncommitted(world, partition, stable) {
-        broken |= Id::S2.bit();
-    }
-    let mut committed: List<&Record, 6> = List::new();
-    for record in partition.log.iter().filter(|r| r.kind == RecordKind::Data) {
-        let marker = deciding_marker(partition, record);
-        let verdict = match marker.map(|m| m.kind) {
-            Some(RecordKind::Marker(result)) => Some(result),
-            Some(RecordKind::Data | RecordKind::Emptied) | None => {
-                (!record.transactional).then_some(TransactionResult::Commit)
-            }
-        };
-        if verdict == Some(TransactionResult::Commit) {
-            committed.push(record);
-        }
-        let visible = view.iter().any(|v| v.offset == record.offset);
-        if served && record.offset < stable {
-            let decided_below =
-                verdict.is_some() && marker.is_none_or(|m| m.offset < partition.high_watermark);
-            if !decided_below {
-                broken |= Id::S11.bit();
-            }
-            if verdict == Some(TransactionResult::Commit) && !visible {
-                broken |= Id::S1.bit();
-            }
-        }
-        if visible && verdict != Some(TransactionResult::Commit) {
-            broken |= Id::S2.bit();
-        }
-        if marker.is_some_and(|m| m.ghost != record.ghost) {
-            broken |= Id::S4.bit();
-        }
-        let Some((producer, txn)) = record.ghost.ghost_reveal(key) else {
-            continue;
-        };
-        let verdict_of = &mut verdicts[usize::from(producer.0)][usize::from(txn)];
-        match verdict {
-            Some(TransactionResult::Commit) => verdict_of.committed = true,
-            Some(TransactionResult::Abort) => {
-                verdict_of.aborted |= !repeats_committed(partition, record)
-            }
-            None => {}
-        }
-        if verdict == Some(TransactionResult::Commit)
-            && !commit_requested(world, state, producer, txn)
-        {
-            broken |= Id::S2.bit();
-        }
-    }
-    if !world.is_offsets(partition.index) && out_of_order(world, partition.index, &committed) {
-        broken |= Id::S6.bit();
-    }
-    broken
+    wanted: Outcome,
+) -> impl Iterator<Item = (ProducerIndex, u8)> {
+    let producers = state.producers.iter().map(|producer| producer.index);
+    producers
+        .flat_map(|index| (0..world.workload(index).transactions).map(move |txn| (index, txn)))
+        .filter(move |(index, txn)| outcome(world, state, *index, *txn) == wanted)
 }
 
 /// Whether a read_committed fetch passes the last stable offset and returns an uncommitted record, which takes a changed rule.
-fn exposes_uncommitted(world: &World, partition: &Partition, stable: Offset) -> bool {
+fn exposes_uncommitted(world: &World, partition: &Partition) -> bool {
+    let stable = partition.last_stable_offset();
     if stable >= partition.log_end && !partition.recovering || world.is_offsets(partition.index) {
         return false;
     }
@@ -141,65 +201,6 @@ fn exposes_uncommitted(world: &World, partition: &Partition, stable: Offset) -> 
     received
         .iter()
         .any(|it| decided(&partition.log, it) != Some(TransactionResult::Commit))
-}
-
-/// Whether a record is a late copy of a committed one. Aborting it loses nothing.
-fn repeats_committed(partition: &Partition, record: &Record) -> bool {
-    let mut earlier = partition.log.iter().filter(|it| it.offset < record.offset);
-    earlier.any(|it| {
-        Record {
-            offset: record.offset,
-            ..*it
-        } == *record
-            && decided(&partition.log, it) == Some(TransactionResult::Commit)
-    })
-}
-
-pub(super) fn deciding_marker<'a>(partition: &'a Partition, record: &Record) -> Option<&'a Record> {
-    if !record.transactional {
-        return None;
-    }
-    partition.log.iter().find(|r| {
-        r.offset > record.offset
-            && r.identity.producer_id == record.identity.producer_id
-            && matches!(r.kind, RecordKind::Marker(_))
-    })
-}
-
-/// S1, S3 and S7 for the transactions of one producer.
-fn outcomes_broken(
-    world: &World,
-    state: &State,
-    producer: &Producer,
-    verdicts: &[[Verdicts; 4]; 4],
-) -> u32 {
-    let mut broken = 0;
-    for txn in 0..world.workload(producer.index).transactions {
-        let verdict = verdicts[usize::from(producer.index.0)][usize::from(txn)];
-        if verdict.committed && verdict.aborted {
-            broken |= Id::S3.bit();
-        }
-        match outcome(world, state, producer.index, txn) {
-            Outcome::CommitTold => {
-                if verdict.aborted || something_is_missing(world, state, producer.index, txn) {
-                    broken |= Id::S1.bit();
-                }
-            }
-            Outcome::ErrorTold if verdict.committed => broken |= Id::S7.bit(),
-            Outcome::ErrorTold
-            | Outcome::Open
-            | Outcome::CommitAsked
-            | Outcome::AbortAsked
-            | Outcome::AbortTold
-            | Outcome::Unknown => {}
-        }
-    }
-    if world.workload(producer.index).transactional_id.is_none()
-        && acked_is_missing(world, state, producer)
-    {
-        broken |= Id::S1.bit();
-    }
-    broken
 }
 
 /// Whether a record or offset that the application sent in the transaction is missing.
@@ -270,26 +271,6 @@ fn acked_is_missing(world: &World, state: &State, producer: &Producer) -> bool {
     })
 }
 
-/// S8 and S14 over the producer IDs and epochs that instances hold, have held, or are about to receive.
-fn identities_broken(state: &State) -> u32 {
-    let mut broken = 0;
-    for (i, p) in state.producers.iter().enumerate() {
-        if p.identity
-            .is_some_and(|id| id.producer_epoch == ProducerEpoch::MAX)
-        {
-            broken |= Id::S14.bit();
-        }
-        let overflow = p.identity.is_some_and(|id| id.producer_epoch.0 < 0);
-        let shared = state.producers[..i]
-            .iter()
-            .any(|q| all_held(p).any(|mine| all_held(q).any(|theirs| mine.overlaps(&theirs))));
-        if p.ghost_went_back || overflow || shared || receives_foreign_producer_epoch(state, p) {
-            broken |= Id::S8.bit();
-        }
-    }
-    broken
-}
-
 /// Every producer ID and epoch that an instance has held.
 fn all_held(producer: &Producer) -> impl Iterator<Item = Held> {
     producer
@@ -311,36 +292,4 @@ fn receives_foreign_producer_epoch(state: &State, producer: &Producer) -> bool {
     given
         .into_iter()
         .any(|identity| others().any(|q| all_held(q).any(|held| held.contains(identity))))
-}
-
-/// S8 (overflow) and S9: the leader's settled slots against the log.
-fn coordinators_broken(world: &World, state: &State) -> u32 {
-    let mut broken = 0;
-    for coordinator in &state.coordinators {
-        let current = coordinator.role == Role::Leader && coordinator.epoch == state.log.epoch;
-        for (slot, logged) in coordinator.slots.iter().zip(&state.log.committed) {
-            if slot.metadata.is_some_and(|m| m.producer_epoch.0 < 0) {
-                broken |= Id::S8.bit();
-            }
-            let settled = current && slot.pending.is_none() && !slot.has_failed_epoch_fence;
-            let logs_last = world.rules.log.log_last_epoch;
-            let live = slot.metadata.map(|m| comparable(m, logs_last));
-            if settled && live != logged.map(|m| comparable(m, logs_last)) {
-                broken |= Id::S9.bit();
-            }
-        }
-    }
-    broken
-}
-
-/// A record as S9 compares it. Kafka 4.4.0 does not log the previous epoch; that is a row of
-/// docs/results/kafka-violations.md, not of this property.
-fn comparable(
-    metadata: crate::coordinator::TransactionMetadata,
-    logs_last: bool,
-) -> crate::coordinator::TransactionMetadata {
-    crate::coordinator::TransactionMetadata {
-        last_producer_epoch: metadata.last_producer_epoch.filter(|_| logs_last),
-        ..metadata
-    }
 }
