@@ -4,12 +4,12 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 macro_rules! faults {
-    ($($(#[$doc:meta])* $name:ident $text:literal),+ $(,)?) => {
-        /// A fault. Each use spends one of its budget.
+    ($(#[$about:meta])+ pub enum $kind:ident; $($(#[$doc:meta])* $name:ident $text:literal),+ $(,)?) => {
+        $(#[$about])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum Fault { $($(#[$doc])* $name),+ }
+        pub enum $kind { $($(#[$doc])* $name),+ }
 
-        impl Fault {
+        impl $kind {
             /// Every fault.
             pub const ALL: &'static [Self] = &[$(Self::$name),+];
 
@@ -22,6 +22,9 @@ macro_rules! faults {
 }
 
 faults! {
+    /// A fault. Each use spends one of its budget.
+    pub enum Fault;
+
     /// A client sends a request again although the first copy may still arrive.
     ResendRequest "resent-request",
     /// A client sends a batch again although the first copy may still arrive.
@@ -82,6 +85,52 @@ faults! {
     Stranger "stranger",
     /// A completion test is skipped (only where a mutant allows it).
     SkippedTest "skipped-test",
+}
+
+faults! {
+    /// A fault that the released [`Fault`] cannot hold. [`crate::extended`] injects it.
+    #[non_exhaustive]
+    pub enum ExtendedFault;
+
+    /// An election keeps records above the high watermark, and a later one may truncate them.
+    UnreplicatedTail "unreplicated-tail",
+    /// A coordinator thread stops where Kafka releases a lock, and other steps run before it resumes.
+    PausedHandler "paused-handler",
+    /// An append or load callback runs after its coordinator epoch has ended.
+    LateCallback "late-callback",
+    /// The group coordinator moves, and the deposed one may still run.
+    OffsetsFailOver "offsets-fail-over",
+    /// An append or marker fails with any code that Kafka can return there.
+    UnexpectedError "unexpected-error",
+}
+
+/// The remaining budget of each [`ExtendedFault`].
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub struct ExtendedBudgets([u8; ExtendedFault::ALL.len()]);
+
+impl ExtendedBudgets {
+    /// Whether any of `fault` is left.
+    pub fn has(&self, fault: ExtendedFault) -> bool {
+        self.0[fault as usize] > 0
+    }
+
+    pub(crate) fn set(&mut self, fault: ExtendedFault, count: u8) {
+        self.0[fault as usize] = count;
+    }
+
+    /// Spends one; false where nothing is left.
+    pub(crate) fn spend(&mut self, fault: ExtendedFault) -> bool {
+        let left = &mut self.0[fault as usize];
+        left.checked_sub(1).map(|rest| *left = rest).is_some()
+    }
+
+    /// The faults with a budget.
+    pub fn iter(&self) -> impl Iterator<Item = (ExtendedFault, u8)> {
+        let all = ExtendedFault::ALL.iter().copied().zip(self.0);
+        all.filter(|(_, count)| *count > 0)
+    }
 }
 
 /// The remaining budget of each fault.

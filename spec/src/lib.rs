@@ -11,6 +11,7 @@
 //! | [`scenario`], [`fault`] | The actors and fault budgets of a run |
 //! | [`properties`], [`coverage`] | What a search checks and counts |
 //! | [`world`] | A scenario under rules as one compact state: the model that is searched by default |
+//! | [`extended`] | `World` with the faults, rules and properties that its released types cannot hold |
 //! | [`actor_model`] | The same step functions as stateright actors, without reductions |
 //!
 //! # The other models
@@ -40,6 +41,7 @@ pub mod coordinator;
 pub mod coverage;
 mod end_txn_table;
 pub mod error_code;
+pub mod extended;
 pub mod fault;
 pub mod group;
 mod guard;

@@ -9,10 +9,11 @@ pub enum Kind {
     Liveness,
 }
 
-macro_rules! properties {
-    ($($id:ident $kind:ident $name:literal $says:literal $source:literal),+ $(,)?) => {
+macro_rules! table {
+    ($(#[$attribute:meta])? $($id:ident $kind:ident $name:literal $says:literal $source:literal),+ $(,)?) => {
         /// A property's id.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        $(#[$attribute])?
         pub enum Id { $(#[doc = $says] $id),+ }
 
         impl Id {
@@ -33,25 +34,68 @@ macro_rules! properties {
 
         /// The names of all properties, in the order of their bits.
         pub const NAMES: &[&str] = &[$(stringify!($id)),+];
+
+        /// A property.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub struct Row {
+            /// Its id.
+            pub id: Id,
+            /// Safety or liveness.
+            pub kind: Kind,
+            /// A short name.
+            pub name: &'static str,
+            /// Its statement.
+            pub says: &'static str,
+            /// The source of the statement.
+            pub source: &'static str,
+        }
+
+        impl Id {
+            /// Its bit in a mask.
+            pub fn bit(self) -> u32 {
+                1 << self as u32
+            }
+
+            /// Parses a property ID, ignoring case.
+            pub fn parse(name: &str) -> Option<Self> {
+                PROPERTIES
+                    .iter()
+                    .find(|r| r.id.name().eq_ignore_ascii_case(name))
+                    .map(|r| r.id)
+            }
+
+            /// Its row.
+            pub fn row(self) -> &'static Row {
+                &PROPERTIES[self as usize]
+            }
+
+            /// The ids in a mask, in order.
+            pub fn in_mask(mask: u32) -> impl Iterator<Item = Self> {
+                PROPERTIES
+                    .iter()
+                    .map(|r| r.id)
+                    .filter(move |id| mask & id.bit() != 0)
+            }
+        }
     };
 }
 
-/// A property.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Row {
-    /// Its id.
-    pub id: Id,
-    /// Safety or liveness.
-    pub kind: Kind,
-    /// A short name.
-    pub name: &'static str,
-    /// Its statement.
-    pub says: &'static str,
-    /// The source of the statement.
-    pub source: &'static str,
+/// Declares the released properties here, and all of them in [`extended`].
+macro_rules! properties {
+    (released { $($released:tt)+ } added { $($added:tt)+ }) => {
+        table! { $($released)+ }
+
+        /// The same items for every property. The released `Id` is exhaustive, so it cannot gain a variant.
+        pub(crate) mod extended {
+            use super::Kind;
+
+            table! { #[non_exhaustive] $($released)+ $($added)+ }
+        }
+    };
 }
 
 properties! {
+  released {
     S1 Safety "no lost commit"
         "Once a commit is acknowledged, every record and offset of the transaction stays committed, and read_committed consumers receive the records."
         "KIP-98, Guarantees",
@@ -106,32 +150,23 @@ properties! {
     L4 Liveness "a live producer makes progress"
         "A live producer finishes its transaction and can begin another."
         "KIP-98; KIP-890",
+  }
+  added {
+    S15 Safety "no handler throws"
+        "No request handler, callback or timer of the coordinator throws an exception."
+        "KAFKA-5357; KAFKA-5416; KAFKA-9749",
+  }
 }
 
-impl Id {
-    /// Its bit in a mask.
-    pub fn bit(self) -> u32 {
-        1 << self as u32
+impl From<Id> for extended::Id {
+    fn from(id: Id) -> Self {
+        extended::PROPERTIES[id as usize].id
     }
+}
 
-    /// Parses a property ID, ignoring case.
-    pub fn parse(name: &str) -> Option<Self> {
-        PROPERTIES
-            .iter()
-            .find(|r| r.id.name().eq_ignore_ascii_case(name))
-            .map(|r| r.id)
-    }
-
-    /// Its row.
-    pub fn row(self) -> &'static Row {
-        &PROPERTIES[self as usize]
-    }
-
-    /// The ids in a mask, in order.
-    pub fn in_mask(mask: u32) -> impl Iterator<Item = Self> {
-        PROPERTIES
-            .iter()
-            .map(|r| r.id)
-            .filter(move |id| mask & id.bit() != 0)
+impl extended::Id {
+    /// The same property as a released ID, if it has one.
+    pub fn released(self) -> Option<Id> {
+        PROPERTIES.get(self as usize).map(|row| row.id)
     }
 }

@@ -5,6 +5,7 @@
 mod macros;
 mod compat;
 mod editable;
+mod extended;
 mod features;
 mod later;
 mod overrides;
@@ -12,6 +13,7 @@ mod repairs;
 mod setting;
 pub(crate) mod value;
 
+pub(crate) use extended::ExtendedRules;
 pub use setting::{NoSetting, Rule, Setting};
 
 use crate::end_txn_table::{EndTxnCell, EndTxnRow};
@@ -309,7 +311,14 @@ rules! {
 impl Rules {
     /// Rules that Kafka 4.4.0 lacks: those of later releases, and Fencepost's repairs. None is a field of this struct.
     pub fn later() -> impl Iterator<Item = &'static Rule> {
-        later::LATER.iter().chain(repairs::REPAIRS)
+        [
+            later::LATER,
+            later::TRUNK,
+            repairs::REPAIRS,
+            extended::EXTENDED,
+        ]
+        .into_iter()
+        .flatten()
     }
 
     /// Every rule, grouped by component.

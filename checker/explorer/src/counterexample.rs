@@ -6,7 +6,7 @@ use fencepost_model::plan::properties::violations;
 use fencepost_model::program;
 use fencepost_model::traces::Trace;
 use fencepost_search::Options;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -50,12 +50,11 @@ fn hint(target: Target, property: Id) -> String {
     let known: Vec<_> = known.into_iter().map(Id::name).collect();
     match target
         .scenario
-        .runs
-        .iter()
-        .find(|(_, ids)| ids.contains(&property))
+        .rule_sets()
+        .find(|rules| target.scenario.known_violations(*rules).contains(&property))
     {
         _ if !known.is_empty() => format!("expected one of {}", known.join(", ")),
-        Some((rules, _)) if target.mutant.is_none() => format!("try --rules {}", rules.name()),
+        Some(rules) if target.mutant.is_none() => format!("try --rules {}", rules.name()),
         _ => "it has no known violation".to_owned(),
     }
 }

@@ -11,8 +11,7 @@ use fencepost_model::model::{self, Target};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{Trace, replay};
 use fencepost_model::{actor_model, builtin_traces, progress, select, warnings};
-use fencepost_spec::properties::Id;
-use fencepost_spec::trace::Expect;
+use fencepost_spec::extended::{Expect, Id};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
@@ -171,7 +170,9 @@ fn target(args: &Explore, scenario: Option<&str>) -> Result<Target, Failure> {
     let rules = args.rules.unwrap_or(RulesArg::All);
     let plan = mutant.iter().flat_map(|it| &it.plans).find(|plan| {
         let is_selected = scenario.is_none_or(|name| name == plan.scenario && !plan.fair);
-        is_selected && rules != RulesArg::Tv2Fixed && rules.sets().contains(&plan.rules)
+        is_selected
+            && !matches!(rules, RulesArg::Tv2Fixed | RulesArg::Trunk)
+            && rules.sets().contains(&plan.rules)
     });
     if let Some((plan, mutant)) = plan.zip(mutant) {
         return plan.target(mutant);

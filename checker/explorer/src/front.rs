@@ -19,7 +19,7 @@ use fencepost_model::export::html;
 use fencepost_model::model::Target;
 use fencepost_model::select;
 use fencepost_model::traces::{Trace, from_choices, replay};
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use serde::Deserialize;
 use std::collections::HashMap;
 use std::net::{TcpListener, ToSocketAddrs};

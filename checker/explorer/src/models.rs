@@ -6,7 +6,7 @@ use axum::http::{Request, StatusCode, header};
 use fencepost_model::address::segments;
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use std::net::SocketAddr;

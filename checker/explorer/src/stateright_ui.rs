@@ -1,15 +1,17 @@
 //! stateright's unmodified Explorer on the actor model of one scenario.
 
+use crate::adapter::Adapter;
 use crate::child::exit_with_parent;
 use fencepost_model::actor_model::{self, MAX_GENERATED};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::Target;
+use fencepost_model::model::{Model as _, Source, Target};
 use fencepost_model::output::print_text;
-use fencepost_model::select;
+use fencepost_model::traces::replay;
+use fencepost_model::{address, select};
 use fencepost_spec::actor_model::{ActorSystem, Counterexample};
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::{ExtendedWorld, Id};
 use stateright::Model;
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -46,16 +48,44 @@ impl Server {
         target: Target,
         property: Option<Id>,
     ) -> Result<Self, Failure> {
+        // The actors lack the extended faults, so these scenarios show the protocol model itself.
+        if let Source::Extended(entry) = target.scenario.source {
+            let trace = property
+                .map(|id| crate::counterexample::counterexample(target, id))
+                .transpose()?;
+            let choices = trace
+                .as_ref()
+                .map(replay)
+                .transpose()?
+                .map(|run| run.choices);
+            let model = Adapter::new(ExtendedWorld::build(entry, target), target.title());
+            let path = choices.map(|choices| (choices.len(), address::fragment(&choices, None)));
+            return Self::serve(listener, path, move |address| {
+                drop(model.checker().serve(address))
+            });
+        }
         let system = actor_model::system(target)?;
         let found = property
             .map(|id| counterexample(&system, target, id))
             .transpose()?;
+        let path = found.map(|found| (found.steps.len(), found.explorer_fragment));
+        Self::serve(listener, path, move |address| {
+            drop(system.checker().serve(address))
+        })
+    }
+
+    /// `path` is the counterexample's length and URL fragment.
+    fn serve(
+        listener: TcpListener,
+        path: Option<(usize, String)>,
+        serve: impl FnOnce(SocketAddr) + Send + 'static,
+    ) -> Result<Self, Failure> {
         let address = listener
             .local_addr()
             .map_err(|error| Failure::Internal(error.to_string()))?;
         // stateright binds its own socket. The listener has reserved the port during the search.
         drop(listener);
-        let thread = thread::spawn(move || drop(system.checker().serve(address)));
+        let thread = thread::spawn(move || serve(address));
         while TcpStream::connect(address).is_err() {
             if thread.is_finished() {
                 return Err(Failure::Internal(format!(
@@ -64,9 +94,10 @@ impl Server {
             }
             thread::sleep(PROBE_INTERVAL);
         }
+        let (steps, fragment) = path.unwrap_or_default();
         Ok(Self {
-            steps: found.as_ref().map_or(0, |it| it.steps.len()),
-            fragment: found.map(|it| it.explorer_fragment).unwrap_or_default(),
+            steps,
+            fragment,
             thread,
         })
     }
@@ -83,7 +114,13 @@ fn counterexample(
     target: Target,
     property: Id,
 ) -> Result<Counterexample, Failure> {
-    let system = system.clone().with_properties(&[property]);
+    let released = property.released().ok_or_else(|| {
+        Failure::Usage(format!(
+            "the actor model does not check {}",
+            property.name()
+        ))
+    })?;
+    let system = system.clone().with_properties(&[released]);
     let system = system.map_err(|error| Failure::Usage(error.to_string()))?;
     // With one thread, the search is breadth first throughout and gives the same URL each time.
     let mut report = system.check(1, Some(MAX_GENERATED));

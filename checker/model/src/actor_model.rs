@@ -1,16 +1,16 @@
 //! Searches a target's actor model with stateright's checker, which shares no search code or reduction with ours.
 
 use crate::exit::Failure;
-use crate::model::{Model, Target};
+use crate::model::{Model, Source, Target};
 use crate::modes::Observed;
 use crate::search::{self, Counterexample, Searched, Stats};
 use crate::traces::Trace;
 use fencepost_search::Options;
 use fencepost_spec::actor_model::{self, ActorSystem};
-use fencepost_spec::properties::{Id, Kind};
-use fencepost_spec::trace::Expect;
+use fencepost_spec::extended::{Expect, ExtendedWorld, Id, PROPERTIES};
+use fencepost_spec::properties::Kind;
 use fencepost_spec::world::World;
-use stateright::Model as _;
+use stateright::{Checker, Model as _};
 use std::time::Instant;
 
 /// The default limit of generated states. Without reductions, some default scenarios do not fit in memory.
@@ -38,41 +38,94 @@ pub fn system(target: Target) -> Result<ActorSystem, Failure> {
 
 /// Checks the safety properties. stateright computes no digest and counts no terminal states, so those statistics are empty.
 pub(crate) fn search(target: Target, options: &Options) -> Result<Searched, Failure> {
-    let system = system(target)?;
     let limit = options
         .max_states
         .map_or(MAX_GENERATED, |it| it.try_into().unwrap_or(usize::MAX));
     let started = Instant::now();
-    let report = system.check(options.threads, Some(limit));
+    let (counts, counterexamples) = match target.scenario.source {
+        Source::Extended(entry) => search_extended(
+            &ExtendedWorld::build(entry, target),
+            target,
+            options.threads,
+            limit,
+        ),
+        _ => search_actors(target, options, limit)?,
+    };
     let seconds = started.elapsed().as_secs_f64();
-    let counterexamples = report
-        .counterexamples
-        .iter()
-        .map(|it| counterexample(target, it, options));
-    let counterexamples = counterexamples.collect::<Result<Vec<_>, _>>()?;
-    let distinct = report.distinct as f64;
+    let distinct = counts.distinct as f64;
+    let is_complete = counts.generated < limit as u64;
     let stats = Stats {
-        distinct: report.distinct,
-        generated: report.generated,
-        depth: report.depth.try_into().unwrap_or(u32::MAX),
         seconds,
         per_second: distinct / seconds.max(1e-9),
         // The birthday bound for stateright's 64-bit fingerprints.
         collision_probability: distinct * distinct / 2f64.powi(65),
-        verdict: match (counterexamples.is_empty(), report.is_complete) {
+        verdict: match (counterexamples.is_empty(), is_complete) {
             (false, _) => "violated",
             (true, true) => "holds",
             (true, false) => "incomplete",
         },
-        incomplete: (!report.is_complete)
+        incomplete: (!is_complete)
             .then(|| format!("the limit of {limit} generated states was reached")),
-        ..Stats::default()
+        ..counts
     };
     Ok(Searched {
         stats,
         counterexamples,
         observed: Observed::default(),
     })
+}
+
+fn search_actors(
+    target: Target,
+    options: &Options,
+    limit: usize,
+) -> Result<(Stats, Vec<Counterexample>), Failure> {
+    let report = system(target)?.check(options.threads, Some(limit));
+    let counts = Stats {
+        distinct: report.distinct,
+        generated: report.generated,
+        depth: report.depth.try_into().unwrap_or(u32::MAX),
+        ..Stats::default()
+    };
+    let found = report.counterexamples.iter();
+    let found = found.map(|found| counterexample(target, found, options));
+    Ok((counts, found.collect::<Result<_, _>>()?))
+}
+
+/// The actors lack the extended faults, so stateright searches the model that our engine does.
+fn search_extended(
+    model: &ExtendedWorld,
+    target: Target,
+    threads: usize,
+    limit: usize,
+) -> (Stats, Vec<Counterexample>) {
+    let builder = model.clone().checker().threads(threads.max(1));
+    let checker = builder.target_state_count(limit.max(1)).spawn_bfs().join();
+    let counts = Stats {
+        distinct: checker.unique_state_count() as u64,
+        generated: checker.state_count() as u64,
+        depth: checker.max_depth().try_into().unwrap_or(u32::MAX),
+        ..Stats::default()
+    };
+    let found = PROPERTIES.iter().filter_map(|row| {
+        let path = checker.discovery(row.id.name())?.into_vec().into_iter();
+        let before = path.take_while(|(state, _)| !model.violates(state, row.id.bit()));
+        let actions = Vec::from_iter(before.filter_map(|(_, action)| action));
+        let last = actions
+            .iter()
+            .try_fold(model.init_states().pop()?, |state, action| {
+                model.take(&state, action)
+            })?;
+        Some(Counterexample {
+            property: row.id,
+            trace: Trace::new::<ExtendedWorld>(target, Expect::Violates(vec![row.id]), &actions),
+            terminal: model.violated(&last) & row.id.bit() == 0,
+            last_action: None,
+            sampled_faults: None,
+            variants: Vec::new(),
+        })
+    });
+    (counts, found.collect())
 }
 
 /// A trace of stateright's path or, if no trace file can express that, our engine's shortest trace of the same property.
@@ -96,7 +149,7 @@ fn counterexample(
         .counterexamples
         .into_iter();
     native
-        .find(|it| it.property == found.property)
+        .find(|it| it.property == found.property.into())
         .ok_or_else(|| {
             Failure::Internal(format!(
                 "the engines disagree: only stateright finds a violation of {} in {}:\n{}",
@@ -110,7 +163,7 @@ fn counterexample(
 /// A trace file can make every delivery a step, but cannot disable pruning, so steps on pruned messages are dropped. `None` if
 /// the violation needs one of them, such as a stale verification response that a retried batch accepts.
 fn convert(target: Target, found: &actor_model::Counterexample) -> Option<Counterexample> {
-    let property = found.property;
+    let property = Id::from(found.property);
     let target = target.with_every_delivery_a_step();
     let world = World::build(target.scenario.protocol()?, target);
     let (mut state, mut actions) = (world.initial(), Vec::new());

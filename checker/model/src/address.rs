@@ -2,7 +2,7 @@
 
 use crate::exit::Failure;
 use crate::model::{self, Target};
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
 
 /// The default listen address of `fencepost explore`.

@@ -48,6 +48,21 @@ impl Bounds {
         Self::with(scenario, steps)
     }
 
+    /// The same with further faults.
+    pub fn with_faults(mut self, faults: impl Iterator<Item = (&'static str, u8)>) -> Self {
+        for (name, count) in faults {
+            let rest = if self.faults.is_empty() { "none" } else { "" };
+            let separator = if self.faults.is_empty() { "" } else { ", " };
+            self.text = self.text.replacen(
+                &format!("faults: {rest}"),
+                &format!("faults: {name} {count}{separator}"),
+                1,
+            );
+            self.faults.insert(name, count);
+        }
+        self
+    }
+
     /// The bounds of a scenario, with `last` as the end of their description.
     fn with(scenario: &Scenario, last: &str) -> Self {
         let producers: Vec<_> = scenario

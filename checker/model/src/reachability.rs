@@ -9,10 +9,10 @@ use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
 use fencepost_runs::Path;
 use fencepost_search::{Options, Reason};
+use fencepost_spec::extended::{Expect, ON_CYCLES};
 use fencepost_spec::fault::Fault;
-use fencepost_spec::properties::fair::ON_CYCLES;
 use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
-use fencepost_spec::trace::{Expect, Replayed};
+use fencepost_spec::trace::Replayed;
 use fencepost_spec::world::{Idle, Seed, World};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -87,7 +87,7 @@ impl Match {
     fn cost(&self) -> (usize, bool, usize) {
         let steps = &self.replay.execution.steps;
         let is_seeded = |(entry, rules): Run| entry.scenario(rules).seed != Seed::Fresh;
-        let is_seeded = self.trace.target.protocol().is_some_and(is_seeded);
+        let is_seeded = self.trace.target.entry().is_some_and(is_seeded);
         (
             steps.iter().filter(|it| it.is_fault).count(),
             is_seeded,

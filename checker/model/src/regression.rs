@@ -1,15 +1,15 @@
 //! Separates the violations that a mutant or rule change causes from the known violations of the same property.
 //!
 //! A violation is a regression if it needs only faults under which the property held before the change. One that needs all the
-//! faults of a known violation cannot be told apart from it.
+//! faults of a known violation is told apart by the known cause: it is new if it survives the removal of that cause.
 
 use crate::exit::Failure;
 use crate::model::{Model, Target};
 use crate::search::{Counterexample, Searched, search};
 use crate::traces::{Cause, Execution, known_defect};
 use fencepost_search::Options;
+use fencepost_spec::extended::Id;
 use fencepost_spec::fault::Budgets;
-use fencepost_spec::properties::Id;
 use fencepost_spec::world::World;
 
 /// The properties that a search found violated, and that are known to be violated without the change too.
@@ -19,11 +19,13 @@ pub struct Comparison {
     pub regressions: Vec<Id>,
     /// The others, whose known violation may hide a new one.
     pub masked: Vec<Id>,
+    /// The regressions that remain without the known cause.
+    of_another_cause: Vec<Id>,
 }
 
 /// The rules to which a scenario's known violations apply: its own if it declares them, and otherwise Kafka's.
 pub fn baseline(written: Target) -> Target {
-    match written.protocol() {
+    match written.entry() {
         Some((entry, rules)) if !entry.has_line("breaks") => Target {
             fair: written.fair,
             ..(entry.without_settings(), rules).into()
@@ -36,6 +38,49 @@ impl Comparison {
     /// Compares a search of `target` with its [`baseline`], and replaces the counterexample of each regression by one that shows it.
     /// Without `options`, it searches nothing and finds no regression.
     pub fn of(
+        target: Target,
+        baseline: Target,
+        searched: &mut Searched,
+        options: Option<&Options>,
+    ) -> Result<Self, Failure> {
+        let mut comparison = Self::by_faults(target, baseline, searched, options)?;
+        if let Some(options) = options {
+            comparison.by_cause(target, searched, options)?;
+        }
+        Ok(comparison)
+    }
+
+    /// Searches again without the cause of the known violations. Whatever is still violated has another one.
+    fn by_cause(
+        &mut self,
+        target: Target,
+        searched: &mut Searched,
+        options: &Options,
+    ) -> Result<(), Failure> {
+        let mut known = target.known_violations();
+        known.retain(|id| searched.trace(*id).is_some() && !self.regressions.contains(id));
+        let Some(remedy) = remedy(target).filter(|_| !known.is_empty()) else {
+            return Ok(());
+        };
+        let remedied = search(target.with_lines(remedy), None, options)?;
+        if let Some(reason) = remedied.stats.incomplete {
+            searched.stats.incomplete =
+                Some(format!("in the search without the known cause, {reason}"));
+        }
+        for found in remedied.counterexamples {
+            let id = found.property;
+            let mut shown = searched.counterexamples.iter_mut();
+            if let Some(shown) = shown.find(|shown| shown.property == id && known.contains(&id)) {
+                *shown = found;
+                self.masked.retain(|masked| *masked != id);
+                self.regressions.push(id);
+                self.of_another_cause.push(id);
+            }
+        }
+        Ok(())
+    }
+
+    fn by_faults(
         target: Target,
         baseline: Target,
         searched: &mut Searched,
@@ -56,6 +101,7 @@ impl Comparison {
             let (minimal, stopped) = fencepost_runs::minimal_faults(&world, wanted, options)?;
             let mut stopped = stopped.map(|reason| reason.to_string());
             for (id, faults) in minimal {
+                let id = Id::from(id);
                 if !regressions.contains(&id)
                     && let Some(found) =
                         regression(target, baseline, (id, faults), options, &mut stopped)?
@@ -74,12 +120,17 @@ impl Comparison {
         Ok(Self {
             regressions,
             masked,
+            of_another_cause: Vec::new(),
         })
     }
 
     /// The cause of a counterexample, as far as the comparison establishes it.
     pub fn cause(&self, found: &Counterexample, run: &Execution) -> Option<Cause> {
         let (target, id) = (found.trace.target, found.property);
+        if self.of_another_cause.contains(&id) {
+            let text = "not the scenario's known one, which the scenario of this trace removes";
+            return Some(Cause::new(text, &[]));
+        }
         if self.regressions.contains(&id) {
             return Cause::of_modification(target);
         }
@@ -104,6 +155,13 @@ impl Comparison {
             )
         })
     }
+}
+
+/// The scenario lines that remove the cause of the target's known violations. A user who declares violations states no cause.
+fn remedy(target: Target) -> Option<&'static str> {
+    let (entry, rules) = target.entry()?;
+    let is_of_catalogue = !target.fair && !entry.has_line("breaks") && !entry.is_fixed();
+    entry.cause(rules).filter(|_| is_of_catalogue)?.remedy
 }
 
 /// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.
@@ -159,6 +217,19 @@ mod tests {
             let actions = searched.trace(Id::S7).expect("a trace").actions();
             assert!(!actions.concat().contains("elect"), "{actions:?}");
         }
+    }
+
+    /// Stale routing needs the same faults as the known violation, so only the cause tells them apart.
+    #[test]
+    fn a_known_violation_does_not_hide_one_with_another_cause() {
+        let (comparison, searched) = compare("like: bump-retry;routing: stale", "tv2");
+        assert_eq!(comparison.regressions, [Id::S7]);
+        let trace = searched.trace(Id::S7).expect("a trace");
+        assert_eq!(
+            trace.target.changed_rules(),
+            ["log.refused_completion_clears_pending=off"]
+        );
+        assert_eq!(compare("bump-retry", "tv2").0.regressions, []);
     }
 
     #[test]

@@ -44,9 +44,9 @@ pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool)
 pub fn warn_if_large(run: Run, limits: &Limits) {
     const LARGE: f64 = 500_000.0;
     const TIMEOUT: Duration = Duration::from_secs(2);
-    let is_only_fixed = run.0.is_fixed()
+    let is_only_fixed = (run.0.is_fixed() || run.0.is_on_trunk())
         && fencepost_spec::scenario::find(run.0.name)
-            .is_some_and(|it| it.fixed().word() == run.0.word());
+            .is_some_and(|it| [it.fixed().word(), it.on_trunk().word()].contains(&run.0.word()));
     if run.0.is_built_in() || is_only_fixed || limits.bound_anything() {
         return;
     }

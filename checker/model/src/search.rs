@@ -6,9 +6,8 @@ use crate::modes::{Method, Observed};
 use crate::select;
 use crate::traces::{Trace, replay};
 use fencepost_search::{Hit, HitPlace, Options, Reason, Verdict};
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::trace::Expect;
 use fencepost_spec::world::World;
 use serde::Serialize;
 

@@ -6,9 +6,10 @@ use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
 use fencepost_spec::cluster;
 use fencepost_spec::consumer_group;
+use fencepost_spec::extended::{ExtendedFault, Id, PROPERTIES};
 use fencepost_spec::journal;
 use fencepost_spec::offsets;
-use fencepost_spec::properties::{Id, PROPERTIES};
+use fencepost_spec::properties;
 use fencepost_spec::replicas;
 use fencepost_spec::scenario::{self, CATALOGUE, Entry, RuleSet, pairs};
 use fencepost_spec::shards;
@@ -17,8 +18,26 @@ use std::path::Path;
 /// One run: a scenario under rules.
 pub type Run = (&'static Entry, RuleSet);
 
-/// The scenario with this name or inline definition, such as `like: late;faults: timer 2`.
+/// [`entry`], for a command that runs only `World`.
 pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
+    entry(name).and_then(of_world)
+}
+
+/// Fails unless `World` has all the scenario's faults and rules. It would silently ignore the others.
+pub fn of_world(entry: &'static Entry) -> Result<&'static Entry, Failure> {
+    if !entry.is_extended() {
+        return Ok(entry);
+    }
+    let faults = Vec::from_iter(ExtendedFault::ALL.iter().map(|fault| fault.name()));
+    Err(Failure::Usage(format!(
+        "this command cannot run scenario `{}`: only check, find, explore and replay support an `assume` rule or the faults {}",
+        entry.name,
+        faults.join(", ")
+    )))
+}
+
+/// The scenario with this name or inline definition, such as `like: late;faults: timer 2`.
+pub fn entry(name: &str) -> Result<&'static Entry, Failure> {
     if name.contains(':') {
         return scenario::named(name).map_err(|error| Failure::Usage(error.to_string()));
     }
@@ -91,7 +110,7 @@ pub fn is_known(name: &str) -> bool {
 
 /// The runs of one scenario under the selected rule sets. Fails if there are none.
 pub fn some_runs_of(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
-    let runs: Vec<_> = runs_of(entry, rules).collect();
+    let runs: Vec<_> = runs_of(of_world(entry)?, rules).collect();
     if runs.is_empty() {
         return Err(not_under_these(
             entry.name,
@@ -112,7 +131,7 @@ pub fn runs_of(entry: &'static Entry, rules: RulesArg) -> impl Iterator<Item = R
 }
 
 /// The properties that a run is expected to violate under unmodified rules.
-pub fn known_violations((entry, rules): Run) -> &'static [Id] {
+pub fn known_violations((entry, rules): Run) -> &'static [properties::Id] {
     entry
         .runs
         .iter()

@@ -9,7 +9,7 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
     let mut warnings = Vec::new();
     let mut untested = BTreeSet::new();
     let mut has_reader = false;
-    for (entry, rules) in targets.into_iter().filter_map(Target::protocol) {
+    for (entry, rules) in targets.into_iter().filter_map(Target::entry) {
         let contradictions = entry.contradictions().into_iter();
         warnings.extend(contradictions.map(|it| format!("in {}, {it}", entry.name)));
         let changed = Target::from((entry, rules)).changed_rules().into_iter();

@@ -63,6 +63,10 @@ const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
 
 /// Runs the command.
 pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
+    if args.rules == fencepost_model::args::RulesArg::Trunk {
+        let message = "Fencepost's broker and the wire suite follow Kafka 4.4.0; --rules trunk applies only to the model";
+        return Err(Failure::Usage(message.to_owned()));
+    }
     if args.list {
         return conform_broker::list(args, json);
     }

@@ -24,7 +24,9 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     }
     files.extend(args.files.iter().cloned());
     let changes = Vec::new();
-    entries.extend(UserInputs { files, changes }.entries()?);
+    for entry in (UserInputs { files, changes }).entries()? {
+        entries.push(select::of_world(entry)?);
+    }
     let targets = entries.iter().map(|it| Target::from((*it, RuleSet::Tv2)));
     let mut warnings = warnings::of_scenarios(targets);
     warnings.extend(entries.iter().filter_map(|it| rule_change_warning(it)));

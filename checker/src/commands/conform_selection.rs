@@ -191,7 +191,13 @@ mod tests {
             .chain(replays.map(|it| (it.entry.name(), it.rules)))
             .collect();
         let default = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
-        let runs = default.flat_map(|it| it.runs.iter().map(|(rules, _)| (it.name, *rules)));
+        // Lockstep cannot inject the extended faults, and `conform` rejects their scenarios.
+        let (extended, default): (Vec<&_>, Vec<_>) =
+            default.partition(|it| it.entry().is_some_and(|entry| entry.is_extended()));
+        assert!(extended.iter().all(|it| select::scenario(it.name).is_err()));
+        let runs = default
+            .into_iter()
+            .flat_map(|it| it.runs.iter().map(|(rules, _)| (it.name, *rules)));
         let missing = Vec::from_iter(runs.filter(|it| !exhaustive.contains(it)));
         assert_eq!(missing, []);
     }

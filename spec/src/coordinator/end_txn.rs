@@ -9,7 +9,7 @@ use crate::coverage::{Cell, CellRequest};
 use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
 use crate::error_code::ErrorCode;
 use crate::guard::EndTxnGuard;
-use crate::message::{EndTxn, RequestKind};
+use crate::message::{Correlation, EndTxn, RequestKind};
 use crate::rules::{EpochRule, Rules};
 use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::*;
@@ -55,8 +55,58 @@ impl Coordinator {
             }
             (EndTxnRow::Begin | EndTxnRow::BeginEmpty, None) => Step::NotEnabled,
             (EndTxnRow::Begin | EndTxnRow::BeginEmpty, Some(metadata)) => {
-                self.begin_end(ctx, request, &metadata, row, out);
+                let then = Then::AnswerEnd {
+                    correlation: request.correlation,
+                    version: request.version,
+                };
+                self.begin_end(ctx, request, &metadata, (row, then), out);
                 Step::Handled
+            }
+        }
+    }
+
+    /// The abort of a fencing thread whose PrepareEpochFence is no longer pending. Kafka passes the epoch of that fence to the
+    /// handler of EndTxn. Returns the error for the thread's caller, unless `then` responds.
+    pub(crate) fn abort_after_lost_fence(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        (id, fence): (TransactionalId, Identity),
+        then: Then,
+        out: &mut Out,
+    ) -> Option<ErrorCode> {
+        let slot = *self.slot(id);
+        let Some(metadata) = slot.metadata else {
+            return Some(ErrorCode::InvalidProducerIdMapping);
+        };
+        // Under TV1 the coordinator's own abort may carry an epoch above the stored one.
+        let is_ahead = ctx.version == TransactionVersion::Tv1
+            && fence.producer_epoch > metadata.producer_epoch;
+        let epoch = if is_ahead {
+            metadata.producer_epoch
+        } else {
+            fence.producer_epoch
+        };
+        let request = EndTxn {
+            // Only a response would read it.
+            correlation: Correlation {
+                producer: ProducerIndex(0),
+                number: 0,
+                attempt: 0,
+            },
+            transactional_id: id,
+            identity: Identity::new(fence.producer_id, epoch),
+            result: TransactionResult::Abort,
+            version: ctx.version,
+            ghost: Ghost::NONE,
+        };
+        match end_txn_row(ctx, &request, &slot) {
+            EndTxnRow::Refuse(error) => Some(error),
+            EndTxnRow::AlreadyDone => Some(ErrorCode::ConcurrentTransactions),
+            row @ (EndTxnRow::Begin | EndTxnRow::BeginEmpty) => {
+                // Nothing stores the higher epoch, so `sendTxnMarkersCallback` finds another one and sends no marker.
+                let then = if is_ahead { Then::Nothing } else { then };
+                self.begin_end(ctx, &request, &metadata, (row, then), out);
+                is_ahead.then_some(ErrorCode::ProducerFenced)
             }
         }
     }
@@ -77,7 +127,7 @@ impl Coordinator {
         ctx: &Context<'_>,
         request: &EndTxn,
         metadata: &TransactionMetadata,
-        row: EndTxnRow,
+        (row, then): (EndTxnRow, Then),
         out: &mut Out,
     ) {
         let end = match request.version {
@@ -101,10 +151,6 @@ impl Coordinator {
         let to = TransactionMetadata {
             ghost,
             ..metadata.prepared(request.result, end)
-        };
-        let then = Then::AnswerEnd {
-            correlation: request.correlation,
-            version: request.version,
         };
         self.begin_append(ctx, request.transactional_id, Some(to), then, out);
     }
@@ -184,7 +230,17 @@ fn table_row(ctx: &Context<'_>, cell: EndTxnCell) -> EndTxnRow {
     if complete && retry && !ctx.rules.end_txn.retry_needs_same_verb {
         return EndTxnRow::AlreadyDone;
     }
-    cell.row()
+    let as_abort = EndTxnCell {
+        result: TransactionResult::Abort,
+        ..cell
+    };
+    match as_abort.row() {
+        EndTxnRow::BeginEmpty if ctx.rules.repairs().empty_commit => EndTxnRow::BeginEmpty,
+        EndTxnRow::BeginEmpty
+        | EndTxnRow::Begin
+        | EndTxnRow::AlreadyDone
+        | EndTxnRow::Refuse(_) => cell.row(),
+    }
 }
 
 /// A retry carries the producer ID and epoch from before the decision, so only a decided transaction can see one.

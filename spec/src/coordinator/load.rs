@@ -83,7 +83,7 @@ impl Coordinator {
 }
 
 /// Fails the request, if any, that is waiting for an append.
-pub(super) fn reject_then(then: Then, error: ErrorCode, out: &mut Out) {
+pub(crate) fn reject_then(then: Then, error: ErrorCode, out: &mut Out) {
     use crate::message::Message;
     match then {
         Then::AnswerInit { correlation, .. } => {

@@ -19,6 +19,7 @@ pub use crate::end_txn_table::{
 };
 pub use crate::guard::{AddGuard, EndTxnGuard, InitGuard};
 pub use crate::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
+pub(crate) use load::reject_then;
 pub use transaction_log::TransactionLog;
 
 use crate::client::{ErrorClass, classify};
@@ -87,6 +88,21 @@ pub enum Then {
     Expire,
     /// No request is waiting.
     Nothing,
+}
+
+impl Then {
+    /// Whether the record is a decision, which markers follow.
+    pub(crate) fn writes_markers(self) -> bool {
+        match self {
+            Self::AnswerEnd { .. } | Self::Fence { .. } | Self::Timeout => true,
+            Self::AnswerInit { .. }
+            | Self::AnswerAdd { .. }
+            | Self::AnswerVerify { .. }
+            | Self::Complete
+            | Self::Expire
+            | Self::Nothing => false,
+        }
+    }
 }
 
 /// The phase of a pending transition.
@@ -304,7 +320,12 @@ impl Coordinator {
         id
     }
 
-    fn slot(&mut self, id: TransactionalId) -> &mut Slot {
+    /// Whether it serves requests at `epoch`, which may have ended without its knowledge.
+    pub(crate) fn leads_at(&self, epoch: CoordinatorEpoch) -> bool {
+        self.role == Role::Leader && self.epoch == epoch
+    }
+
+    pub(crate) fn slot(&mut self, id: TransactionalId) -> &mut Slot {
         &mut self.slots[usize::from(id.0)]
     }
 
@@ -376,7 +397,12 @@ impl Coordinator {
     }
 }
 
-fn respond(out: &mut Out, correlation: Correlation, request: RequestKind, error: ErrorCode) {
+pub(crate) fn respond(
+    out: &mut Out,
+    correlation: Correlation,
+    request: RequestKind,
+    error: ErrorCode,
+) {
     out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
         correlation,
         request,

@@ -22,14 +22,29 @@ impl Coordinator {
 
     /// Times out the open transaction of `id`.
     pub fn timeout(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
-        let Some(ghost) = self.may_time_out(ctx.rules, id).map(|m| m.ghost) else {
+        if self.find_overdue(ctx.rules, id).is_none() {
             return Step::NotEnabled;
-        };
-        if !self.ghost_timed_out.contains(&ghost) {
-            self.ghost_timed_out.push(ghost);
+        }
+        self.abort_overdue(ctx, id, out);
+        Step::Handled
+    }
+
+    /// The first half of a timeout, which takes no lock. S7 excuses errors only for the transaction that it finds.
+    pub(crate) fn find_overdue(
+        &mut self,
+        rules: &Rules,
+        id: TransactionalId,
+    ) -> Option<TransactionMetadata> {
+        let overdue = *self.may_time_out(rules, id)?;
+        if !self.ghost_timed_out.contains(&overdue.ghost) {
+            self.ghost_timed_out.push(overdue.ghost);
             self.ghost_timed_out.sort_unstable();
         }
+        Some(overdue)
+    }
+
+    /// The second half, which aborts whichever transaction is open by then.
+    pub(crate) fn abort_overdue(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) {
         self.fence(ctx, id, Then::Timeout, ctx.rules.log.timer_bumps_epoch, out);
-        Step::Handled
     }
 }

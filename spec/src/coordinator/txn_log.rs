@@ -5,7 +5,7 @@
 //! KAFKA-9666 and KAFKA-19367 (a failed fence).
 
 use super::load::reject_then;
-use super::{Coordinator, Pending, Role, Stage, Then, TransactionMetadata};
+use super::{Coordinator, Pending, Stage, Then, TransactionMetadata};
 use crate::error_code::ErrorCode;
 use crate::message::{AppendTxnRecordAnswer, CoordinatorAnswer, Message, RequestKind};
 use crate::step::{Context, Out, Step};
@@ -19,19 +19,16 @@ impl Coordinator {
         response: &AppendTxnRecordAnswer,
         out: &mut Out,
     ) -> Step {
-        if self.role != Role::Leader || response.coordinator_epoch != self.epoch {
+        if !self.leads_at(response.coordinator_epoch) {
             return Step::Handled;
         }
         let id = response.transactional_id;
-        let Some(pending) = self.slot(id).pending else {
+        if self.slot(id).pending.is_none() {
             return self.retried_completion_finished(ctx, id, response.error, out);
-        };
-        let Stage::Appending(then) = pending.stage else {
-            return Step::Handled;
-        };
-        if !is_append_of(ctx, &pending, response) {
-            return Step::Handled;
         }
+        let Some((pending, then)) = self.awaiting(ctx, response) else {
+            return Step::Handled;
+        };
         if response.error == ErrorCode::None
             && !ctx.rules.log.tolerate_clock_back
             && self.clock_back
@@ -40,47 +37,67 @@ impl Coordinator {
             return Step::Handled;
         }
         if response.error == ErrorCode::None {
-            self.apply(ctx, id, &pending, then, out);
+            if let Some(to) = self.complete_transition(id, &pending) {
+                self.respond_then(ctx, then, &to, out);
+                self.complete_if_decided(ctx, id, then, out);
+            }
         } else {
             self.append_failed(ctx, id, &pending, then, append_error(response.error), out);
+            if response.error == ErrorCode::NotLeaderOrFollower
+                && ctx.rules.repairs().follower_rejects_requests
+            {
+                self.resign(ctx, out);
+            }
         }
         Step::Handled
     }
 
-    fn apply(
-        &mut self,
+    /// The transition that waits for this result, with its continuation.
+    pub(crate) fn awaiting(
+        &self,
         ctx: &Context<'_>,
+        response: &AppendTxnRecordAnswer,
+    ) -> Option<(Pending, Then)> {
+        let pending = self.slots[usize::from(response.transactional_id.0)].pending?;
+        let Stage::Appending(then) = pending.stage else {
+            return None;
+        };
+        (self.leads_at(response.coordinator_epoch) && is_append_of(ctx, &pending, response))
+            .then_some((pending, then))
+    }
+
+    /// Makes a replicated transition current, and returns the new value.
+    pub(crate) fn complete_transition(
+        &mut self,
         id: TransactionalId,
         pending: &Pending,
-        then: Then,
-        out: &mut Out,
-    ) {
+    ) -> Option<TransactionMetadata> {
         let slot = self.slot(id);
         slot.pending = None;
         slot.metadata = pending.to;
         slot.created = None;
-        let Some(to) = pending.to else {
-            return;
-        };
-        self.respond_then(ctx, then, &to, out);
-        match then {
-            Then::AnswerEnd { .. } | Then::Fence { .. } | Then::Timeout => {
-                if let Some(result) = to.state.prepared() {
-                    self.slot(id).has_failed_epoch_fence = false;
-                    self.begin_completion(ctx, id, &to, result, out);
-                }
-            }
-            Then::AnswerInit { .. }
-            | Then::AnswerAdd { .. }
-            | Then::AnswerVerify { .. }
-            | Then::Complete
-            | Then::Expire
-            | Then::Nothing => {}
+        pending.to
+    }
+
+    /// Queues the markers if the transition was a decision.
+    pub(crate) fn complete_if_decided(
+        &mut self,
+        ctx: &Context<'_>,
+        id: TransactionalId,
+        then: Then,
+        out: &mut Out,
+    ) {
+        if then.writes_markers()
+            && let Some(to) = self.slot(id).metadata
+            && let Some(result) = to.state.prepared()
+        {
+            self.slot(id).has_failed_epoch_fence = false;
+            self.begin_completion(ctx, id, &to, result, out);
         }
     }
 
     /// Sends the response for a completed transition.
-    pub(super) fn respond_then(
+    pub(crate) fn respond_then(
         &mut self,
         ctx: &Context<'_>,
         then: Then,
@@ -156,7 +173,7 @@ impl Coordinator {
         }
     }
 
-    fn append_failed(
+    pub(crate) fn append_failed(
         &mut self,
         ctx: &Context<'_>,
         id: TransactionalId,
@@ -203,7 +220,7 @@ impl Coordinator {
         reject_then(then, error, out);
     }
 
-    pub(super) fn abandon(&mut self, id: TransactionalId) {
+    pub(crate) fn abandon(&mut self, id: TransactionalId) {
         if let Some(pending) = self.slot(id).pending.as_mut() {
             pending.stage = Stage::Abandoned;
         }

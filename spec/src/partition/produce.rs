@@ -190,6 +190,12 @@ impl Partition {
         if (verifying_lower || wrong_start) && rules.check_first_sequence {
             return gap;
         }
+        if self.log_end == Offset(0)
+            && request.sequence != Sequence::FIRST
+            && ctx.rules.repairs().empty_log_starts_at_0
+        {
+            return gap;
+        }
         let entry = known?;
         let last = entry
             .batches

@@ -23,6 +23,16 @@ pub(super) const OTHER_FAULTS: [&str; 11] = [
     "early-timeout",
 ];
 
+/// The faults and properties that only [`crate::extended`] has. The released [`Fact::Broken`] cannot name such a property, so its
+/// violation is an event.
+pub(super) fn extended_events() -> impl Iterator<Item = &'static str> + Clone {
+    let properties = crate::property_id::extended::NAMES.iter().copied();
+    let faults = crate::fault::ExtendedFault::ALL
+        .iter()
+        .map(|fault| fault.name());
+    faults.chain(properties.skip(crate::property_id::NAMES.len()))
+}
+
 /// A predicate on a state and the path to it.
 ///
 /// `{}` formats it in the stable wording of JSON reports, and `{:#}` in Kafka's terms. Both parse back to it.

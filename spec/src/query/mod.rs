@@ -11,6 +11,7 @@ mod consumer_group;
 mod consumers;
 mod diagnosis;
 mod examples;
+mod extended;
 mod journal;
 mod key_steps;
 mod model;

@@ -7,7 +7,7 @@ use super::tokens::{fate, known, meant, spelled, words};
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
-use crate::properties::Id;
+use crate::property_id::extended::Id;
 use crate::spelling::nearest;
 use crate::trace::vocabulary::VERBS;
 use crate::types::{PartitionIndex, ProducerIndex};
@@ -264,13 +264,18 @@ fn fact(words: &[&str]) -> Option<Fact> {
             let broker = broker.strip_prefix("coordinator/")?.parse().ok()?;
             Fact::Believes(broker, id.parse().ok()?, transaction_state(state)?)
         }
-        [id, "broken"] => Fact::Broken(Id::parse(id)?),
+        [id, "broken"] => {
+            let id = Id::parse(id)?;
+            id.released()
+                .map_or(Fact::Happened(id.name()), Fact::Broken)
+        }
         [what, "happened"] => {
             // Accept a trace verb, or a fault's name in scenarios and bounds.
             let verbs = VERBS.iter().map(|verb| verb.word);
             let mut known = verbs
                 .chain(Fault::ALL.iter().map(|fault| fault.name()))
-                .chain(OTHER_FAULTS);
+                .chain(OTHER_FAULTS)
+                .chain(extended_events());
             Fact::Happened(known.find(|known| known.eq_ignore_ascii_case(what))?)
         }
         ["timed_out"] => Fact::Happened(Fault::Timer.name()),

@@ -44,7 +44,9 @@ impl Observable for World {
             Fact::Holds(p, _, it) => p.is_none_or(partition) && it.is_none_or(txn),
             Fact::Open(p) => p.is_none_or(partition),
             Fact::PassedBy(who, it) | Fact::Returned(who, it) => who.is_none_or(reader) && txn(it),
-            Fact::Happened(word) => !OTHER_FAULTS.contains(&word),
+            Fact::Happened(word) => {
+                !OTHER_FAULTS.contains(&word) && extended_events().all(|event| event != word)
+            }
             Fact::Broken(_) => true,
         }
     }

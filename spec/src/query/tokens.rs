@@ -1,6 +1,6 @@
 //! The query tokenizer: multi-word phrases and ignored words.
 
-use super::condition::{Fate, OTHER_FAULTS, Stage};
+use super::condition::{Fate, OTHER_FAULTS, Stage, extended_events};
 use super::term::MetadataField;
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
@@ -171,6 +171,7 @@ pub(super) fn known() -> Vec<String> {
     known.extend(NAMES.iter().map(|name| (*name).to_owned()));
     known.extend(MetadataField::ALL.map(|field| format!("{field:?}")));
     known.extend(OTHER_FAULTS.map(str::to_owned));
+    known.extend(extended_events().map(str::to_owned));
     known
 }
 

@@ -9,6 +9,7 @@
 //! tables. A table is written once, so other searches take no lock either.
 
 use super::editable::EditableRules;
+use super::extended::ExtendedRules;
 use super::overrides::{Override, Overrides};
 use super::repairs::Repairs;
 use super::{EndTxnRules, Rules};
@@ -50,6 +51,7 @@ impl From<&Rules> for EditableRules {
             rules,
             overrides,
             repairs,
+            extended: ExtendedRules::default(),
         }
     }
 }
@@ -60,6 +62,7 @@ impl EditableRules {
             mut rules,
             mut overrides,
             repairs,
+            extended: _,
         } = self;
         let fits =
             overrides.len() <= 1 && !overrides.keys().any(is_key) && repairs == Repairs::default();

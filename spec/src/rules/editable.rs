@@ -1,6 +1,7 @@
 //! The form of the rules that settings read and write.
 
 use super::Rules;
+use super::extended::ExtendedRules;
 use super::overrides::Overrides;
 use super::repairs::Repairs;
 use super::value::Value;
@@ -13,6 +14,7 @@ pub(super) struct EditableRules {
     pub rules: Rules,
     pub overrides: Overrides,
     pub repairs: Repairs,
+    pub extended: ExtendedRules,
 }
 
 impl EditableRules {
@@ -21,6 +23,7 @@ impl EditableRules {
             rules: Rules::kafka(TransactionVersion::Tv2),
             overrides: Overrides::new(),
             repairs: Repairs::default(),
+            extended: ExtendedRules::default(),
         }
     }
 }

@@ -28,6 +28,34 @@ pub(super) const LATER: &[Rule] = &[Rule {
     field: |it| Box::new(Toggle(&mut it.overrides, LATE_COMMIT)),
 }];
 
+/// The changes that are more than one cell of EndTxn's table.
+pub(super) const TRUNK: &[Rule] = &[
+    Rule {
+        key: "later.late_commit_must_be_fenced",
+        description: "S7 does not excuse INVALID_TXN_STATE for a commit that follows a timeout.",
+        source: "KAFKA-20785",
+        field: |rules| Box::new(&mut rules.repairs.late_commit_must_be_fenced),
+    },
+    Rule {
+        key: "later.empty_commit",
+        description: "EndTxn v5 commits a transaction without partitions, instead of returning INVALID_TXN_STATE.",
+        source: "KAFKA-21181",
+        field: |rules| Box::new(&mut rules.repairs.empty_commit),
+    },
+    Rule {
+        key: "later.follower_rejects_requests",
+        description: "A coordinator whose replica has become a follower returns NOT_COORDINATOR, even before it resigns.",
+        source: "KAFKA-21181",
+        field: |rules| Box::new(&mut rules.repairs.follower_rejects_requests),
+    },
+    Rule {
+        key: "later.empty_log_starts_at_0",
+        description: "A partition that has never held a record accepts only sequence 0.",
+        source: "KAFKA-15591",
+        field: |rules| Box::new(&mut rules.repairs.empty_log_starts_at_0),
+    },
+];
+
 /// A boolean rule that adds or removes one override.
 struct Toggle<'a>(&'a mut Overrides, Override);
 

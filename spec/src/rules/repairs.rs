@@ -1,8 +1,8 @@
-//! Fencepost's repairs of Kafka's defects, beyond those that are values of Kafka's own rules.
+//! Repairs of Kafka's defects, beyond those that are values of Kafka's own rules.
 
 use super::Rule;
 
-/// All are off in Kafka 4.4.0. [`REPAIRS`] describes them.
+/// All are off in Kafka 4.4.0. [`REPAIRS`] describes Fencepost's, and `later::TRUNK` Kafka's own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Repairs {
     pub retry_needs_tv2: bool,
@@ -10,6 +10,10 @@ pub(crate) struct Repairs {
     pub bump_needs_mapping: bool,
     pub sequence_follows_state: bool,
     pub entry_version_follows_epoch: bool,
+    pub empty_commit: bool,
+    pub follower_rejects_requests: bool,
+    pub empty_log_starts_at_0: bool,
+    pub late_commit_must_be_fenced: bool,
 }
 
 pub(super) const REPAIRS: &[Rule] = &[

@@ -3,6 +3,8 @@
 use super::Rules;
 use super::compat::TooManyTables;
 use super::editable::{EditableRules, Field};
+use super::extended::ExtendedRules;
+use super::later::TRUNK;
 use super::repairs::REPAIRS;
 use crate::spelling;
 use std::fmt;
@@ -113,7 +115,7 @@ impl Setting {
 
     /// The settings that turn `from` into `to`.
     pub fn between(from: &Rules, to: &Rules) -> Vec<Self> {
-        let rules = Rules::all().chain(REPAIRS);
+        let rules = Rules::all().chain(REPAIRS).chain(TRUNK);
         let changed = rules.filter(|rule| rule.value(from) != rule.value(to));
         let setting = |rule: &'static Rule| Self {
             rule,
@@ -163,6 +165,13 @@ impl Rules {
         let mut rules = EditableRules::from(self);
         settings.iter().for_each(|it| it.edit(&mut rules));
         rules.into_rules()
+    }
+}
+
+impl ExtendedRules {
+    /// Kafka's, with the settings applied in order.
+    pub(crate) fn of(settings: &[Setting]) -> Self {
+        applied(&Vec::from_iter(settings)).extended
     }
 }
 
@@ -223,7 +232,7 @@ mod tests {
     fn every_rule_has_alternative_values_that_take_effect() {
         for version in [Tv1, Tv2] {
             let right = Rules::kafka(version);
-            for rule in Rules::all().chain(REPAIRS) {
+            for rule in Rules::all().chain(REPAIRS).chain(TRUNK) {
                 let others: Vec<_> = rule.others(&right).collect();
                 assert!(!others.is_empty(), "{}", rule.key);
                 for setting in others {

@@ -2,10 +2,10 @@
 
 use super::Scenario;
 use super::combination::FaultCombination;
-use super::fixes::{TV2_FIXED, fix_rules};
-use crate::fault::Fault;
-use crate::property_id::Id;
-use crate::rules::{Rules, Setting};
+use super::fixes::Variant;
+use crate::fault::{ExtendedBudgets, ExtendedFault, Fault};
+use crate::property_id::{Id, extended};
+use crate::rules::{ExtendedRules, Rules, Setting};
 use crate::types::*;
 
 /// The rule set of a run.
@@ -51,8 +51,19 @@ pub(super) enum Build {
     Coded(fn(RuleSet) -> Scenario),
     /// The catalogue, without the assumption that the producer's sender thread keeps up with its application.
     PausedSender(fn(RuleSet) -> Scenario),
+    /// The catalogue of [`crate::extended`].
+    Extended(fn(RuleSet) -> Scenario, &'static Extension),
     /// A scenario file or a fault combination.
     Defined(&'static Definition),
+}
+
+/// What the released types cannot say about a scenario of the catalogue.
+#[derive(Debug)]
+pub(super) struct Extension {
+    /// It may occur once.
+    pub fault: ExtendedFault,
+    /// The known violations of properties that [`Entry::runs`] cannot hold.
+    pub violates: &'static [(RuleSet, extended::Id)],
 }
 
 /// A scenario that is built at run time.
@@ -63,10 +74,10 @@ pub(super) struct Definition {
     pub name: String,
     pub description: String,
     /// Its rule sets, each with the known violations.
-    pub runs: Vec<(RuleSet, Vec<Id>)>,
+    pub runs: Vec<(RuleSet, Vec<extended::Id>)>,
     pub scenario: Scenario,
-    /// Whether the rules start from `tv2-fixed` instead of Kafka's.
-    pub fixed: bool,
+    pub extended_faults: ExtendedBudgets,
+    pub variant: Variant,
     /// Whether it extends a [`Build::PausedSender`] scenario.
     pub sender_pauses: bool,
     pub settings: Vec<Setting>,
@@ -75,13 +86,15 @@ pub(super) struct Definition {
 }
 
 impl Entry {
-    /// The scenario under a rule set.
+    /// The scenario under a rule set, without its [extended faults](Self::is_extended).
     pub fn scenario(&self, rules: RuleSet) -> Scenario {
         let scenario = Scenario {
             name: self.name,
             says: self.says,
             ..match self.build {
-                Build::Coded(build) | Build::PausedSender(build) => build(rules),
+                Build::Coded(build) | Build::PausedSender(build) | Build::Extended(build, _) => {
+                    build(rules)
+                }
                 Build::Defined(it) => it.scenario.clone(),
             }
         };
@@ -106,16 +119,65 @@ impl Entry {
         };
         // Under TV1, AddPartitionsToTxn precedes EndTxn in the sender's queue.
         value.client.end_waits_for_registration = !(self.sender_pauses() && rules == RuleSet::Tv2);
-        if self.is_fixed() {
-            fix_rules(&mut value);
+        value.with(&self.all_settings()).expect("a free key")
+    }
+
+    /// Those of its variant, then its own.
+    fn all_settings(&self) -> Vec<Setting> {
+        let own = self.settings().iter().cloned();
+        self.variant().settings().chain(own).collect()
+    }
+
+    pub(crate) fn extended_rules(&self) -> ExtendedRules {
+        ExtendedRules::of(&self.all_settings())
+    }
+
+    pub(crate) fn extended_faults(&self) -> ExtendedBudgets {
+        let mut budgets = ExtendedBudgets::default();
+        match self.build {
+            Build::Coded(_) | Build::PausedSender(_) => {}
+            Build::Extended(_, extension) => budgets.set(extension.fault, 1),
+            Build::Defined(definition) => budgets = definition.extended_faults,
         }
-        value.with(self.settings()).expect("a free key")
+        budgets
+    }
+
+    /// Whether it has a fault or rule that [`World`](crate::world::World) lacks, and so needs [`crate::extended`].
+    pub fn is_extended(&self) -> bool {
+        self.extended_faults() != ExtendedBudgets::default()
+            || !self.settings().is_empty() && self.extended_rules().drops_late_messages()
+    }
+
+    /// The properties that it is known to violate, including those that [`Self::runs`] cannot hold.
+    #[doc(hidden)]
+    pub fn known_violations(&self, rules: RuleSet) -> Vec<extended::Id> {
+        let run = self.runs.iter().filter(|(set, _)| *set == rules);
+        let mut ids = Vec::from_iter(run.flat_map(|(_, ids)| *ids).map(|id| (*id).into()));
+        match self.build {
+            Build::Coded(_) | Build::PausedSender(_) => {}
+            Build::Extended(_, extension) => {
+                let added = extension.violates.iter().filter(|(set, _)| *set == rules);
+                ids.extend(added.map(|(_, id)| *id));
+            }
+            Build::Defined(definition) => {
+                let run = definition.runs.iter().filter(|(set, _)| *set == rules);
+                ids = run.flat_map(|(_, ids)| ids).copied().collect();
+            }
+        }
+        ids
+    }
+
+    pub(super) fn variant(&self) -> Variant {
+        match self.build {
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => Variant::Release,
+            Build::Defined(definition) => definition.variant,
+        }
     }
 
     /// Whether the producer's sender thread may pause while the application sends and commits a whole transaction.
     pub(super) fn sender_pauses(&self) -> bool {
         match self.build {
-            Build::Coded(_) => false,
+            Build::Coded(_) | Build::Extended(..) => false,
             Build::PausedSender(_) => true,
             Build::Defined(it) => it.sender_pauses,
         }
@@ -123,22 +185,23 @@ impl Entry {
 
     /// Whether it runs under [`tv2-fixed`](Self::fixed).
     pub fn is_fixed(&self) -> bool {
-        matches!(self.build, Build::Defined(it) if it.fixed)
+        self.variant() == Variant::Fixed
+    }
+
+    /// Whether it runs under [`trunk`](Self::on_trunk).
+    pub fn is_on_trunk(&self) -> bool {
+        self.variant() == Variant::Trunk
     }
 
     /// The value of `--rules` that selects this run.
     pub fn rules_name(&self, rules: RuleSet) -> &'static str {
-        if self.is_fixed() {
-            TV2_FIXED
-        } else {
-            rules.name()
-        }
+        self.variant().name().unwrap_or(rules.name())
     }
 
     /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) => &[],
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => &[],
             Build::Defined(it) => &it.settings,
         }
     }
@@ -146,7 +209,7 @@ impl Entry {
     /// The fault combination that generated it, if any.
     pub fn strike(&self) -> Option<FaultCombination> {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) => None,
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => None,
             Build::Defined(it) => it.combination,
         }
     }
@@ -154,7 +217,7 @@ impl Entry {
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) => self.name,
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => self.name,
             Build::Defined(it) => &it.key,
         }
     }

@@ -1,29 +1,92 @@
-//! `tv2-fixed`: Kafka's TV2 with the changes that remove its known violations. No request or response changes its format.
+//! Two variants of Kafka's TV2. `trunk` has the changes merged since 4.4.0. `tv2-fixed` has changes that remove the known
+//! violations, none of which alters the format of a request or response.
 
 use super::Scenario;
 use crate::client::{Item, Workload, misuse_of_offsets};
 use crate::fault::Fault;
 use crate::property_id::Id::{self, *};
-use crate::rules::Rules;
+use crate::rules::Setting;
 
 /// The name of the repaired protocol on the command line and in scenario files.
 pub const TV2_FIXED: &str = "tv2-fixed";
 
-/// Applies the fixes that are rules.
-pub(super) fn fix_rules(rules: &mut Rules) {
+/// The name of Kafka's development branch on the command line and in scenario files.
+pub const TRUNK: &str = "trunk";
+
+/// What a result under [`TRUNK`] is about.
+pub const TRUNK_NOTE: &str = "These rules follow the changes merged into Kafka up to 2 November 2026, as their descriptions state them. \
+    They were not compared with a running trunk.";
+
+const MERGED: &[&str] = &[
+    // KAFKA-20734, apache/kafka#22680.
+    "markers.drop_leaderless=off",
+    // KAFKA-20357, #22096.
+    "log.log_last_epoch=on",
+    // KAFKA-20785, #23204.
+    "later.late_commit_is_fenced=on",
+    "later.late_commit_must_be_fenced=on",
+    // KAFKA-21181, #23831 and #23630.
+    "later.empty_commit=on",
+    "later.follower_rejects_requests=on",
+    // KAFKA-15591, #23234.
+    "later.empty_log_starts_at_0=on",
+    // KAFKA-21349, #23943.
+    "later.load_waits_for_high_watermark=on",
+];
+
+const FIXES: &[&str] = &[
     // KAFKA-20734: the marker waits for a leader.
-    rules.markers.drop_leaderless = false;
+    "markers.drop_leaderless=off",
     // A deposed coordinator then returns CONCURRENT_TRANSACTIONS instead of PRODUCER_FENCED until it resigns.
-    rules.log.refused_completion_clears_pending = false;
+    "log.refused_completion_clears_pending=off",
     // Every TV2 marker bumps the epoch, so the epoch check already rejects a write whose transaction has ended. The guard
     // adds only wrong rejections, when a marker or batch of an earlier transaction clears it.
-    rules.produce.compare_guard = false;
+    "produce.compare_guard=off",
     // A replica that has a transaction's records must also get its marker.
-    rules.storage.compact_after_replicas = true;
+    "storage.compact_after_replicas=on",
     // A batch whose old copy may still be written must not be resent under a new epoch and sequence.
-    rules.client.drain_before_bump = true;
+    "client.drain_before_bump=on",
     // The sender checks for incomplete batches under the lock of the request queue.
-    rules.client.end_waits_for_registration = true;
+    "client.end_waits_for_registration=on",
+    // The rest matter only with an extended fault.
+    "later.load_waits_for_high_watermark=on",
+    "repair.timeout_rechecks_transaction=on",
+    "repair.fence_is_exclusive=on",
+    "repair.prepare_stays_pending=on",
+    "repair.callbacks_check_epoch=on",
+    "repair.errors_are_retried=on",
+    "repair.group_confirms_leadership=on",
+];
+
+/// The rules that a scenario's own settings change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Variant {
+    /// Kafka 4.4.0.
+    Release,
+    Trunk,
+    Fixed,
+}
+
+impl Variant {
+    /// Its value of `--rules`, which replaces the name of the rule set.
+    pub(super) fn name(self) -> Option<&'static str> {
+        match self {
+            Self::Release => None,
+            Self::Trunk => Some(TRUNK),
+            Self::Fixed => Some(TV2_FIXED),
+        }
+    }
+
+    pub(super) fn settings(self) -> impl Iterator<Item = Setting> {
+        let lines = match self {
+            Self::Release => &[][..],
+            Self::Trunk => MERGED,
+            Self::Fixed => FIXES,
+        };
+        lines
+            .iter()
+            .map(|line| Setting::read(line).expect("a rule of the model"))
+    }
 }
 
 /// A coordinator does not serve a sender that has seen its successor, directly or through a peer. Kafka does not guarantee

@@ -1,7 +1,9 @@
 //! Why Kafka's own rules violate a property in a scenario, in one sentence, with the upstream issue if there is one.
 //! `docs/results/kafka-violations.md` has the details.
 
-use super::RuleSet;
+use super::entry::{Entry, RuleSet};
+use super::fixes::TRUNK;
+use crate::property_id::extended::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -165,6 +167,126 @@ impl KnownBreak {
             known.scenario == scenario && known.rules.is_none_or(|only| only == rules)
         };
         KNOWN_BREAKS.iter().find(is_it)
+    }
+}
+
+/// Why a run has its known violations.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Cause {
+    /// What goes wrong.
+    pub says: &'static str,
+    /// The upstream issue or proposal.
+    pub reported: Option<&'static str>,
+    /// Scenario lines that remove this cause. A violation that survives them has another one.
+    pub remedy: Option<&'static str>,
+}
+
+const LATE_REQUEST: &str = "rule: assume.no_late_coordinator_request=on";
+const LAST_EPOCH: &str = "rule: log.log_last_epoch=on";
+const FAILED_COMPLETION: &str = "rule: log.refused_completion_clears_pending=off";
+
+/// The remedy of a row of [`KNOWN_BREAKS`]. The nightly scenarios have none, because a second search would take too long.
+fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
+    Some(match scenario {
+        "leaderless" => "rule: markers.drop_leaderless=off",
+        "compaction-replica" => "rule: storage.compact_after_replicas=on",
+        "operator" => "faults: operator-marker 0",
+        "idempotent" => "rule: client.drain_before_bump=on",
+        "two-phase" => "rule: repair.guard_only_for_tv1=on",
+        "bump-retry" if rules == RuleSet::Tv2 => FAILED_COMPLETION,
+        "bump-retry" | "upgrade-retry" => LAST_EPOCH,
+        // It contains `bump-retry`, and so that scenario's violations.
+        "stale-coordinator" if rules == RuleSet::Tv2 => {
+            "routing: shared;rule: log.refused_completion_clears_pending=off"
+        }
+        "stale-coordinator" => "routing: shared;rule: log.log_last_epoch=on",
+        "retry" | "retry-eager" | "timer" | "rotation" => LATE_REQUEST,
+        "markers" => "rule: assume.no_late_marker=on",
+        "offsets" => "rule: assume.no_late_write=on",
+        "hanging" => "rule: verification=on",
+        "inputs-read-on" => "P: 3 transactions, fetch offset, send p0, commit offset, 2 inputs",
+        "late-bump" => "rule: init.ongoing_compares_epoch=on",
+        "sender-race" => "rule: client.end_waits_for_registration=on",
+        "pipeline" => "rule: repair.sequence_follows_state=on",
+        _ => return None,
+    })
+}
+
+/// The cause in a scenario with an extended fault, or where `trunk` has another one than TV2. `rules` is a value of `--rules`.
+fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
+    let (says, reported, remedy) = match (scenario, rules) {
+        ("uncommitted-load" | "uncommitted-add", _) => (
+            "a new coordinator acts on records above the high watermark",
+            Some("KAFKA-21349"),
+            "rule: later.load_waits_for_high_watermark=on",
+        ),
+        ("paused-timeout", TRUNK) => (
+            "the timer releases the lock before its fence, before its abort and before the completion",
+            None,
+            "rule: repair.timeout_rechecks_transaction=on;rule: repair.fence_is_exclusive=on;rule: repair.prepare_stays_pending=on",
+        ),
+        ("paused-timeout" | "lost-fence", _) => (
+            "the timer releases the lock before its fence and before its abort",
+            None,
+            "rule: repair.timeout_rechecks_transaction=on;rule: repair.fence_is_exclusive=on",
+        ),
+        ("paused-fence", _) => (
+            "a client's EndTxn does not wait for a pending fence",
+            None,
+            "rule: repair.fence_is_exclusive=on",
+        ),
+        ("late-callback", _) => (
+            "a callback of an earlier coordinator epoch changes the new cache",
+            None,
+            "rule: repair.callbacks_check_epoch=on",
+        ),
+        ("offsets-fail-over", _) => (
+            "a deposed group coordinator returns a stale committed offset",
+            None,
+            "rule: repair.group_confirms_leadership=on",
+        ),
+        ("unexpected-error", _) => (
+            "the coordinator gives up after an append or marker error",
+            None,
+            "rule: repair.errors_are_retried=on",
+        ),
+        ("sender-race", TRUNK) => (
+            "EndTxn overtakes the first batch, and commits an empty transaction",
+            None,
+            "rule: client.end_waits_for_registration=on",
+        ),
+        _ => return None,
+    };
+    let remedy = Some(remedy);
+    Some(Cause {
+        says,
+        reported,
+        remedy,
+    })
+}
+
+/// The known violations under `trunk`, where they differ from those under TV2.
+pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
+    match scenario {
+        "sender-race" => Some(&[S1]),
+        "leaderless" | "bump-retry" | "uncommitted-load" | "uncommitted-add" => Some(&[]),
+        _ => None,
+    }
+}
+
+impl Entry {
+    /// The cause of the known violations of the built-in scenario with this one's name.
+    #[doc(hidden)]
+    pub fn cause(&self, rules: RuleSet) -> Option<Cause> {
+        extended_cause(self.name, self.rules_name(rules)).or_else(|| {
+            let known = KnownBreak::of(self.name, rules)?;
+            Some(Cause {
+                says: known.says,
+                reported: known.reported,
+                remedy: remedy(self.name, rules),
+            })
+        })
     }
 }
 

@@ -13,10 +13,13 @@ pub mod pairs;
 pub(crate) mod seed;
 
 pub use catalogue::CATALOGUE;
+pub(crate) use catalogue::EXTENDED;
 pub use entry::{Entry, Profile, RuleSet};
 pub(crate) use file_format::of_trace;
 pub use file_format::{KEYS, named};
-pub use fixes::TV2_FIXED;
+pub use fixes::{TRUNK, TRUNK_NOTE, TV2_FIXED};
+#[doc(hidden)]
+pub use known_violations::Cause;
 pub use known_violations::{KNOWN_BREAKS, KnownBreak};
 pub use lookup::find;
 
@@ -25,7 +28,7 @@ pub use lookup::find;
 pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 
 use crate::client::Workload;
-use crate::fault::{Budgets, Fault};
+use crate::fault::{Budgets, ExtendedFault, Fault};
 use crate::message::RequestKind;
 use crate::partition::Pace;
 use crate::types::*;
@@ -90,6 +93,23 @@ impl Scenario {
         self.workloads.iter().any(|it| it.two_phase)
             || matches!(self.seed, Seed::TakenOver { .. })
             || self.budgets.left(Fault::Stranger) > 0
+    }
+
+    /// What the fault needs and this scenario lacks.
+    pub(crate) fn lacks_for(&self, fault: ExtendedFault) -> Option<&'static str> {
+        let has = |fault| self.budgets.left(fault) > 0;
+        let (has_it, needed) = match fault {
+            ExtendedFault::UnreplicatedTail => (
+                has(Fault::Election) || has(Fault::CoordinatorCrash),
+                "the fault `election` or `coordinator-crash`",
+            ),
+            ExtendedFault::LateCallback => (has(Fault::Election), "the fault `election`"),
+            ExtendedFault::OffsetsFailOver => (self.offsets, "a group"),
+            ExtendedFault::PausedHandler | ExtendedFault::UnexpectedError => {
+                (self.ids > 0, "a transactional ID")
+            }
+        };
+        (!has_it).then_some(needed)
     }
 
     /// Whether a request of this kind may be resent before any response.

@@ -13,9 +13,9 @@
 //!
 //! `#` begins a comment that goes to the end of the line.
 
-use super::{Line, Unreadable};
+use super::{Line, Unreadable, expect};
 use crate::mutants::{self, MUTANTS, Mutant};
-use crate::properties::{Id, PROPERTIES};
+use crate::properties::Id;
 use crate::scenario::{self, CATALOGUE, Entry, RuleSet};
 use crate::syntax::{header_line, lines};
 use crate::world::World;
@@ -197,65 +197,48 @@ impl<'a> Parts<'a> {
     /// The trace's expected result.
     pub fn expect(&self) -> Result<Expect, Unreadable> {
         let (line, value) = self.get("expect")?;
-        expect(value, line)
+        self.extended_expect()?
+            .released()
+            .ok_or_else(|| Unreadable {
+                line,
+                what: format!("`{value}` names a property that this model does not check"),
+                expected: "a scenario with a fault such as `paused-handler`".to_owned(),
+            })
+    }
+
+    /// The same for any property.
+    #[doc(hidden)]
+    pub fn extended_expect(&self) -> Result<expect::Expect, Unreadable> {
+        let (line, value) = self.get("expect")?;
+        expect::expect(value, line)
     }
 }
 
-/// Reads what a header expects.
-fn expect(value: &str, line: usize) -> Result<Expect, Unreadable> {
-    let id = |name: &str| {
-        Id::parse(name).ok_or_else(|| Unreadable {
-            line,
-            what: format!("no property `{name}`"),
-            expected: format!(
-                "one of {}",
-                PROPERTIES
-                    .iter()
-                    .map(|r| r.id.name())
-                    .collect::<Vec<_>>()
-                    .join(", ")
-            ),
-        })
-    };
-    let mut words = value.split_whitespace();
-    let verdict = words.next().map(str::to_ascii_lowercase);
-    let rest: Vec<_> = words.collect();
-    match (verdict.as_deref(), rest.as_slice()) {
-        (Some("holds"), []) => Ok(Expect::Holds),
-        (Some("violates"), names @ [_, ..]) => Ok(Expect::Violates(
-            names.iter().map(|n| id(n)).collect::<Result<_, _>>()?,
-        )),
-        (Some("witness"), [name]) => Ok(Expect::Witness(id(name)?)),
-        (Some("lasso"), [name, from, step]) if from.eq_ignore_ascii_case("from") => {
-            match step.parse() {
-                Ok(step) => Ok(Expect::Lasso(id(name)?, step)),
-                Err(_) => Err(Unreadable {
-                    line,
-                    what: format!("no step `{step}`"),
-                    expected: "a number".to_owned(),
-                }),
+impl expect::Expect {
+    /// The same as the released type, if that has its properties.
+    pub fn released(&self) -> Option<Expect> {
+        Some(match self {
+            Self::Holds => Expect::Holds,
+            Self::Violates(ids) => {
+                Expect::Violates(ids.iter().map(|id| id.released()).collect::<Option<_>>()?)
             }
-        }
-        (_, _) => Err(Unreadable {
-            line,
-            what: format!("no verdict `{value}`"),
-            expected: "holds, violates PROPERTY.., witness PROPERTY, or lasso PROPERTY from STEP"
-                .to_owned(),
-        }),
+            Self::Witness(id) => Expect::Witness(id.released()?),
+            Self::Lasso(id, from) => Expect::Lasso(id.released()?, *from),
+        })
     }
 }
 
 impl fmt::Display for Expect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Holds => f.write_str("holds"),
+        let extended = match self {
+            Self::Holds => expect::Expect::Holds,
             Self::Violates(ids) => {
-                f.write_str("violates")?;
-                ids.iter().try_for_each(|id| write!(f, " {}", id.name()))
+                expect::Expect::Violates(ids.iter().map(|id| (*id).into()).collect())
             }
-            Self::Witness(id) => write!(f, "witness {}", id.name()),
-            Self::Lasso(id, from) => write!(f, "lasso {} from {from}", id.name()),
-        }
+            Self::Witness(id) => expect::Expect::Witness((*id).into()),
+            Self::Lasso(id, from) => expect::Expect::Lasso((*id).into(), *from),
+        };
+        extended.fmt(f)
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod changes;
 mod compat;
+pub(crate) mod expect;
 mod facts;
 mod file;
 mod keys;

@@ -4,7 +4,7 @@ use super::{Action, State, World};
 use crate::client::{Phase, Workload};
 use crate::coordinator::Role;
 use crate::error_code::ErrorCode;
-use crate::fault::Fault;
+use crate::fault::{ExtendedBudgets, ExtendedFault, Fault};
 use crate::message::{Correlation, Message, Produce};
 use crate::scenario::Granularity;
 use crate::types::*;
@@ -13,7 +13,39 @@ impl World {
     /// The assumptions and reductions that exclude some of Kafka's behaviour from this world, each as a sentence.
     #[doc(hidden)]
     pub fn stated_assumptions(&self) -> Vec<&'static str> {
-        self.assumptions(true)
+        self.assumptions_with(ExtendedBudgets::default())
+    }
+
+    /// The same where these faults lift some of them.
+    pub(crate) fn assumptions_with(&self, faults: ExtendedBudgets) -> Vec<&'static str> {
+        let absent = ExtendedFault::ALL
+            .iter()
+            .filter(|fault| !faults.has(**fault));
+        let mut all = self.assumptions(true);
+        all.extend(absent.filter_map(|fault| self.assumed_without(*fault)));
+        all
+    }
+
+    /// What a scenario assumes by not having the fault; `None` if the fault could not occur in it.
+    fn assumed_without(&self, fault: ExtendedFault) -> Option<&'static str> {
+        let sentence = match fault {
+            ExtendedFault::UnreplicatedTail => {
+                "A new coordinator has only replicated records; `faults: unreplicated-tail 1` lifts this."
+            }
+            ExtendedFault::PausedHandler => {
+                "A coordinator's handler or timer runs without interruption up to its append; `faults: paused-handler 1` lifts this."
+            }
+            ExtendedFault::LateCallback => {
+                "No callback outlives its coordinator epoch, and only a restart re-elects a broker in place; `faults: late-callback 1` lifts this."
+            }
+            ExtendedFault::OffsetsFailOver => {
+                "The group coordinator never moves; `faults: offsets-fail-over 1` lifts this."
+            }
+            ExtendedFault::UnexpectedError => {
+                "A failed append is not in the log, and appends and markers fail only with expected errors; `faults: unexpected-error 1` lifts this."
+            }
+        };
+        self.scenario.lacks_for(fault).is_none().then_some(sentence)
     }
 
     /// The same inside another model, whose scenarios have no lines that could lift an assumption.
@@ -61,7 +93,8 @@ impl World {
             ),
             (
                 has(Fault::Election),
-                "No client or leader returns to a coordinator older than one that has responded to it.",
+                "No client or leader returns to a coordinator older than one that has responded to it. Kafka does not guarantee this, \
+                 because FindCoordinator may respond from stale metadata, and no scenario lifts it.",
             ),
             (
                 has(Fault::Election) && !scenario.stale_routing,
@@ -72,19 +105,23 @@ impl World {
             ),
             (
                 scenario.workloads.iter().any(|it| it.max_in_flight > 1),
-                "A producer's batches for one partition arrive in order, except for retries.",
+                "A producer's batches for one partition arrive in order, except for retries, because they share a connection.",
             ),
             (
                 has(Fault::Eviction) && self.rules.storage.evict_only_when_quiet,
-                "Producer state expires only when none of its requests is in flight.",
+                liftable!(
+                    "Producer state expires only when none of its requests is in flight, because `producer.id.expiration.ms` is a day",
+                    "rule: storage.evict_only_when_quiet=off"
+                ),
             ),
             (
                 has(Fault::TopicDeletion),
-                "A topic is deleted only while a decided transaction awaits its markers.",
+                "A topic is deleted only while a decided transaction awaits its markers. Kafka does not guarantee this (KAFKA-20077), \
+                 and no scenario lifts it.",
             ),
             (
                 has(Fault::FailOver) || has(Fault::Promotion),
-                "A new partition leader has every replicated record.",
+                "A new partition leader has every replicated record, as after any clean election. The scenario `replicas-unclean` has an unclean one.",
             ),
             (
                 self.rules.transaction_version == TransactionVersion::Tv2
@@ -262,7 +299,7 @@ pub(super) fn known_coordinator(state: &State, message: &Message) -> Coordinator
 /// Kafka handles one request of a connection at a time and responds in order, so an error for a sequence gap reaches the client
 /// while the earlier batch is still unacknowledged, and the client retries. An error with another cause then recurs.
 #[inline]
-pub(super) fn overtakes_sequence_error(state: &State, response: &Message) -> bool {
+pub(crate) fn overtakes_sequence_error(state: &State, response: &Message) -> bool {
     let Message::ProduceAnswer {
         correlation,
         identity,

@@ -21,6 +21,8 @@ pub use crate::scenario::seed::Seed;
 pub use action::Action;
 #[doc(hidden)]
 pub use activity::{Activity, Idle};
+pub(crate) use apply::take_message;
+pub(crate) use assumptions::overtakes_sequence_error;
 pub(crate) use enabled::is_to_coordinator_role;
 pub use part::Part;
 pub use state::{Manager, State};
@@ -31,7 +33,6 @@ use crate::rules::Rules;
 use crate::scenario::Scenario;
 use crate::step::{Context, Out, RequestContext, Step};
 use crate::types::TransactionVersion;
-use assumptions::overtakes_sequence_error;
 
 /// A scenario under rules: a [`stateright::Model`].
 #[derive(Clone, Debug)]
@@ -104,7 +105,7 @@ impl World {
         let is_enabled = self.apply(&ctx, next, action, &mut out) == Step::Handled
             && !self.wastes_producer_id(state, next);
         if is_enabled {
-            self.finish_step(state, action, next, &mut out);
+            self.finish_step(state, Some(action), next, &mut out);
         }
         if let Some(cell) = out.cell {
             note(cell);
@@ -112,8 +113,14 @@ impl World {
         is_enabled
     }
 
-    /// Sends the messages of an applied action, and updates the ghost state.
-    fn finish_step(&self, state: &State, action: &Action, next: &mut State, out: &mut Out) {
+    /// Sends the messages of an applied step, and updates the ghost state. A step of [`crate::extended`] may have no action here.
+    pub(crate) fn finish_step(
+        &self,
+        state: &State,
+        action: Option<&Action>,
+        next: &mut State,
+        out: &mut Out,
+    ) {
         next.network.append(&mut out.messages);
         self.settle(next);
         self.monitor(state, action, next);

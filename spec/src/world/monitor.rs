@@ -13,8 +13,11 @@ use crate::types::*;
 
 impl World {
     /// Records a step's violations in its successor state.
-    pub(super) fn monitor(&self, before: &State, action: &Action, after: &mut State) {
-        after.ghost_broken |= self.broken_by(before, action, after);
+    pub(super) fn monitor(&self, before: &State, action: Option<&Action>, after: &mut State) {
+        after.ghost_broken |= match action {
+            Some(action) => self.broken_by(before, action, after),
+            None => self.broken_between(before, after),
+        };
     }
 
     /// The properties that the step from `before` to `after` violates, as a bit mask.
@@ -148,7 +151,7 @@ impl World {
                 continue;
             }
             broken |= match (old, new) {
-                (Some(old), Some(new)) if !old.state.may_become(new.state) => Id::S12.bit(),
+                (Some(old), Some(new)) if !self.may_follow(old, new) => Id::S12.bit(),
                 // A tombstone may remove only a transactional ID with no open or prepared transaction.
                 (Some(old), None) if !old.state.may_expire() => Id::S12.bit(),
                 (_, Some(new)) if self.commits_for_fenced(before, new) => Id::S5.bit(),
@@ -156,6 +159,16 @@ impl World {
             };
         }
         broken
+    }
+
+    fn may_follow(&self, old: &TransactionMetadata, new: &TransactionMetadata) -> bool {
+        // KAFKA-21181 allows an empty commit wherever an empty abort is allowed.
+        let is_empty_commit = || {
+            new.state == TransactionState::PrepareCommit
+                && old.state.may_become(TransactionState::PrepareAbort)
+                && self.rules.repairs().empty_commit
+        };
+        old.state.may_become(new.state) || is_empty_commit()
     }
 
     /// S9: the recovered producer state differs from a replay of the whole log. A snapshot has only the last batch of

@@ -2,7 +2,7 @@
 //! with all other steps.
 
 use super::{State, World};
-use crate::coordinator::{Coordinator, Role, Stage};
+use crate::coordinator::{Coordinator, Stage};
 use crate::error_code::ErrorCode;
 use crate::message::Message;
 use crate::scenario::Granularity;
@@ -97,12 +97,11 @@ fn is_alive(state: &State, message: &Message) -> bool {
                 Some(Stage::WritingMarkers { awaiting, .. })
                     if gives_up || awaiting.contains(m.partition)
             );
-            leads(c, m.coordinator_epoch) && slot.round == m.round && writing
+            c.leads_at(m.coordinator_epoch) && slot.round == m.round && writing
         }
-        Message::AppendTxnRecordAnswer(m) => leads(
-            &state.coordinators[usize::from(m.broker.0)],
-            m.coordinator_epoch,
-        ),
+        Message::AppendTxnRecordAnswer(m) => {
+            state.coordinators[usize::from(m.broker.0)].leads_at(m.coordinator_epoch)
+        }
         Message::InitProducerId(_)
         | Message::AddPartitionsToTxn(_)
         | Message::AddOffsetsToTxn(_)
@@ -121,8 +120,4 @@ fn awaited(state: &State, producer: ProducerIndex, message: &Message) -> bool {
         .producers
         .get(usize::from(producer.0))
         .is_some_and(|p| p.awaits(message))
-}
-
-fn leads(coordinator: &Coordinator, epoch: CoordinatorEpoch) -> bool {
-    coordinator.role == Role::Leader && coordinator.epoch == epoch
 }

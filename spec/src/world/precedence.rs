@@ -39,7 +39,7 @@ impl World {
         {
             next.ghost_broken |= Id::S7.bit();
         }
-        self.finish_step(state, action, next, &mut out);
+        self.finish_step(state, Some(action), next, &mut out);
         true
     }
 

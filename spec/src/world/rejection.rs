@@ -77,7 +77,7 @@ impl Rejection {
             _ => false,
         };
         let has_timed_out = timed_out(world, state, self.producer, self.txn);
-        !(is_explained || has_timed_out && self.follows_timeout())
+        !(is_explained || has_timed_out && self.follows_timeout(world))
     }
 
     fn is_write(&self) -> bool {
@@ -85,14 +85,17 @@ impl Rejection {
     }
 
     /// Whether Kafka returns this error to a producer whose transaction has timed out.
-    fn follows_timeout(&self) -> bool {
+    fn follows_timeout(&self, world: &World) -> bool {
         let is_end_txn = self.request == Some(RequestKind::EndTxn);
         match (self.version, self.error) {
             // Never PRODUCER_FENCED (KAFKA-10687) or INVALID_TXN_STATE (KAFKA-19690).
             (Tv1 | Tv2, InvalidProducerEpoch) => self.is_write(),
             (Tv1, ProducerFenced) => !self.is_write(),
             // The first in Kafka 4.4.0, the second since KAFKA-20785.
-            (Tv2, InvalidTxnState | ProducerFenced) => is_end_txn,
+            (Tv2, InvalidTxnState) => {
+                is_end_txn && !world.rules.repairs().late_commit_must_be_fenced
+            }
+            (Tv2, ProducerFenced) => is_end_txn,
             // No release returns it, but it lets the producer abort and continue.
             (Tv2, ErrorCode::TransactionAbortable) => is_end_txn,
             // The abort has rotated the producer ID (KAFKA-20090), which only EndTxn v5 recognizes.

@@ -8,6 +8,7 @@ mod blind_spots;
 mod catalogue;
 mod cluster;
 mod digests;
+mod extended;
 mod false_alarms;
 mod file_format;
 mod fixed;

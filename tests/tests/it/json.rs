@@ -154,7 +154,7 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
     let rows = report["properties"]
         .as_array()
         .expect("properties is a list");
-    assert_eq!(rows.len(), 18);
+    assert_eq!(rows.len(), 19);
     for row in rows {
         has(
             row,
@@ -165,7 +165,8 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
             "{row}"
         );
         let mutants = row["mutants"].as_array().expect("mutants is a list");
-        assert!(!mutants.is_empty(), "{row}");
+        // Kafka's own rules violate S15, which is its witness.
+        assert_eq!(mutants.is_empty(), row["id"] == "S15", "{row}");
     }
 }
 

@@ -44,7 +44,7 @@ impl Default for Form {
 
 impl From<Target> for Form {
     fn from(target: Target) -> Self {
-        let entry = target.scenario.protocol();
+        let entry = target.scenario.entry();
         let file = entry.map(|it| it.without_settings().file());
         Self {
             scenario: file.unwrap_or_else(|| target.scenario.name.to_owned()),
@@ -57,10 +57,11 @@ impl From<Target> for Form {
 }
 
 impl Form {
-    pub(crate) const RULE_SETS: [(&str, RulesArg); 4] = [
+    pub(crate) const RULE_SETS: [(&str, RulesArg); 5] = [
         ("tv1", RulesArg::Tv1),
         ("tv2", RulesArg::Tv2),
         ("tv2-fixed", RulesArg::Tv2Fixed),
+        ("trunk", RulesArg::Trunk),
         ("upgrade", RulesArg::Upgrade),
     ];
 
@@ -97,7 +98,7 @@ impl Form {
     /// An unedited built-in scenario is selected by name, so that its violations keep their known causes.
     fn scenario_argument(&self) -> String {
         let text = self.scenario.trim_end();
-        let mut built_in = SCENARIOS.iter().filter_map(|it| it.protocol());
+        let mut built_in = SCENARIOS.iter().filter_map(|it| it.entry());
         let unedited = built_in.find(|it| it.file().trim_end().lines().eq(text.lines()));
         unedited.map_or(text, |it| it.name).to_owned()
     }

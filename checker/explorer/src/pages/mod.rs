@@ -15,7 +15,7 @@ pub(crate) use start::start;
 use axum::response::Html;
 use fencepost_model::address;
 use fencepost_model::model::Target;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::CROWDS;
 use fencepost_spec::scenario::RuleSet;
 use maud::{DOCTYPE, Markup, html};

@@ -105,7 +105,7 @@ fn news_row(faults: Faults, news: &News) -> Markup {
             th scope="row" { (news.strike(faults).to_string()) }
             td { (rules(news.rules)) }
             td.links { @if let Some(model) = model(faults, (news.cast, news.rules)) {
-                @for id in &news.breaks { (property(model, *id)) }
+                @for id in &news.breaks { (property(model, (*id).into())) }
             } }
             td { (why.map_or("", |it| it.says)) }
         }

@@ -7,11 +7,10 @@ use axum::response::Html;
 use fencepost_model::address::{self, encode};
 use fencepost_model::model::{Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target};
 use fencepost_model::program;
-use fencepost_spec::properties::{PROPERTIES, Row};
+use fencepost_spec::extended::{Expect, PROPERTIES, Row};
 use fencepost_spec::scenario::CROWDS;
 use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::scenario::{KNOWN_BREAKS, Profile};
-use fencepost_spec::trace;
 use maud::{Markup, html};
 
 /// The page.
@@ -108,11 +107,11 @@ fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
                 }
             }
             td.links {
-                @for (set, broken) in entry.runs {
+                @for (set, _) in entry.runs {
                     @let model = Target::new(*entry, *set);
                     div {
                         a.open href=(address::page(model)) { (rules(*set)) }
-                        @for id in *broken { (property(model, *id)) }
+                        @for id in entry.known_violations(*set) { (property(model, id)) }
                     }
                 }
             }
@@ -145,7 +144,7 @@ fn property_row(row: &Row) -> Markup {
         entry
             .runs
             .iter()
-            .map(move |(set, broken)| (entry, *set, *broken))
+            .map(move |(set, _)| (entry, *set, entry.known_violations(*set)))
     });
     // A crowd is too large to search for a counterexample.
     let broken =
@@ -251,15 +250,15 @@ fn trace_row(listed: &Listed) -> Markup {
     }
 }
 
-fn shows(expect: &trace::Expect) -> Markup {
+fn shows(expect: &Expect) -> Markup {
     html! {
         @match expect {
-            trace::Expect::Holds => span.dim { "holds" },
-            trace::Expect::Violates(ids) => @for id in ids {
+            Expect::Holds => span.dim { "holds" },
+            Expect::Violates(ids) => @for id in ids {
                 span.broken data-also=(id.row().name) title=(id.row().says) { (id.name()) }
             },
-            trace::Expect::Witness(id) => span.dim { "reaches " (id.name()) },
-            trace::Expect::Lasso(id, _) => {
+            Expect::Witness(id) => span.dim { "reaches " (id.name()) },
+            Expect::Lasso(id, _) => {
                 span.broken data-also=(id.row().name) title=(id.row().says) { (id.name()) }
                 span.dim { " forever" }
             }

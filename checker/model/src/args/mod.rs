@@ -73,6 +73,8 @@ pub enum RulesArg {
     Tv2,
     /// TV2 with the fixes for its known violations.
     Tv2Fixed,
+    /// TV2 with the changes merged into Kafka since 4.4.0.
+    Trunk,
     /// From TV1 to TV2 inside the run.
     Upgrade,
     /// All of Kafka's: tv1, tv2 and upgrade.
@@ -80,12 +82,12 @@ pub enum RulesArg {
 }
 
 impl RulesArg {
-    /// The scenario with the fixes applied, if they are selected.
+    /// The scenario under `tv2-fixed` or `trunk`, if one is selected.
     pub fn applied_to(self, entry: &'static Entry) -> &'static Entry {
-        if self == Self::Tv2Fixed {
-            entry.fixed()
-        } else {
-            entry
+        match self {
+            Self::Tv2Fixed => entry.fixed(),
+            Self::Trunk => entry.on_trunk(),
+            Self::Tv1 | Self::Tv2 | Self::Upgrade | Self::All => entry,
         }
     }
 
@@ -93,7 +95,7 @@ impl RulesArg {
     pub fn sets(self) -> Vec<RuleSet> {
         match self {
             Self::Tv1 => vec![RuleSet::Tv1],
-            Self::Tv2 | Self::Tv2Fixed => vec![RuleSet::Tv2],
+            Self::Tv2 | Self::Tv2Fixed | Self::Trunk => vec![RuleSet::Tv2],
             Self::Upgrade => vec![RuleSet::Upgrade],
             Self::All => RuleSet::ALL.to_vec(),
         }

@@ -81,9 +81,12 @@ pub fn argument(entry: &Entry) -> String {
     }
     let word = entry.word();
     let changed = || {
-        let mut lines = word
-            .split(';')
-            .filter(|line| line.strip_prefix("rules: ") != Some(scenario::TV2_FIXED));
+        let mut lines = word.split(';').filter(|line| {
+            !matches!(
+                line.strip_prefix("rules: "),
+                Some(scenario::TV2_FIXED | scenario::TRUNK)
+            )
+        });
         let name = lines.next()?.strip_prefix("like: ")?;
         let rules = lines.map(|line| {
             line.strip_prefix("rule: ")

@@ -97,7 +97,7 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
 fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
     let mut runs = select::runs(&args.scenarios, RulesArg::All)?;
     for entry in args.inputs.entries()? {
-        runs.extend(select::runs_of(entry, RulesArg::All));
+        runs.extend(select::runs_of(select::of_world(entry)?, RulesArg::All));
     }
     warnings::print(runs.iter().copied().map(Target::from));
     if runs.is_empty() {

@@ -2,14 +2,16 @@
 
 use crate::args::Properties;
 use crate::exit::{Exit, Failure};
+use crate::model::Target;
 use crate::output::{bold, print_json, print_text};
+use crate::plan::properties::violations;
 use crate::traces::Trace;
 use crate::{run, select};
 use fencepost_search::{Checks, Options};
+use fencepost_spec::extended::{self, Id, PROPERTIES, Row};
 use fencepost_spec::mutants::{Expect, FAIR_PLANS, FairPlan, MUTANTS};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
-use fencepost_spec::properties::{self, Id, Kind, PROPERTIES, Row};
-use fencepost_spec::trace;
+use fencepost_spec::properties::{self, Kind};
 use fencepost_spec::world::{State, World};
 use serde::Serialize;
 use std::path::Path;
@@ -53,9 +55,14 @@ pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
         .filter(|row| requested.is_empty() || requested.contains(&row.id))
         .map(|row| property(row, args.traces.as_deref()))
         .collect::<Result<Vec<_>, _>>()?;
-    let ok = properties
-        .iter()
-        .all(|p| p.witness.as_ref().is_some_and(|w| w.steps.is_some()) && !p.mutants.is_empty());
+    let ok = properties.iter().all(|property| {
+        let needs_mutant = Id::parse(property.id).and_then(extended::witness).is_none();
+        property
+            .witness
+            .as_ref()
+            .is_some_and(|witness| witness.steps.is_some())
+            && !(needs_mutant && property.mutants.is_empty())
+    });
     let report = Report { properties };
     if json {
         print_json(ok, &report)?;
@@ -83,11 +90,10 @@ fn closest(word: &str) -> Result<Vec<Id>, Failure> {
 }
 
 fn property(row: &Row, save: Option<&Path>) -> Result<Property, Failure> {
-    let witness = WITNESSES
-        .iter()
-        .find(|w| w.id == row.id)
-        .map(|witness| reached(witness, save))
-        .transpose()?;
+    let witness = match WITNESSES.iter().find(|w| Some(w.id) == row.id.released()) {
+        Some(witness) => Some(reached(witness, save)?),
+        None => violated_by_kafka(row.id, save)?,
+    };
     Ok(Property {
         id: row.id.name(),
         name: row.name,
@@ -98,7 +104,7 @@ fn property(row: &Row, save: Option<&Path>) -> Result<Property, Failure> {
             Kind::Liveness => "liveness",
         },
         witness,
-        mutants: mutants(row.id),
+        mutants: row.id.released().map_or_else(Vec::new, mutants),
     })
 }
 
@@ -120,7 +126,7 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     let hit = found.violation(witness.id.name());
     let saved = match hit {
         Some(hit) => {
-            let claim = trace::Expect::Witness(witness.id);
+            let claim = extended::Expect::Witness(witness.id.into());
             let mut trace = Trace::new::<World>(run.into(), claim, &hit.trace.actions);
             witness.says.clone_into(&mut trace.description);
             trace.save(save)?
@@ -136,8 +142,25 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     })
 }
 
+/// The witness of a property that needs no mutant.
+fn violated_by_kafka(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Failure> {
+    let Some(witness) = extended::witness(id) else {
+        return Ok(None);
+    };
+    let target = Target::from((select::entry(witness.scenario)?, witness.rules));
+    let found = violations(target, Some(id), Options::default())?;
+    let trace = found.trace(id);
+    Ok(Some(Reached {
+        scenario: witness.scenario,
+        rules: witness.rules.name(),
+        says: witness.says,
+        steps: trace.map(|trace| trace.lines.len()),
+        saved: trace.map(|trace| trace.save(save)).transpose()?.flatten(),
+    }))
+}
+
 /// The mutants that a plan expects to violate a property.
-fn mutants(id: Id) -> Vec<&'static str> {
+fn mutants(id: properties::Id) -> Vec<&'static str> {
     let breaks = |expect: &Expect| match expect {
         Expect::Killed(broken) => *broken == id,
         Expect::Equivalent { pair_breaks, .. } => *pair_breaks == id,
@@ -170,7 +193,7 @@ fn text(property: &Property) -> String {
         },
     };
     let mutants = match property.mutants.as_slice() {
-        [] => "NONE".to_owned(),
+        [] => "none".to_owned(),
         ids => ids.join(", "),
     };
     format!(

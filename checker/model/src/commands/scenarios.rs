@@ -26,6 +26,7 @@ struct Scenario {
 struct Run {
     rules: &'static str,
     expected_violations: Vec<&'static str>,
+    assumptions: Vec<&'static str>,
     bounds: Bounds,
 }
 
@@ -81,7 +82,7 @@ fn files(names: &[String], json: bool) -> Result<Exit, Failure> {
 
 fn named(name: &str) -> Result<Named, Failure> {
     let scenario = model::scenario(name)?;
-    Ok(match scenario.protocol() {
+    Ok(match scenario.entry() {
         Some(entry) => Named::File {
             name: entry.name,
             file: entry.file(),
@@ -91,9 +92,16 @@ fn named(name: &str) -> Result<Named, Failure> {
 }
 
 fn listed(scenario: model::Scenario) -> Scenario {
-    let runs = scenario.runs.iter().map(|(rules, violated)| Run {
+    let runs = scenario.runs.iter().map(|(rules, _)| Run {
         rules: rules.name(),
-        expected_violations: violated.iter().map(|id| id.name()).collect(),
+        expected_violations: scenario
+            .known_violations(*rules)
+            .iter()
+            .map(|id| id.name())
+            .collect(),
+        assumptions: with_model!(Target::new(scenario, *rules), |model| Model::assumptions(
+            &model
+        )),
         bounds: with_model!(Target::new(scenario, *rules), |model| model.bounds()),
     });
     Scenario {

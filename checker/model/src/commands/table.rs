@@ -73,6 +73,15 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
     }
     user_inputs::agree(&settings)?;
     settings.extend(args.inputs.settings()?);
+    if args.rules == RulesArg::Trunk {
+        let trunk = crate::select::scenario("smoke")?
+            .on_trunk()
+            .rules(RuleSet::Tv2);
+        settings.splice(
+            ..0,
+            Setting::between(&Rules::kafka(TransactionVersion::Tv2), &trunk),
+        );
+    }
     let tables = versions(args.rules)
         .into_iter()
         .map(|version| OneTable {

@@ -1,6 +1,7 @@
 //! Scenarios and mutants, described in the same way for every model.
 
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
+use fencepost_spec::properties;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
 use fencepost_spec::{cluster, consumer_group, journal, offsets, replicas, shards};
 
@@ -34,6 +35,8 @@ impl Kind {
 #[derive(Clone, Copy, Debug)]
 pub enum Source {
     Protocol(&'static Entry),
+    /// A scenario of the protocol model that [needs](Entry::is_extended) `ExtendedWorld`.
+    Extended(&'static Entry),
     Journal(&'static journal::catalogue::Entry),
     Offsets(&'static offsets::catalogue::Entry),
     Cluster(&'static cluster::Entry),
@@ -48,18 +51,24 @@ pub struct Scenario {
     pub name: &'static str,
     pub description: &'static str,
     pub profile: Profile,
-    /// The rule sets that it runs under, each with its known violations.
-    pub runs: &'static [(RuleSet, &'static [Id])],
+    /// The rule sets that it runs under, each with the known violations of released properties.
+    pub runs: &'static [(RuleSet, &'static [properties::Id])],
     pub kind: Kind,
     pub source: Source,
 }
 
-const HOLDS: &[(RuleSet, &[Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::Tv2, &[])];
+const HOLDS: &[(RuleSet, &[properties::Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::Tv2, &[])];
 
 impl From<Source> for Scenario {
     fn from(source: Source) -> Self {
+        let source = match source {
+            Source::Protocol(entry) if entry.is_extended() => Source::Extended(entry),
+            other => other,
+        };
         let (kind, name, description, profile, runs) = match source {
-            Source::Protocol(it) => (Kind::Protocol, it.name, it.says, it.profile, it.runs),
+            Source::Protocol(it) | Source::Extended(it) => {
+                (Kind::Protocol, it.name, it.says, it.profile, it.runs)
+            }
             Source::Journal(it) => (Kind::Journal, it.name, it.says, it.profile, it.runs),
             Source::Offsets(it) => (Kind::Offsets, it.name, it.says, Profile::Default, it.runs),
             Source::Cluster(it) => (Kind::Cluster, it.name, it.description, it.profile, it.runs),
@@ -92,10 +101,27 @@ impl From<Source> for Scenario {
 }
 
 impl Scenario {
-    /// Its entry if it belongs to the protocol model, the only one with scenario files, rule changes and fairness.
+    /// Its entry if `World` is its model, which fair cycles, actors, coverage and lockstep need.
     pub fn protocol(self) -> Option<&'static Entry> {
+        self.entry()
+            .filter(|_| matches!(self.source, Source::Protocol(_)))
+    }
+
+    /// The properties that the unmodified rules are known to violate.
+    pub fn known_violations(self, rules: RuleSet) -> Vec<Id> {
+        if let Some(entry) = self.entry() {
+            return entry.known_violations(rules);
+        }
+        let run = self.runs.iter().filter(|(set, _)| *set == rules);
+        run.flat_map(|(_, ids)| *ids)
+            .map(|id| (*id).into())
+            .collect()
+    }
+
+    /// Its entry if it belongs to the protocol model, the only one with scenario files and rule changes.
+    pub fn entry(self) -> Option<&'static Entry> {
         match self.source {
-            Source::Protocol(entry) => Some(entry),
+            Source::Protocol(entry) | Source::Extended(entry) => Some(entry),
             Source::Journal(_)
             | Source::Offsets(_)
             | Source::Cluster(_)
@@ -107,7 +133,7 @@ impl Scenario {
 
     /// Its identifier in a trace or URL: its name, or the whole text of a user-defined scenario.
     pub fn key(self) -> &'static str {
-        self.protocol().map_or(self.name, Entry::word)
+        self.entry().map_or(self.name, Entry::word)
     }
 
     pub fn rule_sets(self) -> impl Iterator<Item = RuleSet> {
@@ -162,13 +188,13 @@ impl MutantPlan {
     pub(super) fn killing(
         scenario: &'static str,
         rule_sets: impl IntoIterator<Item = RuleSet>,
-        property: Id,
+        property: properties::Id,
     ) -> impl Iterator<Item = Self> {
         rule_sets.into_iter().map(move |rules| Self {
             scenario,
             rules,
             fair: false,
-            expected: Expected::Killed(property),
+            expected: Expected::Killed(property.into()),
         })
     }
 }

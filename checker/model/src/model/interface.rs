@@ -10,9 +10,10 @@ use fencepost_search::{
     Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
 };
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::{Id, NAMES, Place};
+use fencepost_spec::extended::{Expect, Id};
+use fencepost_spec::properties::{NAMES, Place};
 use fencepost_spec::query::{Observable, Query, QueryModel};
-use fencepost_spec::trace::{Expect, Fact, Line};
+use fencepost_spec::trace::{Fact, Line};
 use std::fmt::Debug;
 
 pub(super) type SearchResult<S, A> = Result<(Outcome<S, A>, Observed), Failure>;
@@ -26,6 +27,9 @@ pub trait Model:
 
     /// How states spill to disk; `None` for a model too small to need that.
     const CODEC: Option<Codec<Self::State>> = None;
+
+    /// The names of the properties, in the order of their bits. Released checkpoints record them.
+    const PROPERTIES: &[&str] = NAMES;
 
     fn scenarios() -> Vec<Source>;
 
@@ -106,7 +110,7 @@ pub trait Model:
         options: &Options,
     ) -> SearchResult<Self::State, Self::Action> {
         let checks = Checks::new(
-            NAMES.iter().copied(),
+            Self::PROPERTIES.iter().copied(),
             |model: &Self, state| u64::from(model.violations(state)),
             |model: &Self, state| u64::from(model.terminal_violations(state)),
         )?

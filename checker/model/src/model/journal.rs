@@ -6,10 +6,11 @@ use super::target::Target;
 use crate::bounds::Bounds;
 use crate::modes::Codec;
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::extended::Id;
 use fencepost_spec::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::journal::mutants::{self, Expect, MUTANTS};
 use fencepost_spec::journal::{Action, Node, State, facts};
-use fencepost_spec::properties::{Id, Place};
+use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::world::World;
@@ -29,12 +30,12 @@ impl Model for Node {
             rules: plan.rules,
             fair: false,
             expected: match plan.expect {
-                Expect::Killed(id) => Expected::Killed(id),
+                Expect::Killed(id) => Expected::Killed(id.into()),
                 Expect::Equivalent {
                     masked_by,
                     pair_breaks,
                     ..
-                } => Expected::Equivalent(pair_breaks, masked_by),
+                } => Expected::Equivalent(pair_breaks.into(), masked_by),
             },
         };
         let describe = |it: &mutants::Mutant| {

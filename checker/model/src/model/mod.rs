@@ -5,6 +5,7 @@
 mod catalogue;
 mod cluster;
 mod consumer_group;
+mod extended;
 mod interface;
 mod journal;
 mod offsets;

@@ -12,11 +12,13 @@ use crate::run;
 use fencepost_runs::Answer;
 use fencepost_search::Options;
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::extended::{Expect, Id};
+use fencepost_spec::message::Message;
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
-use fencepost_spec::properties::{self, Id, Place, witness};
+use fencepost_spec::properties::{self, Place, witness};
 use fencepost_spec::query::{Query, QueryModel};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Granularity};
-use fencepost_spec::trace::{Expect, Fact, Line, Replayed, facts};
+use fencepost_spec::trace::{Fact, Line, Replayed, facts};
 use fencepost_spec::world::{Action, State, World};
 
 impl Model for World {
@@ -126,20 +128,12 @@ impl Model for World {
     }
 
     fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
-        let sent = self.sent(state, action).into_iter();
-        let lines = sent.map(|message| {
-            Line::from(&Action::Deliver {
-                message,
-                broker: None,
-            })
-        });
-        lines
-            .filter(|line| line.verb.ends_with("_answer"))
-            .collect()
+        response_lines(self.sent(state, action))
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        properties::blamed(self, state, id)
+        id.released()
+            .map_or_else(Vec::new, |id| properties::blamed(self, state, id))
     }
 
     fn confirms(&self, claim: &Expect, actions: &[Action], states: &[State]) -> bool {
@@ -150,7 +144,9 @@ impl Model for World {
         };
         match claim {
             Expect::Witness(id) => witness::reached(self, run.last()) & id.bit() != 0,
-            Expect::Lasso(id, from) => run.lasso(self, *id, *from).is_ok(),
+            Expect::Lasso(id, from) => id
+                .released()
+                .is_some_and(|id| run.lasso(self, id, *from).is_ok()),
             Expect::Holds | Expect::Violates(_) => false,
         }
     }
@@ -173,6 +169,19 @@ impl Model for World {
     }
 }
 
+/// The responses among these messages, each as the line that delivers it.
+pub(super) fn response_lines(sent: impl IntoIterator<Item = Message>) -> Vec<Line> {
+    let lines = sent.into_iter().map(|message| {
+        Line::from(&Action::Deliver {
+            message,
+            broker: None,
+        })
+    });
+    lines
+        .filter(|line| line.verb.ends_with("_answer"))
+        .collect()
+}
+
 fn plans(mutant: &mutants::Mutant) -> Vec<MutantPlan> {
     use mutants::Expect;
     let on_states = mutant.plans.iter().map(|plan| MutantPlan {
@@ -180,13 +189,13 @@ fn plans(mutant: &mutants::Mutant) -> Vec<MutantPlan> {
         rules: plan.rules,
         fair: false,
         expected: match plan.expect {
-            Expect::Killed(id) => Expected::Killed(id),
+            Expect::Killed(id) => Expected::Killed(id.into()),
             Expect::Equivalent {
                 masked_by,
                 pair_breaks,
                 ..
-            } => Expected::Equivalent(pair_breaks, masked_by),
-            Expect::Expected { breaks, why } => Expected::KnownLimit(breaks, why),
+            } => Expected::Equivalent(pair_breaks.into(), masked_by),
+            Expect::Expected { breaks, why } => Expected::KnownLimit(breaks.into(), why),
             Expect::Pending { why } => Expected::Pending(why),
         },
     });
@@ -195,7 +204,7 @@ fn plans(mutant: &mutants::Mutant) -> Vec<MutantPlan> {
         scenario: plan.scenario,
         rules: plan.rules,
         fair: true,
-        expected: Expected::Killed(plan.breaks),
+        expected: Expected::Killed(plan.breaks.into()),
     });
     on_states.chain(on_cycles).collect()
 }

@@ -8,6 +8,7 @@ use crate::exit::Failure;
 use crate::select;
 use fencepost_spec::cluster::Cluster;
 use fencepost_spec::consumer_group::ConsumerGroup;
+use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::journal::Node;
 use fencepost_spec::offsets::Group;
 use fencepost_spec::replicas::Replicas;
@@ -26,6 +27,10 @@ macro_rules! with_model {
         match $target.scenario.source {
             $crate::model::Source::Protocol($entry) => {
                 let $model = fencepost_spec::world::World::build($entry, $target);
+                $body
+            }
+            $crate::model::Source::Extended($entry) => {
+                let $model = fencepost_spec::extended::ExtendedWorld::build($entry, $target);
                 $body
             }
             $crate::model::Source::Journal($entry) => {
@@ -71,8 +76,9 @@ const fn catalogue<M: Model>() -> Catalogue {
     }
 }
 
-const MODELS: [Catalogue; 7] = [
+const MODELS: [Catalogue; 8] = [
     catalogue::<World>(),
+    catalogue::<ExtendedWorld>(),
     catalogue::<Node>(),
     catalogue::<Group>(),
     catalogue::<Cluster>(),
@@ -101,7 +107,7 @@ pub fn scenario(name: &str) -> Result<Scenario, Failure> {
     match built_in(name) {
         Some(scenario) => Ok(scenario),
         None if name.contains(':') || select::is_known(name) => {
-            Ok(Source::Protocol(select::scenario(name)?).into())
+            Ok(Source::Protocol(select::entry(name)?).into())
         }
         None => Err(select::no_scenario(
             name,
@@ -123,27 +129,28 @@ pub fn named_targets(
 ) -> Result<Vec<Target>, Failure> {
     let mut targets = Vec::new();
     for name in names {
-        if select::is_known(name) {
+        if built_in(name).is_none() && select::is_known(name) {
             // A fault combination can stand for several scenarios.
             let runs = select::runs(std::slice::from_ref(name), rules)?;
             targets.extend(runs.into_iter().map(Target::from));
             continue;
         }
-        let scenario = scenario(name)?;
-        if Target::all(scenario, rules).next().is_none() {
-            return Err(select::not_under_these(scenario.name, scenario.rule_sets()));
-        }
-        targets.extend(Target::all(scenario, rules));
+        targets.extend(some_targets(scenario(name)?, rules)?);
     }
     for entry in files {
-        targets.extend(
-            select::some_runs_of(entry, rules)?
-                .into_iter()
-                .map(Target::from),
-        );
+        targets.extend(some_targets(Source::Protocol(entry).into(), rules)?);
     }
     targets.sort_by_key(|target| target.scenario.kind);
     Ok(targets)
+}
+
+/// The targets of one scenario. Fails if there are none.
+fn some_targets(scenario: Scenario, rules: RulesArg) -> Result<Vec<Target>, Failure> {
+    let targets = Vec::from_iter(Target::all(scenario, rules));
+    match targets.is_empty() {
+        true => Err(select::not_under_these(scenario.name, scenario.rule_sets())),
+        false => Ok(targets),
+    }
 }
 
 impl MutantPlan {

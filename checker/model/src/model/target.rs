@@ -6,9 +6,8 @@ use crate::args::user_inputs;
 use crate::exit::Failure;
 use crate::run;
 use crate::select::Run;
+use fencepost_spec::extended::{Id, ON_CYCLES};
 use fencepost_spec::fault::Budgets;
-use fencepost_spec::properties::Id;
-use fencepost_spec::properties::fair::ON_CYCLES;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet};
 
@@ -54,9 +53,11 @@ impl Target {
             }
             _ => scenario,
         };
+        // The other models have no rules of trunk, and must not appear to be checked under them.
+        let applies = selected != RulesArg::Trunk || scenario.entry().is_some();
         let sets = scenario
             .rule_sets()
-            .filter(move |rules| selected.sets().contains(rules));
+            .filter(move |rules| applies && selected.sets().contains(rules));
         sets.map(move |rules| Self::new(scenario, rules).edited(|it| selected.applied_to(it)))
     }
 
@@ -76,7 +77,7 @@ impl Target {
 
     /// Fails if the model's rules cannot be changed.
     pub fn with_settings(self, settings: &[Setting]) -> Result<Self, Failure> {
-        if self.protocol().is_none() && !settings.is_empty() {
+        if self.entry().is_none() && !settings.is_empty() {
             return Err(Failure::Usage(format!(
                 "--rule applies to the protocol model, but scenario `{}` belongs to the {} model",
                 self.scenario.name,
@@ -107,7 +108,7 @@ impl Target {
     }
 
     fn edited(mut self, edit: impl FnOnce(&'static Entry) -> &'static Entry) -> Self {
-        if let Some(entry) = self.scenario.protocol() {
+        if let Some(entry) = self.scenario.entry() {
             self.scenario = Source::Protocol(edit(entry)).into();
         }
         self
@@ -118,13 +119,24 @@ impl Target {
         self.disabled_guard == Some(guard) && self.scenario.name == scenario && self.rules == rules
     }
 
+    /// The same with further lines of a scenario file.
+    pub fn with_lines(self, lines: &str) -> Self {
+        self.edited(|entry| entry.with_line(lines))
+    }
+
+    /// Its run if it belongs to the protocol model.
+    pub fn entry(self) -> Option<Run> {
+        Some((self.scenario.entry()?, self.rules))
+    }
+
+    /// Its run if `World` is its model.
     pub fn protocol(self) -> Option<Run> {
         Some((self.scenario.protocol()?, self.rules))
     }
 
     /// The value of `--rules` that selects it.
     pub fn rules_name(self) -> &'static str {
-        let entry = self.scenario.protocol();
+        let entry = self.scenario.entry();
         entry.map_or(self.rules.name(), |it| it.rules_name(self.rules))
     }
 
@@ -134,11 +146,7 @@ impl Target {
 
     /// The changed rules, as `KEY=VALUE`.
     pub fn changed_rules(self) -> Vec<String> {
-        let settings = self
-            .scenario
-            .protocol()
-            .into_iter()
-            .flat_map(Entry::settings);
+        let settings = self.scenario.entry().into_iter().flat_map(Entry::settings);
         settings.map(ToString::to_string).collect()
     }
 
@@ -146,7 +154,7 @@ impl Target {
     pub fn modification(self) -> Option<String> {
         self.mutant_id()
             .map(str::to_owned)
-            .or_else(|| run::changes(self.scenario.protocol()?))
+            .or_else(|| run::changes(self.scenario.entry()?))
     }
 
     pub fn description(self) -> &'static str {
@@ -183,7 +191,7 @@ impl Target {
     pub fn arguments(self) -> String {
         let scenario = self
             .scenario
-            .protocol()
+            .entry()
             .map_or_else(|| self.scenario.name.to_owned(), user_inputs::argument);
         let mutant = self.mutant_id().map(|id| format!(" --mutant {id}"));
         format!(
@@ -195,12 +203,7 @@ impl Target {
 
     /// The properties that the unmodified rules are known to violate.
     pub fn known_violations(self) -> Vec<Id> {
-        let runs = self
-            .scenario
-            .runs
-            .iter()
-            .filter(|(rules, _)| *rules == self.rules);
-        let ids = runs.flat_map(|(_, ids)| ids.iter().copied());
+        let ids = self.scenario.known_violations(self.rules).into_iter();
         ids.filter(|id| !self.fair || ON_CYCLES.contains(id))
             .collect()
     }

@@ -2,7 +2,7 @@
 //!
 //! Each operand of the outermost `or` is planned alone, so that adding an alternative never hides a match.
 
-use super::{has_cycle_search, is_small, may_retry_for_ever};
+use super::{has_cycle_search, is_small, lacks_cycle_search, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Kind, Model, Target, with_model};
 use fencepost_spec::query::{Query, QueryModel};
@@ -77,7 +77,7 @@ impl Plan {
             plan.not_searched
                 .extend(applicable.is_empty().then_some(target));
             // The protocol model rejects only the name of an actor that it lacks. The others cannot observe all that they do.
-            if scope == Scope::Named && target.protocol().is_none() {
+            if scope == Scope::Named && target.entry().is_none() {
                 for other in others {
                     plan.skip(*target, &format!("its model cannot evaluate `{other:#}`"));
                 }
@@ -114,8 +114,16 @@ impl Plan {
     /// The searches in groups, each of which runs only if the earlier ones have found nothing.
     pub(crate) fn stages(&self) -> Vec<Vec<&Search>> {
         let rank = |search: &Search| match self.scope {
-            Scope::Named => (Kind::Protocol, search.stage),
-            Scope::Default => (search.target.scenario.kind, search.stage),
+            Scope::Named => (false, Kind::Protocol, search.stage),
+            // One rare error reaches almost any failure in a few steps, which would hide the instructive matches.
+            Scope::Default => {
+                let scenario = search.target.scenario;
+                (
+                    scenario.entry().is_some_and(|entry| entry.is_extended()),
+                    scenario.kind,
+                    search.stage,
+                )
+            }
         };
         let mut searches = Vec::from_iter(&self.searches);
         searches.sort_by_key(|search| rank(search));
@@ -128,7 +136,7 @@ impl Plan {
         let mut target = written;
         if condition.names_retriable_error() && !may_retry_for_ever(target) {
             match target
-                .protocol()
+                .entry()
                 .is_some_and(|(entry, _)| entry.has_line("retriable"))
             {
                 true => self.skip(written, "`retriable: held` suppresses retriable errors"),
@@ -139,7 +147,11 @@ impl Plan {
             target = target.with_every_delivery_a_step();
         }
         self.push(condition, (written, target), Stage::States);
-        if condition.names_liveness_property() && has_cycle_search(target)
+        if lacks_cycle_search(target) {
+            if condition.names_liveness_property() || condition.names_end_of_run() {
+                self.skip(written, "endless retries were not searched");
+            }
+        } else if condition.names_liveness_property() && has_cycle_search(target)
             || condition.names_end_of_run() && may_retry_for_ever(target)
         {
             let retrying = target.with_retriable_errors();
@@ -214,7 +226,7 @@ fn applies(condition: &Query, target: Target) -> bool {
 fn inapplicable(condition: &Query, targets: &[Target]) -> Failure {
     const SHOWN: usize = 3;
     let is_reduced = condition.names_retriable_error() || condition.names_immediate_step();
-    if is_reduced && targets.iter().all(|it| it.protocol().is_none()) {
+    if is_reduced && targets.iter().all(|it| it.entry().is_none()) {
         return Failure::Usage(format!(
             "`{condition:#}` names a retriable error or the delivery of a response, \
              which only scenarios of the protocol model can be searched for"
@@ -222,10 +234,7 @@ fn inapplicable(condition: &Query, targets: &[Target]) -> Failure {
     }
     let mut reasons: Vec<(String, &str)> = Vec::new();
     for target in targets {
-        let actors = target
-            .scenario
-            .protocol()
-            .map(|it| World::build(it, *target));
+        let actors = target.scenario.entry().map(|it| World::build(it, *target));
         let reason = with_model!(*target, |model| condition.obstacle(&model, actors.as_ref()));
         if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
             reasons.push((reason, target.scenario.name));
@@ -246,7 +255,7 @@ mod tests {
     use crate::model::SCENARIOS;
 
     fn other_models() -> impl Iterator<Item = Target> {
-        let scenarios = SCENARIOS.iter().filter(|it| it.protocol().is_none());
+        let scenarios = SCENARIOS.iter().filter(|it| it.entry().is_none());
         scenarios.flat_map(|it| Target::all(*it, RulesArg::Tv2))
     }
 

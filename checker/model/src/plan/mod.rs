@@ -10,7 +10,7 @@ use fencepost_spec::properties::fair::FAIR_SCENARIOS;
 /// Whether retriable errors are sent, so that a lack of progress is a cycle instead of a terminal state.
 fn may_retry_for_ever(target: Target) -> bool {
     target
-        .protocol()
+        .entry()
         .is_some_and(|(entry, rules)| !entry.scenario(rules).blocking)
 }
 
@@ -21,5 +21,10 @@ fn is_small(target: Target) -> bool {
 
 /// Whether the liveness properties are checked on fair cycles, besides in terminal states.
 fn has_cycle_search(target: Target) -> bool {
-    is_small(target) || may_retry_for_ever(target)
+    is_small(target) || may_retry_for_ever(target) && target.protocol().is_some()
+}
+
+/// Whether a lack of progress may be a cycle that no search finds, because only `World` has fairness constraints.
+fn lacks_cycle_search(target: Target) -> bool {
+    may_retry_for_ever(target) && !has_cycle_search(target)
 }

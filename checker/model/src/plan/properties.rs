@@ -1,6 +1,6 @@
 //! The searches that check a target's properties: one of its states, terminal ones included, and one of its fair cycles.
 
-use super::{has_cycle_search, may_retry_for_ever};
+use super::{has_cycle_search, lacks_cycle_search, may_retry_for_ever};
 use crate::args::Engine;
 use crate::exit::Failure;
 use crate::model::Target;
@@ -9,8 +9,7 @@ use crate::regression::{Comparison, baseline};
 use crate::search::{Searched, search};
 use crate::{actor_model, idle};
 use fencepost_search::{Options, StorageError};
-use fencepost_spec::properties::Id;
-use fencepost_spec::properties::fair::ON_CYCLES;
+use fencepost_spec::extended::{Id, ON_CYCLES};
 
 /// One search of a plan.
 pub(crate) struct Search {
@@ -47,6 +46,10 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
     } else if may_retry_for_ever(target) {
         // A livelock has no terminal state, and the search of cycles finds the violations that have one too.
         required.retain(|id| !ON_CYCLES.contains(id));
+        skipped.extend(
+            lacks_cycle_search(target)
+                .then_some("liveness on cycles, which this scenario's faults do not support"),
+        );
     }
     let states = Search {
         target,

@@ -2,8 +2,7 @@
 
 use super::execution::Execution;
 use crate::model::{Mutant, Target};
-use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::KnownBreak;
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::pairs::reasons;
 use std::fmt;
 
@@ -37,20 +36,20 @@ impl Cause {
         if !target.known_violations().contains(&property) {
             return None;
         }
-        let Some((entry, rules)) = target.protocol() else {
+        let Some((entry, rules)) = target.entry() else {
             return Some(Self::new(target.scenario.description, &[]));
         };
         let (text, reference) = match entry.strike() {
             Some(faults) => {
-                reasons::of(faults, rules, property).map(|it| (it.says, it.reported))?
+                reasons::of(faults, rules, property.released()?).map(|it| (it.says, it.reported))?
             }
-            None if entry.is_fixed() => (entry.scenario(rules).waiver(property)?, None),
-            None => KnownBreak::of(entry.name, rules).map(|it| (it.says, it.reported))?,
+            None if entry.is_fixed() => (entry.scenario(rules).waiver(property.released()?)?, None),
+            None => entry.cause(rules).map(|it| (it.says, it.reported))?,
         };
         Some(Self::new(text, reference.as_slice()))
     }
 
-    pub(super) fn new(text: &str, references: &[&'static str]) -> Self {
+    pub(crate) fn new(text: &str, references: &[&'static str]) -> Self {
         let mut text = text.trim_end_matches('.').to_owned();
         if let Some(initial) = text.get_mut(..1) {
             initial.make_ascii_uppercase();

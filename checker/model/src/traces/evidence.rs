@@ -1,7 +1,7 @@
 //! The steps that a reader needs in order to believe a counterexample, however far they are from its last step.
 
 use super::execution::{Execution, Step};
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 
 /// The step in which a replica that step `at` elects rejoined the ISR. Without it, an offline replica would seem to be elected.
 pub(super) fn rejoin_before(run: &Execution, at: usize) -> Option<usize> {

@@ -2,7 +2,7 @@
 
 use crate::model::Model;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use fencepost_spec::trace::{Change, Fact, Line, changes};
 
 pub struct Execution {

@@ -2,12 +2,12 @@
 
 use crate::exit::Failure;
 use crate::file_kind::{begins_recording, is_scenario, scenario_hint};
-use crate::model::{self, Kind, MUTANTS, Model, Target};
+use crate::model::{self, MUTANTS, Model, Source, Target};
 use crate::{builtin_traces, input};
+use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::mutants;
-use fencepost_spec::properties::Id;
-use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::{Expect, Line, Parts, TraceFile, Unreadable};
+use fencepost_spec::scenario::{self, RuleSet};
+use fencepost_spec::trace::{Line, Parts, TraceFile, Unreadable};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
@@ -43,8 +43,10 @@ impl Trace {
 
     fn parse(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
-        let scenario = model::built_in(parts.get("scenario")?.1);
-        let (mut target, lines) = match scenario.filter(|it| it.kind != Kind::Protocol) {
+        let name = parts.get("scenario")?.1;
+        let written = || Some(Source::Protocol(scenario::named(name).ok()?).into());
+        let scenario = model::built_in(name).or_else(written);
+        let (mut target, lines) = match scenario.filter(|it| it.protocol().is_none()) {
             Some(scenario) => {
                 let find = |name: &str| {
                     scenario
@@ -59,7 +61,7 @@ impl Trace {
             None => {
                 let file = TraceFile::read(text)?;
                 let mut target = Target::from((file.scenario, file.rules));
-                target.fair = matches!(file.expect, Expect::Lasso(..));
+                target.fair = matches!(parts.extended_expect()?, Expect::Lasso(..));
                 let lines = file.lines.iter().map(|(at, it)| (*at, it.to_string()));
                 (target, lines.collect())
             }
@@ -70,7 +72,7 @@ impl Trace {
         Ok(Self {
             description: parts.get("story")?.1.to_owned(),
             target,
-            expect: parts.expect()?,
+            expect: parts.extended_expect()?,
             lines,
         })
     }
@@ -85,7 +87,7 @@ impl Trace {
             scenario,
             rules,
             mutant: self.target.mutant_id().and_then(mutants::find),
-            expect: self.expect.clone(),
+            expect: self.expect.released()?,
             lines: self.lines.iter().map(line).collect::<Option<_>>()?,
         })
     }

@@ -9,7 +9,8 @@ use super::evidence::{
     outcome_of_blamed_record, ownership_before, rejoin_before, writes_blamed_record,
 };
 use super::execution::Execution;
-use fencepost_spec::properties::{Id, Kind};
+use fencepost_spec::extended::Id;
+use fencepost_spec::properties::Kind;
 use std::cmp::Reverse;
 
 /// How many overtaken messages are preferred to observable steps.

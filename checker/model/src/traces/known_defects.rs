@@ -5,7 +5,7 @@ use super::execution::{Execution, Step};
 use super::file::Trace;
 use super::replay::replay;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::RuleSet;
 
@@ -19,8 +19,11 @@ const FIXES: [(&str, &str); 4] = [
 
 /// The documented defect that a counterexample under unmodified rules depends on, unless the scenario waives the property.
 pub fn known_defect(trace: &Trace, property: Id, run: &Execution) -> Option<Cause> {
-    let (entry, rules) = trace.target.protocol()?;
-    if trace.target.modification().is_some() || entry.scenario(rules).waiver(property).is_some() {
+    let (entry, rules) = trace.target.entry()?;
+    let is_waived = property
+        .released()
+        .is_some_and(|id| entry.scenario(rules).waiver(id).is_some());
+    if trace.target.modification().is_some() || is_waived {
         return None;
     }
     if property == Id::S7 && run.steps.iter().any(|it| is_overtaken(run, it)) {

@@ -5,9 +5,7 @@ use super::execution::{Execution, notable_changes, readable, result_text};
 use super::file::Trace;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
-use fencepost_spec::properties::Id;
-use fencepost_spec::properties::fair::ON_CYCLES;
-use fencepost_spec::trace::Expect;
+use fencepost_spec::extended::{Expect, Id, ON_CYCLES};
 use serde::Serialize;
 use thiserror::Error;
 

@@ -4,7 +4,7 @@ use super::execution::{Execution, Step, readable, result_text};
 use super::file::Trace;
 use super::key_steps::key_steps;
 use super::producer_ids::ProducerIds;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 
 /// The legend for the names in a run.
 pub const NAMES: &str =

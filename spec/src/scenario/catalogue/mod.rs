@@ -4,6 +4,7 @@ mod arbitrary_client;
 mod batches;
 mod elections;
 mod epochs;
+mod extended;
 mod instances;
 mod logs;
 mod markers;
@@ -12,9 +13,10 @@ mod offsets;
 mod requests;
 mod unverified;
 
-use super::entry::{Build, Entry, Profile, RuleSet};
+use super::entry::{Build, Entry, Extension, Profile, RuleSet};
+pub(crate) use extended::EXTENDED;
 
-/// Every scenario.
+/// Every scenario of [`World`](crate::world::World).
 pub const CATALOGUE: &[Entry] = &[
     requests::SMOKE,
     requests::RETRY,

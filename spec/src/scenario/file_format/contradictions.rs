@@ -22,6 +22,12 @@ impl Entry {
         found.extend(replaced_budgets(&lines));
         found.extend(ignored_brokers(&lines, &scenario));
         found.extend(impossible_clients(&scenario));
+        for (fault, _) in self.extended_faults().iter() {
+            let needed = scenario.lacks_for(fault);
+            found.extend(
+                needed.map(|what| format!("`{}` never occurs without {what}", fault.name())),
+            );
+        }
         let keys = self.settings().iter().map(|it| it.rule.key);
         found.extend(
             keys.filter(|key| matches!(*key, "transaction_version" | "upgrade"))
@@ -182,6 +188,7 @@ mod tests {
                 "P: send p0;faults: timer 2;faults: timer",
                 "`timer 2` is ignored",
             ),
+            ("P: send p0;faults: late-callback", "never occurs without"),
             ("P: no id, send p0, two-phase", "has no transactional ID"),
             (
                 "P: send p0;Q: send p0, takes over P",

@@ -26,7 +26,7 @@ pub use fields::KEYS;
 use bounds::Purpose;
 
 use super::entry::{Definition, Entry, RuleSet};
-use super::fixes::TV2_FIXED;
+use super::fixes::{TRUNK, TV2_FIXED};
 use super::lookup::find;
 use crate::fault::{Budgets, Fault};
 use crate::rules::{Rules, Setting};
@@ -147,6 +147,22 @@ impl Entry {
         let waived: Vec<_> = draft.runs[0].1.iter().map(|id| id.name()).collect();
         if !self.is_built_in() && !waived.is_empty() {
             key += &format!("{SEPARATOR}breaks: tv2 {}", waived.join(" "));
+        }
+        Definition { key, ..draft }.intern()
+    }
+
+    /// The same with the changes merged into Kafka since 4.4.0. Its only run is [`RuleSet::Tv2`].
+    pub fn on_trunk(&'static self) -> &'static Self {
+        if self.is_on_trunk() {
+            return self;
+        }
+        let mut draft = Definition::of(self);
+        draft.select_trunk();
+        let base = self.text_without(&["rules", "breaks"]);
+        let mut key = format!("{base}{SEPARATOR}rules: {TRUNK}");
+        let known = Vec::from_iter(draft.runs[0].1.iter().map(|id| id.name()));
+        if self.has_line("breaks") && !known.is_empty() {
+            key += &format!("{SEPARATOR}breaks: tv2 {}", known.join(" "));
         }
         Definition { key, ..draft }.intern()
     }

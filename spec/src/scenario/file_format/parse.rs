@@ -4,14 +4,15 @@ use super::bounds::{Purpose, within};
 use super::clauses::{self, Wrong, number, partition, producer};
 use super::fields::{Field, fields};
 use crate::client::{Item, Workload};
-use crate::fault::{Budgets, Fault};
-use crate::property_id::{Id, PROPERTIES};
+use crate::fault::{Budgets, ExtendedBudgets, ExtendedFault, Fault};
+use crate::property_id::extended::{Id, PROPERTIES};
 use crate::rules::{NoSetting, Setting};
 use crate::scenario::entry::Definition;
-use crate::scenario::fixes::{TV2_FIXED, fix_routing};
+use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
+use crate::scenario::known_violations::on_trunk;
 use crate::scenario::lookup::find;
 use crate::scenario::seed::Seed;
-use crate::scenario::{CATALOGUE, Entry, Granularity, RuleSet, Scenario};
+use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario};
 use crate::spelling;
 use crate::syntax::Unreadable;
 use crate::types::IsolationLevel;
@@ -19,14 +20,18 @@ use crate::types::IsolationLevel;
 impl Definition {
     /// An editable copy of an entry.
     pub(crate) fn of(entry: &Entry) -> Self {
-        let runs = entry.runs.iter().map(|(set, ids)| (*set, ids.to_vec()));
+        let runs = entry
+            .runs
+            .iter()
+            .map(|(set, _)| (*set, entry.known_violations(*set)));
         Self {
             name: entry.name.to_owned(),
             description: entry.says.to_owned(),
             runs: runs.collect(),
             // The rule set that adds nothing to it.
             scenario: entry.scenario(RuleSet::Tv2),
-            fixed: entry.is_fixed(),
+            extended_faults: entry.extended_faults(),
+            variant: entry.variant(),
             sender_pauses: entry.sender_pauses(),
             settings: entry.settings().to_vec(),
             combination: None,
@@ -109,7 +114,7 @@ impl Definition {
                     expected: spelling::expected(
                         "one of its scenarios",
                         like.value,
-                        CATALOGUE.iter().map(|e| e.name),
+                        CATALOGUE.iter().chain(EXTENDED).map(|e| e.name),
                     ),
                 })?;
                 Self::of(entry)
@@ -127,7 +132,8 @@ impl Definition {
                 description: "A user-defined scenario.".to_owned(),
                 runs: Vec::new(),
                 scenario: Scenario::plain(Vec::new(), 1),
-                fixed: false,
+                extended_faults: ExtendedBudgets::default(),
+                variant: Variant::Release,
                 sender_pauses: false,
                 settings: Vec::new(),
                 combination: None,
@@ -176,10 +182,23 @@ impl Definition {
     pub(crate) fn fix(&mut self) {
         let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
         let known = tv2.flat_map(|(_, ids)| ids).copied();
-        let waived = known.filter(|id| self.scenario.waiver(*id).is_some());
+        let waived = known.filter(|id| {
+            id.released()
+                .and_then(|id| self.scenario.waiver(id))
+                .is_some()
+        });
         self.runs = vec![(RuleSet::Tv2, waived.collect())];
-        self.fixed = true;
+        self.variant = Variant::Fixed;
         fix_routing(&mut self.scenario);
+    }
+
+    /// Selects `trunk`, with the known violations of TV2 unless the catalogue has others.
+    pub(crate) fn select_trunk(&mut self) {
+        let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
+        let inherited = tv2.flat_map(|(_, ids)| ids).copied().collect();
+        let known = on_trunk(&self.name).map_or(inherited, <[Id]>::to_vec);
+        self.runs = vec![(RuleSet::Tv2, known)];
+        self.variant = Variant::Trunk;
     }
 
     /// Changes a rule.
@@ -199,7 +218,8 @@ impl Definition {
             "scenario" => self.name = name(value)?,
             "says" => self.description = value.to_owned(),
             "rules" if value.eq_ignore_ascii_case(TV2_FIXED) => self.fix(),
-            "rules" => (self.runs, self.fixed) = (sets(value)?, false),
+            "rules" if value.eq_ignore_ascii_case(TRUNK) => self.select_trunk(),
+            "rules" => (self.runs, self.variant) = (sets(value)?, Variant::Release),
             "breaks" => self.breaks(value)?,
             "ids" => scenario.ids = usize::from(number(value)?),
             "brokers" => scenario.brokers = number(value)?,
@@ -271,13 +291,21 @@ impl Definition {
     fn faults(&mut self, value: &str) -> Result<(), Wrong> {
         if value.eq_ignore_ascii_case("none") {
             self.scenario.budgets = Budgets::default();
+            self.extended_faults = ExtendedBudgets::default();
             return Ok(());
         }
         for clause in clauses::split(value) {
             let (name, count) = clauses::budget(clause);
+            let mut extended = ExtendedFault::ALL.iter();
+            if let Some(fault) = extended.find(|fault| fault.name().eq_ignore_ascii_case(name)) {
+                self.extended_faults
+                    .set(*fault, extended_budget(*fault, number(count)?)?);
+                continue;
+            }
             let is_it = |fault: &&Fault| fault.name().eq_ignore_ascii_case(name);
             let fault = Fault::ALL.iter().find(is_it).ok_or_else(|| {
                 let known = Fault::ALL.iter().map(|fault| fault.name());
+                let known = known.chain(ExtendedFault::ALL.iter().map(|fault| fault.name()));
                 (
                     format!("no fault `{name}`"),
                     spelling::expected("a fault", name, known),
@@ -288,6 +316,18 @@ impl Definition {
             self.scenario.brokers = self.scenario.brokers.max(brokers);
         }
         Ok(())
+    }
+}
+
+fn extended_budget(fault: ExtendedFault, count: u8) -> Result<u8, Wrong> {
+    /// The records of appends that time out must fit a mask of 8 bits.
+    const MOST: u8 = 4;
+    match count <= MOST {
+        true => Ok(count),
+        false => Err((
+            format!("the budget of {} is too large", fault.name()),
+            format!("at most {MOST}"),
+        )),
     }
 }
 

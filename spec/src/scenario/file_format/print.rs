@@ -27,15 +27,20 @@ impl Entry {
             .map(|(set, _)| self.rules_name(*set))
             .collect();
         writeln!(text, "rules: {}", sets.join(", "))?;
-        for (set, broken) in self.runs.iter().filter(|(_, broken)| !broken.is_empty()) {
-            let broken: Vec<_> = broken.iter().map(|id| id.name()).collect();
-            writeln!(text, "breaks: {} {}", set.name(), broken.join(" "))?;
+        for (set, _) in self.runs {
+            let broken = Vec::from_iter(self.known_violations(*set).iter().map(|id| id.name()));
+            if !broken.is_empty() {
+                writeln!(text, "breaks: {} {}", set.name(), broken.join(" "))?;
+            }
         }
         writeln!(text)?;
         for (i, workload) in (0..).zip(&scenario.workloads) {
             writeln!(text, "{}: {}", ProducerIndex(i), script(workload))?;
         }
         body(text, &scenario)?;
+        for (fault, count) in self.extended_faults().iter() {
+            writeln!(text, "faults: {} {count}", fault.name())?;
+        }
         let verified = self
             .settings()
             .iter()
@@ -100,11 +105,11 @@ fn body(text: &mut String, scenario: &Scenario) -> fmt::Result {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenario::{CATALOGUE, named};
+    use crate::scenario::{CATALOGUE, EXTENDED, named};
 
     #[test]
     fn every_scenario_round_trips_as_a_file_and_as_one_line() {
-        for entry in CATALOGUE {
+        for entry in CATALOGUE.iter().chain(EXTENDED) {
             let file = entry.file();
             for text in [file.clone(), file.trim().replace('\n', ";")] {
                 let read = named(&text).unwrap_or_else(|error| panic!("{error}\n{text}"));
@@ -118,6 +123,8 @@ mod tests {
                     };
                     assert_eq!(read.scenario(*set), expected, "{file}");
                     assert_eq!(read.rules(*set), entry.rules(*set), "{file}");
+                    assert_eq!(read.known_violations(*set), entry.known_violations(*set));
+                    assert_eq!(read.extended_faults(), entry.extended_faults(), "{file}");
                 }
             }
         }

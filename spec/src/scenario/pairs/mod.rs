@@ -29,7 +29,15 @@ impl FaultCombination {
     }
 
     fn entry(self) -> &'static Entry {
-        let run = |set: &RuleSet| (*set, found::breaks(self, *set));
+        let run = |set: &RuleSet| {
+            (
+                *set,
+                found::breaks(self, *set)
+                    .into_iter()
+                    .map(Into::into)
+                    .collect(),
+            )
+        };
         let faults: Vec<_> = self.faults.iter().map(Fault::name).collect();
         let definition = Definition {
             key: self.to_string(),
@@ -37,7 +45,8 @@ impl FaultCombination {
             description: format!("{}: {}.", self.cast.says(), faults.join(" and ")),
             runs: self.rules().iter().map(run).collect(),
             scenario: self.scenario(),
-            fixed: false,
+            extended_faults: Default::default(),
+            variant: super::fixes::Variant::Release,
             sender_pauses: false,
             settings: Vec::new(),
             combination: Some(self),

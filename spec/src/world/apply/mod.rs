@@ -17,7 +17,7 @@ use partition::at;
 
 impl World {
     /// Applies `action`. After `NotEnabled` the state must be discarded.
-    pub(super) fn apply(
+    pub(crate) fn apply(
         &self,
         ctx: &RequestContext<'_>,
         state: &mut State,
@@ -99,7 +99,7 @@ fn spending(state: &mut State, fault: Fault, step: impl FnOnce(&mut State) -> St
 }
 
 /// Takes one copy of a message out of the network.
-fn take_message(state: &mut State, message: &Message) -> bool {
+pub(crate) fn take_message(state: &mut State, message: &Message) -> bool {
     match state.network.iter().position(|m| m == message) {
         Some(at) => {
             state.network.remove(at);

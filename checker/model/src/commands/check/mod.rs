@@ -86,7 +86,7 @@ fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
     }
     let targets = profile(args.profile)
         .into_iter()
-        .filter(|it| args.engine == Engine::Fencepost || it.protocol().is_some())
+        .filter(|it| args.engine == Engine::Fencepost || it.entry().is_some())
         .flat_map(|it| Target::all(it, args.rules));
     let mut targets: Vec<_> = targets.filter_map(|target| modify(target).ok()).collect();
     // Under `tv2-fixed`, a scenario and its `-fixed` successor in the catalogue are the same run.

@@ -2,14 +2,14 @@
 
 use super::report::RunReport;
 use crate::args::Check;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::KEYS;
 use std::fmt::Write;
 
 /// Adjusts the report of a run with changed rules: a known violation need not occur, and counts as repaired if the property
 /// holds. A scenario's own declared violations apply to its own rules.
 pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
-    let Some(entry) = report.target.scenario.protocol() else {
+    let Some(entry) = report.target.scenario.entry() else {
         return report;
     };
     let says = entry.has_line("breaks");
@@ -22,7 +22,8 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
         report.missing.clear();
         report.ok = report.unexpected.is_empty() && report.stats.incomplete.is_none();
     }
-    let changed = !args.inputs.changes.is_empty() || !entry.settings().is_empty() && !says;
+    let changed = !args.inputs.changes.is_empty()
+        || (!entry.settings().is_empty() || entry.is_on_trunk()) && !says;
     if !changed || report.mutant.is_some() || report.stats.incomplete.is_some() {
         return report;
     }

@@ -14,8 +14,9 @@ use crate::search::{Counterexample, Stats};
 use crate::traces::replay;
 use crate::{actor_model, address, warnings};
 use fencepost_junit as junit;
+use fencepost_spec::extended::Id;
 use fencepost_spec::fault::Fault;
-use fencepost_spec::properties::Id;
+use fencepost_spec::scenario::{TRUNK, TRUNK_NOTE};
 use fencepost_spec::world::Idle;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -23,6 +24,9 @@ use std::time::Duration;
 
 #[derive(Serialize)]
 pub(super) struct Report {
+    /// What the rules stand for, unless that is a release.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<&'static str>,
     pub distinct: u64,
     /// Wall-clock time; runs overlap.
     pub seconds: f64,
@@ -147,6 +151,10 @@ impl Report {
         }
         Self {
             warnings,
+            note: runs
+                .iter()
+                .any(|run| run.rules == TRUNK)
+                .then_some(TRUNK_NOTE),
             ignored_flags: Vec::from_iter(ignored),
             distinct: runs.iter().map(|run| run.stats.distinct).sum(),
             seconds: elapsed.as_secs_f64(),
@@ -187,12 +195,14 @@ impl RunReport {
         let mut bounds = with_model!(target, |model| model.bounds());
         let (mut engine, mut disabled_reductions) = (None, Vec::new());
         if args.engine == Engine::Stateright {
-            let system = actor_model::system(target)?;
             known.retain(|id| actor_model::is_checked(*id));
             check += " --engine stateright";
-            bounds = system.world().bounds();
-            (engine, disabled_reductions) =
-                (Some("stateright"), system.disabled_reductions().to_vec());
+            engine = Some("stateright");
+            if target.protocol().is_some() {
+                let system = actor_model::system(target)?;
+                bounds = system.world().bounds();
+                disabled_reductions = system.disabled_reductions().to_vec();
+            }
         }
         let mut seed = None;
         match method.how {
@@ -314,7 +324,8 @@ impl Violation {
         let (known, explore, page) = match target.protocol().zip(found.sampled_faults) {
             // The Explorer's breadth-first search would take too long to find it again.
             Some((run, faults)) => (
-                fault_sampling::is_known(run, faults, id),
+                id.released()
+                    .is_some_and(|id| fault_sampling::is_known(run, faults, id)),
                 format!("{check} --traces DIR, then {program} explore the trace in it"),
                 address::end_of(trace.target, &replay(trace)?.choices),
             ),

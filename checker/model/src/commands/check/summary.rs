@@ -9,7 +9,7 @@ use crate::numbers::{count, seconds, several};
 use crate::output::bold;
 use crate::traces::Cause;
 use crate::{idle, warnings};
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +25,7 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             .filter_map(|rules| tally(report, rules)),
     );
     out.extend(engine_note(report));
+    out.extend(report.note.map(|note| format!("\n{note}\n")));
     out += &fault_coverage::summary(report);
     out.extend(
         report
@@ -119,14 +120,15 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         .map(|file| file.display().to_string());
     let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
     let subject = match names.is_empty() {
+        true if args.rules == RulesArg::Trunk => "Kafka transactions".to_owned(),
         true => "Kafka 4.4.0 transactions".to_owned(),
         false => names.join(", "),
     };
     let changes = args.inputs.title().map(|it| format!(" with {it}"));
-    let fixed = if args.rules == RulesArg::Tv2Fixed {
-        " under tv2-fixed"
-    } else {
-        ""
+    let fixed = match args.rules {
+        RulesArg::Tv2Fixed => " under tv2-fixed",
+        RulesArg::Trunk => " under trunk",
+        RulesArg::Tv1 | RulesArg::Tv2 | RulesArg::Upgrade | RulesArg::All => "",
     };
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
 }
@@ -164,7 +166,18 @@ fn idle_warnings(report: &Report) -> String {
 /// What a search by stateright covers.
 fn engine_note(report: &Report) -> Option<String> {
     let engine = report.runs.first()?.engine?;
-    let mut note = format!("\nSearched by {engine}, on the actor model.\n");
+    let mut note = match report
+        .runs
+        .iter()
+        .filter(|run| run.target.protocol().is_none())
+        .count()
+    {
+        0 => format!("\nSearched by {engine}, on the actor model.\n"),
+        extended => format!(
+            "\nSearched by {engine}. It searched {} with their reductions, because the actor model lacks their faults.\n",
+            several(extended, "run")
+        ),
+    };
     let disabled = report.runs.iter().flat_map(|run| &run.disabled_reductions);
     let disabled = Vec::from_iter(BTreeSet::from_iter(disabled.copied()));
     if !disabled.is_empty() {
@@ -330,15 +343,9 @@ fn has_only_waived(run: &&RunReport) -> bool {
 /// Whether the rules are unchanged, and the scenario has a fault or a script under which Kafka does not promise the property.
 fn is_waived(violation: &Violation) -> bool {
     let target = violation.target();
-    let run = target
-        .protocol()
-        .filter(|_| target.modification().is_none());
-    run.is_some_and(|(entry, rules)| {
-        entry
-            .scenario(rules)
-            .waiver(violation.found.property)
-            .is_some()
-    })
+    let run = target.entry().filter(|_| target.modification().is_none());
+    run.zip(violation.found.property.released())
+        .is_some_and(|((entry, rules), id)| entry.scenario(rules).waiver(id).is_some())
 }
 
 /// Whether it is the violation that the mutant's plan expects.

@@ -8,7 +8,7 @@ use crate::output::bold;
 use crate::program;
 use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
-use fencepost_spec::trace::Expect;
+use fencepost_spec::extended::Expect;
 use fencepost_spec::world::World;
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
@@ -112,8 +112,8 @@ pub(super) fn counterexample(
     let mut out = format!("{title}\n  Property: {}\n", row.says);
     let waiver = trace
         .target
-        .protocol()
-        .and_then(|(entry, rules)| entry.scenario(rules).waiver(id));
+        .entry()
+        .and_then(|(entry, rules)| entry.scenario(rules).waiver(id.released()?));
     let cause = comparison
         .cause(&violation.found, &run)
         .map(|it| format!("  Cause: {it}.\n"));

@@ -1,0 +1,109 @@
+//! The actions.
+
+use crate::fault::ExtendedFault;
+use crate::types::BrokerId;
+use crate::world;
+
+/// One step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Action {
+    /// A step of `World`.
+    Step(world::Action),
+    /// The same step, changed by a fault.
+    Varied(world::Action, Variation),
+    /// The paused thread of this broker runs to its end.
+    Resume(BrokerId),
+}
+
+/// How a fault changes a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Variation {
+    /// The leader after an election or restart has this many of the unreplicated records.
+    KeepsTail(u8),
+    /// An election raises the epoch of the broker that already leads.
+    InPlace,
+    /// The step's thread stops at this point.
+    Pauses(Pause),
+    /// An append to the transaction log fails.
+    AppendFails(AppendError),
+    /// A partition rejects a marker.
+    MarkerFails(MarkerError),
+    /// The failover is that of the offsets partition.
+    MovesGroup,
+    /// An OffsetFetch reaches the deposed group coordinator.
+    ReachesDeposedGroup,
+}
+
+/// A point at which a thread of Kafka's coordinator holds no lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Pause {
+    /// Between `timedOutTransactions` and the lock of one of its results.
+    AfterScan,
+    /// Between `prepareFenceProducerEpoch` and `endTransaction`.
+    AfterFence,
+    /// Between `completeTransitionTo` and `sendTxnMarkersCallback`.
+    AfterPrepare,
+    /// Between the epoch check of `sendTxnMarkersCallback` and `addTxnMarkersToSend`.
+    BeforeMarkers,
+    /// Between the replication of a tombstone and `removeFromCacheCallback`.
+    BeforeRemoval,
+    /// Between `loadTransactionMetadata` and `addLoadedTransactionsToCache`.
+    BeforeInstall,
+}
+
+/// One error for each arm of `updateCacheCallback`, except those that `failed-append` and `election` inject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum AppendError {
+    /// The record stays in the log, as after NOT_ENOUGH_REPLICAS_AFTER_APPEND.
+    RequestTimedOut,
+    /// The caller gets NOT_COORDINATOR, although the epoch has not ended.
+    KafkaStorageError,
+    /// The caller gets UNKNOWN_SERVER_ERROR.
+    MessageTooLarge,
+}
+
+/// One error for each arm of `TransactionMarkerRequestCompletionHandler`, except that for old message formats.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum MarkerError {
+    /// The coordinator retries.
+    KafkaStorageError,
+    /// The coordinator gives up on the transaction's markers.
+    InvalidProducerEpoch,
+    /// The handler throws, as for every code that it does not list.
+    UnknownTopicId,
+}
+
+impl Action {
+    /// The step of `World` that it takes or varies.
+    pub fn base(&self) -> Option<&world::Action> {
+        match self {
+            Self::Step(base) | Self::Varied(base, _) => Some(base),
+            Self::Resume(_) => None,
+        }
+    }
+
+    /// The extended fault whose budget it spends.
+    pub(crate) fn fault(&self) -> Option<ExtendedFault> {
+        use Pause::*;
+        let Self::Varied(_, variation) = self else {
+            return None;
+        };
+        Some(match variation {
+            Variation::KeepsTail(_) => ExtendedFault::UnreplicatedTail,
+            Variation::Pauses(AfterScan | AfterFence | AfterPrepare) => {
+                ExtendedFault::PausedHandler
+            }
+            Variation::Pauses(BeforeMarkers | BeforeRemoval | BeforeInstall) => {
+                ExtendedFault::LateCallback
+            }
+            Variation::AppendFails(_) | Variation::MarkerFails(_) => ExtendedFault::UnexpectedError,
+            Variation::MovesGroup => ExtendedFault::OffsetsFailOver,
+            Variation::InPlace | Variation::ReachesDeposedGroup => return None,
+        })
+    }
+}

@@ -1,0 +1,90 @@
+//! The invariants of `World`, and those that the released `Id` cannot name.
+
+use super::state::State;
+use super::tail::{as_loaded, has_tail};
+use super::{ExtendedWorld, Id, PROPERTIES};
+use crate::properties::{self, Kind, safety};
+use crate::scenario::RuleSet;
+use stateright::Property;
+
+/// The liveness properties that are checked on cycles.
+pub const ON_CYCLES: [Id; 4] = [Id::L1, Id::L2, Id::L3, Id::L4];
+
+impl ExtendedWorld {
+    /// The safety properties that `state` violates, as a mask of bits.
+    pub fn violated(&self, state: &State) -> u32 {
+        let check = |id: Id, holds: bool| if holds { 0 } else { id.bit() };
+        self.released_violations(state) | check(Id::S15, no_handler_throws(state))
+    }
+
+    /// The properties that `state` violates if it is terminal.
+    pub fn violated_terminally(&self, state: &State) -> u32 {
+        properties::violated_terminally(&self.world, &state.world)
+    }
+
+    /// Whether `state` violates any of these properties, including those that apply only if it is terminal.
+    pub fn violates(&self, state: &State, mask: u32) -> bool {
+        self.violated(state) & mask != 0
+            || self.violated_terminally(state) & mask != 0 && self.is_terminal(state)
+    }
+
+    fn released_violations(&self, state: &State) -> u32 {
+        let violated = properties::violated(&self.world, &state.world);
+        if violated & Id::S9.bit() == 0 || !has_tail(&state.world.log) {
+            return violated;
+        }
+        // The log that S9 replays is the leader's, which includes the records that it has inherited.
+        let mut loaded = state.world.clone();
+        *loaded.log = as_loaded(&state.world.log);
+        match safety::state_matches_the_log(&self.world, &loaded) {
+            true => violated & !Id::S9.bit() | state.world.ghost_broken,
+            false => violated,
+        }
+    }
+}
+
+/// S15.
+fn no_handler_throws(state: &State) -> bool {
+    !state.ghost_has_thrown
+}
+
+/// A run that shows that an added property is not vacuous, by violating it under Kafka's own rules.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Witness {
+    /// The scenario's name.
+    pub scenario: &'static str,
+    /// The rule set.
+    pub rules: RuleSet,
+    /// What happens.
+    pub says: &'static str,
+}
+
+/// The witness of a property that has no released ID.
+pub fn witness(id: Id) -> Option<Witness> {
+    let (scenario, rules, says) = match id {
+        Id::S15 => (
+            "paused-timeout",
+            RuleSet::Tv2,
+            "A commit meets a pending fence, and its handler throws.",
+        ),
+        _ => return None,
+    };
+    Some(Witness {
+        scenario,
+        rules,
+        says,
+    })
+}
+
+/// The invariants as stateright's own. It takes plain functions, so there is one for each bit of the mask.
+pub(super) fn as_stateright() -> Vec<Property<ExtendedWorld>> {
+    macro_rules! conditions {
+        ($($bit:literal)+) => { [$(|model, state| !model.violates(state, 1 << $bit)),+] };
+    }
+    let conditions: [fn(&ExtendedWorld, &State) -> bool; 32] = conditions!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31);
+    let rows = PROPERTIES.iter().zip(conditions);
+    rows.filter(|(row, _)| row.kind == Kind::Safety)
+        .map(|(row, holds)| Property::always(row.id.name(), holds))
+        .collect()
+}

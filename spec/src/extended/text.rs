@@ -1,0 +1,150 @@
+//! Actions and states as text. A varied step is its line in `World` with one more field.
+
+use super::action::{Action, AppendError, MarkerError, Pause, Variation};
+use super::state::{State, Work};
+use crate::trace::{self, Fact, FactList, Line};
+
+impl Action {
+    /// As a line of a trace.
+    pub fn line(&self) -> Line {
+        match self {
+            Self::Step(base) => base.into(),
+            Self::Varied(base, variation) => {
+                let (key, value, _) = variation.text();
+                let mut line = Line::from(base);
+                line.fields.push((key.to_owned(), value));
+                line
+            }
+            Self::Resume(broker) => Line {
+                actor: format!("coordinator/{}", broker.0),
+                verb: "resume".to_owned(),
+                fields: Vec::new(),
+            },
+        }
+    }
+
+    /// What happens, as a sentence whose subject is the actor; `brief` omits the minor fields.
+    pub fn sentence(&self, brief: bool) -> String {
+        let of = |base| match brief {
+            true => Line::from(base).summary(),
+            false => Line::from(base).sentence(),
+        };
+        match self {
+            Self::Step(base) => of(base),
+            Self::Varied(base, variation) => {
+                let (_, value, effect) = variation.text();
+                format!("{}, but {}", of(base), effect.replace('#', &value))
+            }
+            Self::Resume(broker) => format!("coordinator/{}: its paused thread resumes", broker.0),
+        }
+    }
+}
+
+impl Variation {
+    /// The key and value of its field, and its effect with `#` for the value.
+    fn text(self) -> (&'static str, String, &'static str) {
+        let pause = |point, effect| ("pause", point, effect);
+        let fails = |error| ("fails", error, "it fails with #");
+        let (key, value, effect) = match self {
+            Self::KeepsTail(records) => {
+                return (
+                    "keeps",
+                    records.to_string(),
+                    "the new leader has # unreplicated record(s)",
+                );
+            }
+            Self::InPlace => ("in_place", "true", "it already leads"),
+            Self::Pauses(Pause::AfterScan) => {
+                pause("after_scan", "the timer pauses before it takes the lock")
+            }
+            Self::Pauses(Pause::AfterFence) => pause(
+                "after_fence",
+                "the thread pauses between the fence and the abort",
+            ),
+            Self::Pauses(Pause::AfterPrepare) => pause(
+                "after_prepare",
+                "the callback pauses before it begins the completion",
+            ),
+            Self::Pauses(Pause::BeforeMarkers) => pause(
+                "before_markers",
+                "the callback pauses before it queues the markers",
+            ),
+            Self::Pauses(Pause::BeforeRemoval) => pause(
+                "before_removal",
+                "the callback pauses before it removes the ID",
+            ),
+            Self::Pauses(Pause::BeforeInstall) => pause(
+                "before_install",
+                "the load pauses before it installs the cache",
+            ),
+            Self::AppendFails(AppendError::RequestTimedOut) => fails("REQUEST_TIMED_OUT"),
+            Self::AppendFails(AppendError::MessageTooLarge) => fails("MESSAGE_TOO_LARGE"),
+            Self::AppendFails(AppendError::KafkaStorageError)
+            | Self::MarkerFails(MarkerError::KafkaStorageError) => fails("KAFKA_STORAGE_ERROR"),
+            Self::MarkerFails(MarkerError::InvalidProducerEpoch) => fails("INVALID_PRODUCER_EPOCH"),
+            Self::MarkerFails(MarkerError::UnknownTopicId) => fails("UNKNOWN_TOPIC_ID"),
+            Self::MovesGroup => ("group", "moves", "the old group coordinator does not know"),
+            Self::ReachesDeposedGroup => ("at", "deposed", "the deposed coordinator responds"),
+        };
+        (key, value.to_owned(), effect)
+    }
+}
+
+impl State {
+    /// Every fact of the state, in a fixed order.
+    pub fn facts(&self) -> Vec<Fact> {
+        let mut facts = FactList(trace::facts(&self.world));
+        for (fault, left) in self.budgets.iter() {
+            facts.add("cluster", format!("faults left: {}", fault.name()), left);
+        }
+        if let Some(thread) = &self.paused {
+            let actor = format!("coordinator/{}", thread.broker.0);
+            let (id, work) = match thread.work {
+                Work::Fence(id, _) => (Some(id), "fence an overdue transaction"),
+                Work::Abort(fence) if fence.is_pending => (Some(fence.id), "abort after its fence"),
+                Work::Abort(_) => (None, "abort, although its fence is cleared"),
+                Work::Respond(id, _) => (Some(id), "begin the completion"),
+                Work::QueueMarkers(id, ..) => (Some(id), "queue the markers"),
+                Work::Remove(_) => (None, "remove an expired ID"),
+                Work::Install(_) => (None, "install the loaded cache"),
+            };
+            let coordinator = &self.world.coordinators[usize::from(thread.broker.0)];
+            if let Some(id) = id.filter(|_| coordinator.leads_at(thread.epoch)) {
+                let field = format!("id {} ", id.0);
+                let own = facts
+                    .0
+                    .iter_mut()
+                    .filter(|fact| fact.actor == actor && fact.field.starts_with(&field));
+                for fact in own.filter(|fact| fact.value.contains("abandoned")) {
+                    "held by the paused thread".clone_into(&mut fact.value);
+                }
+            }
+            facts.add(
+                actor,
+                "paused thread",
+                format!("will {work}, from coordinator epoch {}", thread.epoch.0),
+            );
+        }
+        if self.timed_out != 0 {
+            facts.add("log", "timed-out appends", self.timed_out.count_ones());
+        }
+        if self.has_stale_cache {
+            facts.add(
+                format!("coordinator/{}", self.world.log.leader.0),
+                "cache",
+                "of an earlier epoch",
+            );
+        }
+        if let Some(deposed) = &self.deposed_group {
+            facts.add(
+                "group",
+                "deposed coordinator's committed offset",
+                deposed.group.committed.0,
+            );
+        }
+        if self.ghost_has_thrown {
+            facts.add("property", "S15", "broken by a step");
+        }
+        facts.0
+    }
+}

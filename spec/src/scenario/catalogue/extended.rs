@@ -1,0 +1,184 @@
+//! Scenarios with a fault of [`crate::extended`].
+
+use super::RuleSet::*;
+use super::{Build, Entry, Extension, Profile, RuleSet};
+use crate::client::Workload;
+use crate::fault::ExtendedFault::*;
+use crate::fault::Fault;
+use crate::property_id::Id::*;
+use crate::property_id::extended;
+use crate::scenario::Scenario;
+use crate::types::ProducerIndex;
+
+pub(crate) const EXTENDED: &[Entry] = &[
+    UNCOMMITTED_LOAD,
+    UNCOMMITTED_ADD,
+    PAUSED_TIMEOUT,
+    PAUSED_FENCE,
+    LOST_FENCE,
+    LATE_CALLBACK,
+    OFFSETS_FAIL_OVER,
+    UNEXPECTED_ERROR,
+];
+
+const THROWS: &[(RuleSet, extended::Id)] = &[(Tv1, extended::Id::S15), (Tv2, extended::Id::S15)];
+
+const UNCOMMITTED_LOAD: Entry = Entry {
+    name: "uncommitted-load",
+    says: "A new coordinator loads a decision above the high watermark, and a second election truncates it.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[S1, S3, S7, L1, L2]), (Tv2, &[S1, S3, S7, L1])],
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
+                .fault(Fault::Election, 2)
+                .fault(Fault::Timer, 1)
+                .eager()
+        },
+        &Extension {
+            fault: UnreplicatedTail,
+            violates: &[],
+        },
+    ),
+};
+
+const UNCOMMITTED_ADD: Entry = Entry {
+    name: "uncommitted-add",
+    says: "A new coordinator verifies a write with a record that a second election truncates, and another instance takes over.",
+    profile: Profile::Default,
+    runs: &[(Tv2, &[S1, S2, S4, S5, S7, L1])],
+    build: Build::Extended(
+        |_| {
+            let first = Workload::sending(&[0], 1);
+            let second = Workload {
+                starts_after_crash_of: Some(ProducerIndex(0)),
+                ..first.clone()
+            };
+            Scenario::plain(vec![first, second], 1)
+                .fault(Fault::Election, 2)
+                .fault(Fault::ProducerCrash, 1)
+                .eager()
+        },
+        &Extension {
+            fault: UnreplicatedTail,
+            violates: &[],
+        },
+    ),
+};
+
+const PAUSED_TIMEOUT: Entry = Entry {
+    name: "paused-timeout",
+    says: "The timer pauses while it aborts a transaction, and the producer carries on.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[S7, L1, L2, L4]), (Tv2, &[S7])],
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
+                .fault(Fault::Timer, 1)
+                .eager()
+        },
+        &Extension {
+            fault: PausedHandler,
+            violates: THROWS,
+        },
+    ),
+};
+
+const PAUSED_FENCE: Entry = Entry {
+    name: "paused-fence",
+    says: "InitProducerId pauses while it fences an older instance, which carries on.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[L1, L2, L4]), (Tv2, &[])],
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(
+                vec![Workload::sending(&[0], 2), Workload::sending(&[0], 1)],
+                1,
+            )
+            .eager()
+        },
+        &Extension {
+            fault: PausedHandler,
+            violates: THROWS,
+        },
+    ),
+};
+
+const LOST_FENCE: Entry = Entry {
+    name: "lost-fence",
+    says: "TV1: a paused timer aborts the next transaction without an epoch bump, and a restart sends its markers.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[S1, S3, S7, L1, L2, L4])],
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(vec![Workload::sending(&[0, 1], 2)], 2)
+                .fault(Fault::Timer, 1)
+                .fault(Fault::CoordinatorCrash, 1)
+                .eager()
+        },
+        &Extension {
+            fault: PausedHandler,
+            violates: &[(Tv1, extended::Id::S15)],
+        },
+    ),
+};
+
+const LATE_CALLBACK: Entry = Entry {
+    name: "late-callback",
+    says: "A callback or load of one coordinator epoch runs in the next.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[S9, L1, L2, L4]), (Tv2, &[S9, L1, L2, L4])],
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
+                .fault(Fault::Election, 1)
+                .fault(Fault::IdExpiry, 1)
+                .eager()
+        },
+        &Extension {
+            fault: LateCallback,
+            violates: THROWS,
+        },
+    ),
+};
+
+const OFFSETS_FAIL_OVER: Entry = Entry {
+    name: "offsets-fail-over",
+    says: "A member processes two inputs while the group coordinator moves.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[S6]), (Tv2, &[S6])],
+    build: Build::Extended(
+        |_| {
+            let member = Workload {
+                transactions: 2,
+                ..Workload::processing(0, 2)
+            };
+            Scenario::plain(vec![member], 1).replica_behind().eager()
+        },
+        &Extension {
+            fault: OffsetsFailOver,
+            violates: &[],
+        },
+    ),
+};
+
+const UNEXPECTED_ERROR: Entry = Entry {
+    name: "unexpected-error",
+    says: "An append times out after it was written, or an append or marker fails with a rare error.",
+    profile: Profile::Default,
+    runs: &[
+        (Tv1, &[S1, S7, S9, S12, L1, L2, L4]),
+        (Tv2, &[S1, S7, S9, S12, L1, L2, L4]),
+    ],
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
+                .fault(Fault::Timer, 1)
+                .eager()
+        },
+        &Extension {
+            fault: UnexpectedError,
+            violates: THROWS,
+        },
+    ),
+};

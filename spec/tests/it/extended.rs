@@ -1,0 +1,163 @@
+//! The extended faults: they change nothing where they are absent, and each defect needs the rule that it is blamed on.
+
+use super::search::{broken, search, world};
+use fencepost_search::{Checks, Options, Outcome, run_bfs};
+use fencepost_spec::extended::{Action, CATALOGUE, ExtendedFault, ExtendedWorld, NAMES, State};
+use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
+use fencepost_spec::scenario::named;
+use stateright::{Checker, Model};
+
+fn model(scenario: &str, rules: RuleSet) -> ExtendedWorld {
+    ExtendedWorld::new(named(scenario).expect("a scenario"), rules)
+}
+
+fn search_extended(model: &ExtendedWorld) -> Outcome<State, Action> {
+    let checks = Checks::new(
+        NAMES.iter().copied(),
+        |model: &ExtendedWorld, state| u64::from(model.violated(state)),
+        |model: &ExtendedWorld, state| u64::from(model.violated_terminally(state)),
+    );
+    run_bfs(model, &checks.expect("few properties"), &Options::default())
+}
+
+fn violated(scenario: &str, rules: RuleSet) -> Vec<String> {
+    let outcome = search_extended(&model(scenario, rules));
+    outcome.violations.into_iter().map(|hit| hit.name).collect()
+}
+
+#[test]
+fn without_an_extended_fault_it_has_the_states_and_verdicts_of_world() {
+    let names = [
+        "timer",
+        "stale-coordinator",
+        "abandoned",
+        "failed-append",
+        "offsets-restart",
+        "pipeline",
+        "leaderless",
+        "expired-id",
+        "rotation",
+        "operator",
+    ];
+    for name in names {
+        for (rules, _) in named(name).expect("a scenario").runs {
+            let (plain, extended) = (
+                search(&world(name, *rules)),
+                search_extended(&model(name, *rules)),
+            );
+            assert_eq!(
+                (plain.distinct, plain.generated, plain.terminal),
+                (extended.distinct, extended.generated, extended.terminal),
+                "{name}"
+            );
+            let names = Vec::from_iter(extended.violations.into_iter().map(|hit| hit.name));
+            assert_eq!(broken(&plain), names, "{name}");
+        }
+    }
+}
+
+#[test]
+fn every_fault_has_a_scenario_with_a_cause_and_a_remedy() {
+    for fault in ExtendedFault::ALL {
+        let mut models = CATALOGUE.iter().map(|entry| ExtendedWorld::new(entry, Tv2));
+        assert!(models.any(|model| model.faults().has(*fault)), "{fault:?}");
+    }
+    for entry in CATALOGUE {
+        for (rules, _) in entry.runs {
+            let remedy = entry
+                .cause(*rules)
+                .and_then(|cause| cause.remedy)
+                .expect(entry.name);
+            assert!(
+                named(&format!("like: {};{remedy}", entry.name)).is_ok(),
+                "{remedy}"
+            );
+        }
+    }
+}
+
+#[test]
+fn reverting_any_one_repair_brings_a_violation_back() {
+    let tail = "P: send p0;faults: coordinator-crash 2, unreplicated-tail";
+    let strict = "like: paused-timeout;rule: later.late_commit_is_fenced=on;rule: later.late_commit_must_be_fenced=on";
+    for (scenario, rule, property) in [
+        (tail, "later.load_waits_for_high_watermark", "L1"),
+        (
+            "like: paused-timeout",
+            "repair.timeout_rechecks_transaction",
+            "S7",
+        ),
+        ("like: paused-fence", "repair.fence_is_exclusive", "S15"),
+        (strict, "repair.prepare_stays_pending", "S7"),
+        ("like: late-callback", "repair.callbacks_check_epoch", "L2"),
+        ("like: unexpected-error", "repair.errors_are_retried", "S12"),
+        (
+            "like: offsets-fail-over",
+            "repair.group_confirms_leadership",
+            "S6",
+        ),
+    ] {
+        let fixed = format!("{scenario};rules: tv2-fixed");
+        assert_eq!(violated(&fixed, Tv2), [""; 0], "{fixed}");
+        let reverted = violated(&format!("{fixed};rule: {rule}=off"), Tv2);
+        assert!(
+            reverted.iter().any(|id| id == property),
+            "{rule}: {reverted:?}"
+        );
+    }
+}
+
+#[test]
+fn the_changes_since_a_release_decide_these_violations() {
+    let pipeline = "P: send p0, send p0, 2 in flight;faults: partition-fail-over";
+    for (scenario, rules, rule, expected) in [
+        // KAFKA-20634.
+        (
+            "like: offsets-fail-over;rules: tv2-fixed",
+            Tv2,
+            "earlier.deposed_group_acknowledges",
+            ("S1", false, true),
+        ),
+        // KAFKA-21181 turns the race from an error into a lost commit, and closes the window of a failed completion.
+        (
+            "like: sender-race",
+            Tv2,
+            "later.empty_commit",
+            ("S1", false, true),
+        ),
+        (
+            "like: bump-retry",
+            Tv2,
+            "later.follower_rejects_requests",
+            ("S7", true, false),
+        ),
+        // KAFKA-15591.
+        (
+            pipeline,
+            Tv1,
+            "later.empty_log_starts_at_0",
+            ("S7", true, false),
+        ),
+    ] {
+        let has = |value| {
+            violated(&format!("{scenario};rule: {rule}={value}"), rules)
+                .iter()
+                .any(|id| id == expected.0)
+        };
+        assert_eq!((expected.0, has("off"), has("on")), expected, "{rule}");
+    }
+}
+
+#[test]
+fn stateright_finds_the_same_states_and_every_state_decodes() {
+    let model = model("late-callback", Tv2);
+    let outcome = search_extended(&model);
+    let checker = model.checker().spawn_bfs().join();
+    assert_eq!(checker.unique_state_count() as u64, outcome.distinct);
+    assert!(checker.discovery("S15").is_some() && checker.discovery("S3").is_none());
+    for state in outcome.violations.iter().flat_map(|hit| &hit.trace.states) {
+        let mut bytes = Vec::new();
+        state.encode(&mut bytes);
+        assert_eq!(State::decode(&bytes).as_ref(), Some(state));
+    }
+}
