@@ -10,7 +10,7 @@ use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::suite::wire::{
     Batch, Connection, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
 };
-use fencepost_spec::properties::PROPERTIES;
+use fencepost_spec::extended::PROPERTIES;
 use fencepost_spec::scenario::KEYS;
 use fencepost_tests::program::program;
 use kafka_protocol::messages::ApiKey;
@@ -53,6 +53,8 @@ fn regenerate(page: &Page) -> String {
 fn generate(name: &str, page: &Page) -> String {
     match name {
         "apis" => with_broker(apis),
+        "assumptions" => assumptions(),
+        "proof-assumptions" => bullets(fencepost_proof::assumptions::ASSUMPTIONS.iter().copied()),
         "metrics" => with_broker(metrics),
         "pairs" => pair_grid(),
         "properties" => table(
@@ -69,6 +71,53 @@ fn generate(name: &str, page: &Page) -> String {
         "settings" => settings(page),
         _ => panic!("no generator named {name}"),
     }
+}
+
+/// What the runs of each model assume. A model is recognized by the prefix of its scenarios' names.
+fn assumptions() -> String {
+    const MODELS: [(&str, &[&str]); 6] = [
+        ("Journal", &["power-cut", "kill", "fsync-"]),
+        ("Offsets", &["group-"]),
+        ("Cluster", &["cluster-"]),
+        ("Replicas", &["replicas-"]),
+        ("Consumer group", &["consumer-"]),
+        ("Shards", &["shards-"]),
+    ];
+    let report: Value = serde_json::from_str(&stdout(&["scenarios", "--json"])).expect("JSON");
+    let mut models: Vec<(&str, Vec<&str>)> = Vec::new();
+    for scenario in report["scenarios"].as_array().expect("scenarios") {
+        let name = scenario["name"].as_str().expect("a name");
+        let model = MODELS
+            .iter()
+            .find(|(_, prefixes)| prefixes.iter().any(|prefix| name.starts_with(prefix)));
+        let model = model.map_or("Protocol", |(model, _)| model);
+        if models.last().is_none_or(|(last, _)| *last != model) {
+            models.push((model, Vec::new()));
+        }
+        let runs = scenario["runs"].as_array().expect("runs").iter();
+        for sentence in runs.flat_map(|run| run["assumptions"].as_array().expect("a list")) {
+            let sentence = sentence.as_str().expect("a sentence");
+            // A model that wraps the protocol model repeats its assumptions, without the lines that lift them.
+            let stem = sentence.trim_end_matches('.');
+            if !models
+                .iter()
+                .flat_map(|(_, listed)| listed)
+                .any(|listed| listed.starts_with(stem))
+            {
+                models.last_mut().expect("a model").1.push(sentence);
+            }
+        }
+    }
+    let section = |(model, sentences): (&str, Vec<&str>)| {
+        format!("### {model} model\n\n{}", bullets(sentences.into_iter()))
+    };
+    Vec::from_iter(models.into_iter().map(section)).join("\n")
+}
+
+fn bullets<'a>(sentences: impl Iterator<Item = &'a str>) -> String {
+    sentences
+        .map(|sentence| format!("- {sentence}\n"))
+        .collect()
 }
 
 /// The grid and its legend. The list of runs that follows them is left to the command.
