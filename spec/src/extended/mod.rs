@@ -3,7 +3,7 @@
 //! A step here is a step of `World`, a [`Variation`] of one, or the second half of a paused one. All call the same step
 //! functions, so the protocol is written once. Without an extended fault it has the states and verdicts of `World`.
 //!
-//! [`Id`], [`Row`], [`Expect`] and the lists of properties are supersets of the released items of the same names.
+//! [`Id`], `Row`, `Expect` and the lists of properties are supersets of the released items of the same names.
 
 mod action;
 mod errors;
@@ -17,9 +17,13 @@ mod text;
 mod threads;
 
 pub use crate::fault::{ExtendedBudgets, ExtendedFault};
-pub use crate::property_id::extended::{Id, NAMES, PROPERTIES, Row};
+pub use crate::property_id::extended::Id;
+#[doc(hidden)]
+pub use crate::property_id::extended::{NAMES, PROPERTIES, Row};
+#[doc(hidden)]
 pub use crate::trace::expect::Expect;
 pub use action::{Action, AppendError, MarkerError, Pause, Variation};
+#[doc(hidden)]
 pub use properties::{ON_CYCLES, Witness, witness};
 pub use state::State;
 

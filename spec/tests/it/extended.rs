@@ -131,6 +131,13 @@ fn the_changes_since_a_release_decide_these_violations() {
             "later.follower_rejects_requests",
             ("S7", true, false),
         ),
+        // KAFKA-21349's wait lets a load finish after a later one.
+        (
+            "P: no id, send p0;ids: 1;faults: election 2, late-callback",
+            Tv2,
+            "later.load_waits_for_high_watermark",
+            ("L2", false, true),
+        ),
         // KAFKA-15591.
         (
             pipeline,
