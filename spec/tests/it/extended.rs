@@ -29,8 +29,7 @@ fn violated(scenario: &str, rules: RuleSet) -> Vec<String> {
 fn without_an_extended_fault_it_has_the_states_and_verdicts_of_world() {
     let names = [
         "timer",
-        "stale-coordinator",
-        "abandoned",
+        "offsets-election",
         "failed-append",
         "offsets-restart",
         "pipeline",
