@@ -97,9 +97,12 @@ impl Behaviour for PartitionLeader {
     fn on_message(&mut self, topology: &Topology, message: &Content, outbox: &mut Outbox) -> Step {
         let (world, out) = (&topology.world, &mut outbox.protocol);
         match *message {
-            Content::Delivery(Action::Deliver { message, .. })
-            | Content::ArbitraryRequest(Action::Stranger { message, .. }) => {
+            Content::Delivery(Action::Deliver { message, .. }) => {
                 self.receive(world, &message, out)
+            }
+            // A forged marker reveals no coordinator.
+            Content::ArbitraryRequest(Action::Stranger { message, .. }) => {
+                self.handle(world, &message, out)
             }
             Content::Delivery(Action::FailVerification(response)) => {
                 match world.verification_timeout(&response) {

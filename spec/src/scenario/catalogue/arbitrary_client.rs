@@ -76,8 +76,8 @@ pub(super) const ANY_CLIENT_ELECTION: Entry = Entry {
     says: "An arbitrary client during a coordinator failover, including requests to followers and loading coordinators.",
     profile: Profile::Named,
     runs: &[
-        (Tv1, &[S1, S2, S3, S4, S7, L2, L4]),
-        (Tv2, &[S1, S2, S3, S4, S7, L1, L2, L3, L4]),
+        (Tv1, &[S1, S2, S3, S4, S7, L1, L2, L4]),
+        (Tv2, &[S1, S2, S3, S4, S7, L1, L2, L3]),
     ],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 1).with_offset()], 1)

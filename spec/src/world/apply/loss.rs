@@ -78,7 +78,14 @@ impl World {
         out: &mut Out,
     ) -> Step {
         spending(state, Fault::Stranger, |state| {
-            self.deliver(&self.context(state.version), state, message, broker, out)
+            let ctx = self.context(state.version);
+            match message {
+                // No coordinator may ever have the epoch in a forged marker, so routing must not wait for one.
+                Message::WriteTxnMarkers(marker) => {
+                    self.deliver_to_partition(&ctx, state, marker.partition, message, out)
+                }
+                _ => self.deliver(&ctx, state, message, broker, out),
+            }
         })
     }
 
