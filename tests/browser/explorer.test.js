@@ -501,7 +501,7 @@ test('a model’s page leads to stateright’s own Explorer, and to its countere
     assert.ok(steps.length > 5);
     // The list begins with a placeholder.
     assert.equal(await count('.path-list li'), steps.length + 1);
-    await page.getByLabel('Complete State?').check();
-    assert.match(await text('.main-flex-right'), /S7/);
+    await page.waitForSelector('li:has-text("Counterexample found"):has-text("S7 accurate responses")');
+    assert.match(await text('.main-flex-right h3'), /S7 is violated/);
     await picture('stateright');
 });

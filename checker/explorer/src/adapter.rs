@@ -18,6 +18,8 @@ pub(crate) struct Adapter<M> {
     model: Arc<M>,
     title: String,
     drawn: Arc<AtomicBool>,
+    /// Whether actions are short labels instead of sentences.
+    has_labels: bool,
 }
 
 /// A state whose `Debug` form, which stateright serves, lists its facts.
@@ -71,6 +73,14 @@ impl<M: Model> Adapter<M> {
             model: Arc::new(model),
             title,
             drawn: Arc::default(),
+            has_labels: false,
+        }
+    }
+
+    pub(crate) fn with_labels(self) -> Self {
+        Self {
+            has_labels: true,
+            ..self
         }
     }
 
@@ -103,7 +113,11 @@ impl<M: Model> stateright::Model for Adapter<M> {
     }
 
     fn format_action(&self, action: &M::Action) -> String {
-        M::sentence(action, false)
+        if !self.has_labels {
+            return M::sentence(action, false);
+        }
+        let line = M::line(action);
+        format!("{}: {}", line.actor, line.label())
     }
 
     fn format_step(&self, from: &Facts<M>, action: M::Action) -> Option<String> {

@@ -26,7 +26,7 @@ pub enum Command {
 pub enum Ui {
     /// Fencepost's: every model, traces and shortest counterexamples.
     Fencepost,
-    /// stateright's unmodified Explorer, on the actor model of one scenario.
+    /// stateright's unmodified Explorer, on a scenario's actor model or on a trace.
     Stateright,
 }
 

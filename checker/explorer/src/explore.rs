@@ -3,13 +3,13 @@
 use crate::args::{Explore, Ui};
 use crate::counterexample::counterexample;
 use crate::front::{Settings, listen, serve};
-use crate::stateright_ui;
+use crate::stateright_ui::Server;
 use fencepost_model::address;
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{self, Target};
 use fencepost_model::output::{print_json, print_text};
-use fencepost_model::traces::{Trace, replay};
+use fencepost_model::traces::{NotEnabled, Trace, replay};
 use fencepost_model::{actor_model, builtin_traces, progress, select, warnings};
 use fencepost_spec::extended::{Expect, Id};
 use serde::Serialize;
@@ -49,12 +49,25 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         .map_err(|error| Failure::Internal(error.to_string()))?;
     let subject = subject(args)?;
     if args.ui == Ui::Stateright {
-        let Subject::Scenario(target, property) = subject else {
-            return Err(Failure::Usage(
-                "--ui stateright needs a scenario or a mutant".to_owned(),
-            ));
+        let (target, server) = match subject {
+            Subject::StartPage => {
+                return Err(Failure::Usage(
+                    "--ui stateright needs a scenario, a mutant or a trace".to_owned(),
+                ));
+            }
+            Subject::Scenario(target, property) => {
+                let mut known = target.known_violations();
+                known.retain(|id| actor_model::is_checked(*id));
+                (
+                    target,
+                    Server::of_scenario(listener, target, property, &known)?,
+                )
+            }
+            Subject::Trace(trace) => match replay(&trace) {
+                Ok(run) => (trace.target, Server::of_trace(listener, &trace, &run)?),
+                Err(error) => return Ok(not_enabled(&error)),
+            },
         };
-        let server = stateright_ui::Server::start(listener, target, property)?;
         let model = OpenedModel::new(target, server.steps);
         announce(
             format!("http://{address}/{}", server.fragment),
@@ -67,10 +80,7 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     let path = match trace.as_ref().map(|it| (it.target, replay(it))) {
         None => "/".to_owned(),
         Some((target, Ok(run))) => address::end_of(target, &run.choices),
-        Some((_, Err(error))) => {
-            Failure::print_message(&error.to_string());
-            return Ok(Exit::Finding);
-        }
+        Some((_, Err(error))) => return Ok(not_enabled(&error)),
     };
     let model = trace.map(|it| OpenedModel::new(it.target, it.lines.len()));
     announce(format!("http://{address}{path}"), model, json)?;
@@ -84,6 +94,11 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         },
     )?;
     Ok(Exit::AsExpected)
+}
+
+fn not_enabled(error: &NotEnabled) -> Exit {
+    Failure::print_message(&error.to_string());
+    Exit::Finding
 }
 
 fn announce(url: String, model: Option<OpenedModel>, json: bool) -> Result<(), Failure> {

@@ -15,6 +15,7 @@ mod guard;
 mod model_server;
 mod models;
 mod pages;
+mod presentation;
 mod saved;
 mod stateright_ui;
 mod tour;

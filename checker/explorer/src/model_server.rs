@@ -3,6 +3,7 @@
 
 use super::adapter::Adapter;
 use super::child::exit_with_parent;
+use super::presentation::Presentation;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{Model, Target, with_model};
 use fencepost_model::output::print_text;
@@ -49,7 +50,8 @@ fn start(
 ) -> Result<(SocketAddr, JoinHandle<()>), Failure> {
     for _ in 0..TRIES {
         let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
-        let served = shown.clone();
+        // With the same type as stateright's own page has, its server is compiled once for each model.
+        let served = Presentation::new(shown.clone(), Vec::new());
         let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));
         if listens(address, &server, shown) {
             return Ok((address, server));

@@ -1,21 +1,30 @@
-//! stateright's unmodified Explorer on the actor model of one scenario.
+//! stateright's unmodified Explorer on the actor model of one scenario, or on a trace of any model.
 
 use crate::adapter::Adapter;
 use crate::child::exit_with_parent;
+use crate::presentation::{Exhibit, Presentation};
 use fencepost_model::actor_model::{self, MAX_GENERATED};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::{Model as _, Source, Target};
+use fencepost_model::export::html;
+use fencepost_model::model::{Model as _, Target, with_model};
 use fencepost_model::output::print_text;
-use fencepost_model::traces::replay;
-use fencepost_model::{address, select};
-use fencepost_spec::actor_model::{ActorSystem, Counterexample};
-use fencepost_spec::extended::{ExtendedWorld, Id};
+use fencepost_model::traces::{Replay, Trace, replay};
+use fencepost_model::{address, progress, select};
+use fencepost_search::Options;
+use fencepost_spec::actor_model::ActorSystem;
+use fencepost_spec::properties::Id;
+use maud::html;
 use stateright::Model;
+use std::fmt::Debug;
+use std::hash::Hash;
+use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
+/// The limit of generated states in a search that the user did not request: a few seconds.
+const BRIEF_SEARCH: usize = 300_000;
 
 /// Serves on a free port for the front-end server. Prints one line: the address and URL fragment, or why it cannot serve.
 pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, Failure> {
@@ -24,7 +33,7 @@ pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, 
     let property = property.map(select::property).transpose()?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(internal)?;
     let address = listener.local_addr().map_err(internal)?;
-    match Server::start(listener, target, property) {
+    match Server::of_scenario(listener, target, property, &[]) {
         Ok(server) => {
             print_text(&format!("{address}{}\n", server.fragment))?;
             Err(server.wait())
@@ -42,50 +51,70 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Finds a counterexample of `property`, if given, then serves on the listener's address. Returns once it accepts connections.
-    pub(crate) fn start(
+    /// Opens the actor model at a counterexample of `property` or, without one, at those of the `expected` properties that a
+    /// brief search finds.
+    pub(crate) fn of_scenario(
         listener: TcpListener,
         target: Target,
         property: Option<Id>,
+        expected: &[Id],
     ) -> Result<Self, Failure> {
-        // The actors lack the extended faults, so these scenarios show the protocol model itself.
-        if let Source::Extended(entry) = target.scenario.source {
-            let trace = property
-                .map(|id| crate::counterexample::counterexample(target, id))
-                .transpose()?;
-            let choices = trace
-                .as_ref()
-                .map(replay)
-                .transpose()?
-                .map(|run| run.choices);
-            let model = Adapter::new(ExtendedWorld::build(entry, target), target.title());
-            let path = choices.map(|choices| (choices.len(), address::fragment(&choices, None)));
-            return Self::serve(listener, path, move |address| {
-                drop(model.checker().serve(address))
-            });
-        }
         let system = actor_model::system(target)?;
-        let found = property
-            .map(|id| counterexample(&system, target, id))
-            .transpose()?;
-        let path = found.map(|found| (found.steps.len(), found.explorer_fragment));
-        Self::serve(listener, path, move |address| {
-            drop(system.checker().serve(address))
-        })
+        let exhibits = match (property, expected) {
+            (None, []) => Vec::new(),
+            (None, _) => counterexamples(&system, target, expected, BRIEF_SEARCH)?.0,
+            (Some(id), _) => match counterexamples(&system, target, &[id], MAX_GENERATED)? {
+                (found, is_complete) if found.is_empty() => {
+                    return Err(not_found(target, id, is_complete));
+                }
+                (found, _) => found,
+            },
+        };
+        if exhibits.is_empty() && !expected.is_empty() {
+            progress::note(
+                "a brief search found no known violation, so the page opens at the initial state; --at searches longer",
+            );
+        }
+        Self::start(listener, system, exhibits)
     }
 
-    /// `path` is the counterexample's length and URL fragment.
-    fn serve(
+    /// Opens a trace at its last step. Its steps are those of its own model, which has reductions that the actor model lacks.
+    pub(crate) fn of_trace(
         listener: TcpListener,
-        path: Option<(usize, String)>,
-        serve: impl FnOnce(SocketAddr) + Send + 'static,
+        trace: &Trace,
+        replay: &Replay,
     ) -> Result<Self, Failure> {
-        let address = listener
-            .local_addr()
-            .map_err(|error| Failure::Internal(error.to_string()))?;
+        // A lasso violates its property as a whole, in no single state.
+        let mut violated = Vec::from_iter(trace.violates().filter(|_| replay.as_expected));
+        violated.extend(&replay.execution.violated);
+        violated.sort_unstable();
+        violated.dedup();
+        let exhibits = vec![Exhibit {
+            choices: replay.choices.clone(),
+            violated,
+            explanation: explanation(trace, replay),
+        }];
+        with_model!(trace.target, |model| Self::start(
+            listener,
+            Adapter::new(model, trace.target.title()).with_labels(),
+            exhibits
+        ))
+    }
+
+    /// Serves on the listener's address. Returns once the page is ready.
+    fn start<M>(listener: TcpListener, model: M, exhibits: Vec<Exhibit>) -> Result<Self, Failure>
+    where
+        M: Model + Send + Sync + 'static,
+        M::State: Clone + Debug + Hash + PartialEq + Send + Sync,
+        M::Action: Clone + Debug + PartialEq + Send + Sync,
+    {
+        let internal = |error: io::Error| Failure::Internal(error.to_string());
+        let opened = exhibits.first().map(|exhibit| exhibit.choices.clone());
+        let presentation = Presentation::new(model, exhibits);
+        let address = listener.local_addr().map_err(internal)?;
         // stateright binds its own socket. The listener has reserved the port during the search.
         drop(listener);
-        let thread = thread::spawn(move || serve(address));
+        let thread = thread::spawn(move || drop(presentation.checker().serve(address)));
         while TcpStream::connect(address).is_err() {
             if thread.is_finished() {
                 return Err(Failure::Internal(format!(
@@ -94,10 +123,21 @@ impl Server {
             }
             thread::sleep(PROBE_INTERVAL);
         }
-        let (steps, fragment) = path.unwrap_or_default();
+        if opened.is_some() {
+            request(address, "POST /.runtocompletion").map_err(internal)?;
+            // The page would otherwise show "Searching" until its next poll.
+            while request(address, "GET /.status")
+                .map_err(internal)?
+                .contains(r#""done":false"#)
+            {
+                thread::sleep(PROBE_INTERVAL);
+            }
+        }
         Ok(Self {
-            steps,
-            fragment,
+            steps: opened.as_ref().map_or(0, Vec::len),
+            fragment: opened.map_or_else(String::new, |choices| {
+                format!("#/steps{}", address::steps(&choices))
+            }),
             thread,
         })
     }
@@ -109,26 +149,56 @@ impl Server {
     }
 }
 
-fn counterexample(
+fn request(address: SocketAddr, line: &str) -> io::Result<String> {
+    let (mut server, mut response) = (TcpStream::connect(address)?, String::new());
+    server.write_all(format!("{line} HTTP/1.0\r\n\r\n").as_bytes())?;
+    server.read_to_string(&mut response)?;
+    Ok(response)
+}
+
+/// What stateright's checker finds of these properties, and whether its search was complete.
+fn counterexamples(
     system: &ActorSystem,
     target: Target,
-    property: Id,
-) -> Result<Counterexample, Failure> {
-    let released = property.released().ok_or_else(|| {
-        Failure::Usage(format!(
-            "the actor model does not check {}",
-            property.name()
-        ))
-    })?;
-    let system = system.clone().with_properties(&[released]);
+    properties: &[Id],
+    limit: usize,
+) -> Result<(Vec<Exhibit>, bool), Failure> {
+    let system = system.clone().with_properties(properties);
     let system = system.map_err(|error| Failure::Usage(error.to_string()))?;
     // With one thread, the search is breadth first throughout and gives the same URL each time.
-    let mut report = system.check(1, Some(MAX_GENERATED));
+    let report = system.check(1, Some(limit));
+    let mut exhibits = Vec::new();
+    for found in &report.counterexamples {
+        let trace = actor_model::counterexample(target, found, &Options::default())?.trace;
+        let steps = found.explorer_fragment.strip_prefix("#/steps");
+        exhibits.push(Exhibit {
+            choices: steps
+                .and_then(address::choices)
+                .ok_or_else(|| Failure::Internal("stateright's path is too long".to_owned()))?,
+            violated: vec![found.property],
+            explanation: explanation(&trace, &replay(&trace)?),
+        });
+    }
+    Ok((exhibits, report.is_complete))
+}
+
+fn not_found(target: Target, property: Id, is_complete: bool) -> Failure {
     let (name, title) = (property.name(), target.title());
-    report.counterexamples.pop().ok_or_else(|| {
-        Failure::Usage(match report.is_complete {
-            true => format!("{name} holds in {title}; expected a violated property"),
-            false => format!("stateright found no violation of {name} in {title} within {MAX_GENERATED} generated states"),
-        })
+    Failure::Usage(match is_complete {
+        true => format!("{name} holds in {title}; expected a violated property"),
+        false => format!(
+            "stateright found no violation of {name} in {title} within {MAX_GENERATED} generated states"
+        ),
     })
+}
+
+fn explanation(trace: &Trace, replay: &Replay) -> String {
+    let page = html! {
+        div style="font-family: sans-serif; max-width: 60em; padding: 0 1em" {
+            (html::cause(trace, replay).unwrap_or_else(|| html! { h3 { (trace.description) } }))
+            @if let Some(table) = html::producer_ids(&replay.execution) { (table) }
+            p { "All steps follow. On this page, stateright's checker visits only the listed paths." }
+        }
+    };
+    page.into_string()
 }

@@ -132,7 +132,7 @@ fn search_extended(
 ///
 /// # Errors
 /// [`Failure::Internal`] with stateright's path if our engine finds no violation: a reduction then hides one.
-fn counterexample(
+pub fn counterexample(
     target: Target,
     found: &actor_model::Counterexample,
     options: &Options,

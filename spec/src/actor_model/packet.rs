@@ -62,18 +62,14 @@ impl Packet {
     }
 }
 
-/// An action's trace line without the actor, which the diagram shows.
-fn write_action(f: &mut fmt::Formatter<'_>, action: &Action) -> fmt::Result {
-    let line = Line::from(action);
-    f.write_str(&line.verb)?;
-    line.fields
-        .iter()
-        .try_for_each(|(key, value)| write!(f, " {key}={value}"))
-}
-
+/// Its trace line without the actor, which the diagram shows.
 impl fmt::Debug for Timer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write_action(f, &self.0)
+        let line = Line::from(&self.0);
+        f.write_str(&line.verb)?;
+        line.fields
+            .iter()
+            .try_for_each(|(key, value)| write!(f, " {key}={value}"))
     }
 }
 
@@ -81,14 +77,14 @@ impl fmt::Debug for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Content::Delivery(action) | Content::ArbitraryRequest(action) => {
-                write_action(f, action)
+                f.write_str(&Line::from(action).label())
             }
             Content::Fetch {
                 offset, isolation, ..
-            } => write!(f, "fetch offset={} isolation={isolation:?}", offset.0),
+            } => write!(f, "Fetch {isolation:?} from {}", offset.0),
             Content::FetchResponse { to, records, .. } => {
                 let offsets = records.iter().map(|it| it.offset.0).format(",");
-                write!(f, "fetch_response offsets={{{offsets}}} next={}", to.0)
+                write!(f, "Fetch response {{{offsets}}}, next {}", to.0)
             }
             Content::Elect(broker) => write!(f, "new_leader broker={}", broker.0),
             Content::Elected(epoch) => write!(f, "elected epoch={}", epoch.0),

@@ -6,6 +6,7 @@ pub(crate) mod expect;
 mod facts;
 mod file;
 mod keys;
+mod label;
 mod lasso;
 mod line;
 mod parse;

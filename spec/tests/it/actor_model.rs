@@ -292,7 +292,7 @@ fn the_explorer_shows_a_counterexample_in_the_words_of_a_trace() {
     let deliveries = found.steps.iter().filter(|it| it.contains('→'));
     assert_eq!(svg.matches("url(#arrow)").count(), deliveries.count());
     assert!(
-        svg.contains("1 coordinator/0") && svg.contains(">end_txn from=P"),
+        svg.contains("1 coordinator/0") && svg.contains(">EndTxn commit 1/0"),
         "{svg}"
     );
     insta::assert_snapshot!(format!(

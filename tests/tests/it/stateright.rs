@@ -91,10 +91,6 @@ fn what_stateright_cannot_do_is_a_usage_error() {
         ),
         ("check kill --engine stateright", "only the protocol model"),
         (explore, "needs a scenario"),
-        (
-            &format!("{explore} S1_leaderless_tv2.trace"),
-            "needs a scenario",
-        ),
         (&format!("{explore} kill"), "only the protocol model"),
         (&format!("{explore} smoke --at L1"), "liveness property"),
         (&format!("{explore} smoke --at S1"), "S1 holds"),
@@ -111,7 +107,12 @@ fn the_hint_opens_the_counterexample_in_the_explorer_of_stateright() {
     let hint = violations(&run)[0]["explore"].as_str().expect("a hint");
     let explorer = Explorer::start(&Vec::from_iter(hint.split(' ').skip(2)));
     assert!(explorer.get("/").body.contains("Stateright Explorer"));
-    assert!(explorer.get("/.status").body.contains("\"S14\""));
+    assert!(
+        explorer
+            .get("/.status")
+            .body
+            .contains("S7 accurate responses")
+    );
 
     // The last step of the URL is among the successors of the state before it, and has a sequence diagram.
     let url = explorer.opened["url"].as_str().expect("a URL");
@@ -126,4 +127,57 @@ fn the_hint_opens_the_counterexample_in_the_explorer_of_stateright() {
         state["svg"].as_str().is_some_and(|it| it.contains("<svg")),
         "{state}"
     );
+}
+
+#[test]
+fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
+    for (subject, violated, shown) in [
+        (
+            "leaderless --rules tv2",
+            &["S1", "S2", "S4"][..],
+            "KAFKA-20734",
+        ),
+        (
+            "S6_consumer_two_revocations_tv2.trace",
+            &["S6"],
+            "S6 is violated: exactly once",
+        ),
+        (
+            "L2_m61_lost_marker_tv2_lasso.trace",
+            &["L1", "L2"],
+            "L2 is violated",
+        ),
+        (
+            "10_two_phase_overflow.trace",
+            &[],
+            "<th>NextProducerId</th>",
+        ),
+    ] {
+        let explorer = Explorer::start(&Vec::from_iter(
+            subject.split(' ').chain(["--ui", "stateright"]),
+        ));
+        let get = |path: &str| -> Value {
+            let response = explorer.ask(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes());
+            serde_json::from_str(&response.body).expect("JSON")
+        };
+        let status = get("/.status");
+        let properties = status["properties"].as_array().expect("a list");
+        let found = properties.iter().filter(|it| it[2].is_string());
+        let found = found.filter_map(|it| Some(it[1].as_str()?.split_once(' ')?.0));
+        assert_eq!(Vec::from_iter(found), violated, "{status}");
+        // The page would claim that any other property holds, but its script needs one.
+        assert_eq!(properties.len(), violated.len().max(1), "{status}");
+
+        let url = explorer.opened["url"].as_str().expect("a URL");
+        let (before, last) = url
+            .split_once("#/steps")
+            .and_then(|it| it.1.rsplit_once('/'))
+            .expect("a step");
+        let state = &get(&format!("/.states{before}"))[last.parse::<usize>().expect("an index")];
+        let (explanation, _) = state["svg"]
+            .as_str()
+            .and_then(|it| it.rsplit_once("<svg"))
+            .expect("a diagram");
+        assert!(explanation.contains(shown), "{explanation}");
+    }
 }

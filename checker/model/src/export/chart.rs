@@ -169,51 +169,8 @@ fn is_error(line: &Line) -> bool {
     line.field("error").is_some_and(|error| error != "NONE")
 }
 
-/// Kafka's name for the request, with the main fields.
 fn label(line: &Line) -> String {
-    const FIELDS: [&str; 5] = ["error", "identity", "result", "partition", "state"];
-    let verb = line
-        .field("request")
-        .unwrap_or(line.verb.trim_end_matches("_answer"));
-    let name = match verb {
-        "init_producer_id" => "InitProducerId",
-        "add_partitions_to_txn" | "add_partition_by_broker" | "verify" => "AddPartitionsToTxn",
-        "verify_partition" => "AddPartitionsToTxn (verify only)",
-        "add_offsets_to_txn" => "AddOffsetsToTxn",
-        "end_txn" => "EndTxn",
-        "produce" => "Produce",
-        "fetch" => "Fetch",
-        "heartbeat" => "ConsumerGroupHeartbeat",
-        "write_txn_markers" => "WriteTxnMarkers",
-        "txn_offset_commit" => "TxnOffsetCommit",
-        "offset_commit" => "OffsetCommit",
-        "offset_fetch" => "OffsetFetch",
-        "append_txn_record" => "log append",
-        "compact" => "log compaction",
-        "promote" => "leader change",
-        "commit_record" => "record replicated",
-        other => other,
-    };
-    let mut label = name.replace('_', " ");
-    if line.verb.ends_with("_answer") {
-        label += " response";
-    }
-    label.extend(
-        FIELDS
-            .iter()
-            .filter_map(|key| line.field(key))
-            .map(|it| format!(" {it}")),
-    );
-    label.extend(
-        line.field("sequence")
-            .filter(|_| line.verb == "produce")
-            .map(|it| format!(" sequence {it}")),
-    );
-    if line.field("keep_prepared_txn").is_some() {
-        label += " keepPreparedTxn";
-    }
-    label.extend(line.field("txn").map(|it| format!(" ({it})")));
-    label
+    line.label_with(&["error", "identity", "result", "partition", "state"])
 }
 
 /// The sender, if the line names it. It can differ from the actor of the sending step: a client whose response is
