@@ -9,6 +9,8 @@ use super::outcomes::Outcomes;
 
 /// The number of batches retained on each side of `known_to`.
 const REMEMBERED: usize = 5_000;
+/// Markers are written after the EndTxn response, so a Fetch or two may find a consumer blocked on a correct broker.
+const STALLED_FETCHES: u64 = 3;
 
 /// What is known of a log.
 #[derive(Debug, Default)]
@@ -32,6 +34,8 @@ pub(super) struct Log {
     pub(super) without_offset: u64,
     /// The last stable offset of the latest Fetch, if it was below the high watermark.
     blocked_at: Option<i64>,
+    /// The offset at which the latest Fetch responses left a consumer without cause, and their number.
+    stall: Option<(i64, u64)>,
     /// The first offset that a Fetch skipped, if compaction may have removed it.
     skipped: Option<i64>,
     /// The offsets of the latest fetched batches, whose acknowledgements may come later.
@@ -126,6 +130,38 @@ impl Log {
                 batch.producer.0, batch.offset
             )
         })
+    }
+
+    /// Counts a checked response that gives its consumer less than it is due. `starved_at` is the fetch offset if the whole
+    /// response has no batch: a size limit cannot cause that (KIP-74).
+    pub(super) fn note_stall(
+        &mut self,
+        committed: bool,
+        starved_at: Option<i64>,
+        response: &Fetched,
+        is_superseded: impl Fn(Pair) -> bool,
+    ) {
+        let (stable, end) = (response.last_stable_offset, response.high_watermark);
+        let starved = starved_at.filter(|from| *from < if committed { stable } else { end });
+        let blocked = self.blocked_at.filter(|offset| {
+            self.batches.get(offset).is_some_and(|batch| {
+                self.outcomes
+                    .awaits_marker(batch, is_superseded(batch.producer))
+                    || !self.outcomes.is_open_below(batch, end)
+            })
+        });
+        self.stall = starved.or(blocked).map(|offset| match self.stall {
+            Some((earlier, count)) if earlier == offset => (offset, count + 1),
+            Some(_) | None => (offset, 1),
+        });
+    }
+
+    /// Describes a consumer that made no progress up to the end of the recording.
+    pub(super) fn stalled_consumer(&self) -> Option<String> {
+        let (offset, count) = self.stall.filter(|(_, count)| *count >= STALLED_FETCHES)?;
+        Some(format!(
+            "the last {count} Fetch responses block consumers at offset {offset}, where no transaction should be open"
+        ))
     }
 
     /// Describes a batch that blocked consumers at the last Fetch, and that was written during the recording without appearing in it.

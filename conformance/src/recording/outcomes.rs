@@ -83,6 +83,15 @@ impl Outcomes {
         entry.is_some_and(|it| (is_superseded || it.by_end_txn.is_some()) && it.by_marker.is_none())
     }
 
+    /// Whether this batch is transactional, and no marker is known for it below `end`.
+    pub(super) fn is_open_below(&self, batch: &Stored, end: i64) -> bool {
+        let producer = batch.producer.0;
+        let mut later = self
+            .entries
+            .range((producer, batch.offset)..(producer, end.max(batch.offset)));
+        batch.transactional && later.all(|(_, entry)| entry.marker.is_none())
+    }
+
     pub(super) fn take_decided(&mut self) -> BTreeSet<(TransactionNumber, bool)> {
         std::mem::take(&mut self.decided)
     }

@@ -27,6 +27,7 @@ impl Validator {
                 ("lower-high-watermark", log.regression(), false),
                 ("unknown-offset", log.unknown_offsets(), false),
                 ("awaited-marker", awaited, false),
+                ("stalled-consumer", log.stalled_consumer(), true),
                 ("unknown-transaction", log.unexplained_block(), false),
                 ("assumed-compaction", log.assumed_compaction(), false),
                 ("unfetched-records", unfetched, false),
@@ -138,6 +139,7 @@ impl Validator {
         responses: &[Fetched],
     ) -> Result<(), String> {
         check_read_errors("Fetch", responses.iter().map(|it| it.error))?;
+        let is_empty = responses.iter().all(|it| it.batches.is_empty());
         for response in responses.iter().filter(|it| it.error == 0) {
             let at = requested
                 .iter()
@@ -153,6 +155,13 @@ impl Validator {
             let markers = log
                 .fetched(request, self.options.expiry, response)
                 .map_err(located)?;
+            let is_superseded = |producer| self.transactions.is_superseded(producer);
+            log.note_stall(
+                committed,
+                request.from.filter(|_| is_empty),
+                response,
+                is_superseded,
+            );
             let decided = log.outcomes.take_decided();
             self.markers(&response.at, &markers)?;
             for (transaction, commit) in decided {

@@ -38,7 +38,7 @@ pub struct Abandoned {
 pub struct Limitation {
     /// `TOPIC-N`.
     pub partition: String,
-    /// `unreached-records`, `lower-high-watermark`, `unknown-offset`, `awaited-marker`,
+    /// `unreached-records`, `lower-high-watermark`, `unknown-offset`, `awaited-marker`, `stalled-consumer`,
     /// `unknown-transaction`, `assumed-compaction` or `unfetched-records`.
     pub kind: &'static str,
     /// The description.
