@@ -8,6 +8,7 @@ mod properties;
 mod subject;
 
 use crate::explorer::server::Explorer;
+use crate::support::{code, fencepost, json};
 use fastrand::Rng;
 use fencepost_tests::cpu;
 use subject::{MODELS, Subject};
@@ -23,6 +24,9 @@ fn round(seed: u64, states: u64) {
         properties::agree(subject, &explorer);
         conditions::agree(subject, &explorer, &mut random);
     }
+    generated
+        .iter()
+        .for_each(properties::conform_names_idle_faults);
 }
 
 #[test]
@@ -54,4 +58,35 @@ fn rare_questions_have_one_verdict() {
         conditions::agree(&subject, &explorer, &mut random);
         properties::agree(&subject, &explorer);
     }
+}
+
+#[test]
+fn nothing_passes_unexercised() {
+    let idle = Subject::within("P: send p0;faults: rebalance 1, timer 1", "tv2", "", 4_500);
+    properties::conform_names_idle_faults(&idle.expect("a small scenario"));
+
+    let empty = tempfile::NamedTempFile::new().expect("a temporary file");
+    let header = "story: Nothing.\nscenario: smoke\nrules: tv2\nmutant: none\nexpect: holds\n";
+    std::fs::write(&empty, header).expect("the file is writable");
+    let path = empty.path().to_str().expect("a UTF-8 path");
+    assert_eq!(code(&fencepost(&["replay", path, "--on", "impl"])), 2);
+}
+
+/// A request that no process handles would look like a hang of Kafka's.
+#[test]
+fn a_forged_coordinator_epoch_does_not_hide_the_coordinator() {
+    let scenario = "P: send p0;faults: stranger 1";
+    let report = json(&fencepost(&[
+        "find",
+        "P Ending forever and id 0 Ongoing",
+        scenario,
+        "--rules",
+        "tv2",
+        "--json",
+    ]));
+    assert!(
+        report["steps"].is_null() && subject::list(&report["incomplete"]).is_empty(),
+        "{report}"
+    );
+    assert!(report["searched"].as_u64() > Some(0), "{report}");
 }

@@ -4,12 +4,14 @@ use super::subject::{
     Subject, list, printed_arguments, run_printed, stdout, text, violated, violations,
 };
 use crate::explorer::server::Explorer;
-use crate::support::{code, json};
+use crate::support::{code, fencepost, json};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 pub(super) fn agree(subject: &Subject, explorer: &Explorer) {
     flags_keep_the_verdict(subject);
+    files_show_the_verdict(subject);
+    mutants_finds_what_check_finds(subject);
     let headline = subject.ask(explorer, "");
     let ids = headline.strip_prefix("Violated: ").into_iter();
     let ids = BTreeSet::from_iter(ids.flat_map(|ids| ids.split(", ")));
@@ -35,7 +37,8 @@ fn flags_keep_the_verdict(subject: &Subject) {
     let folder = directory.path().to_str().expect("a UTF-8 path");
     let mut variants: Vec<&[&str]> = vec![
         &["--mode", "dfs"],
-        &["--mode", "simulate", "--walks", "20"],
+        &["--mode", "simulate", "--walks", "20", "--seed", "7"],
+        &["--visited-memory", "64MiB", "--time-limit", "1h"],
         &["--symmetry", "on", "--spill", "100"],
     ];
     let (checkpoint, resume) = (["--checkpoint", folder], ["--resume", folder]);
@@ -65,12 +68,88 @@ fn flags_keep_the_verdict(subject: &Subject) {
         let has_effect = match flags[0] {
             "--mode" => first["mode"] == flags[1],
             "--engine" => first["engine"] == flags[1],
+            // Neither limit is reached.
+            "--visited-memory" => first["distinct"] == subject.report["runs"][0]["distinct"],
             "--symmetry" => first["symmetry"].is_object(),
             _ => directory.path().read_dir().is_ok_and(|it| it.count() > 0),
         };
         assert!(
             has_effect || list(&report["ignored_flags"]).iter().any(is_named),
             "{flags:?}"
+        );
+    }
+}
+
+/// `--junit` and `--traces` agree with the report, and a search that stops early does not pass.
+fn files_show_the_verdict(subject: &Subject) {
+    let directory = tempfile::tempdir().expect("a temporary folder");
+    let folder = directory.path().to_str().expect("a UTF-8 path");
+    let junit = format!("{folder}/junit.xml");
+    let report =
+        json(&subject.run_limited(&["check", "--json", "--traces", folder, "--junit", &junit]));
+    let xml = std::fs::read_to_string(junit).expect("a JUnit report");
+    assert_eq!(report["ok"], !xml.contains("<failure"), "{xml}");
+    for violation in violations(&report) {
+        let replayed = fencepost(&["replay", text(&violation["saved"])]);
+        assert_eq!(code(&replayed), 0, "{replayed:?}");
+    }
+    let stopped = json(&subject.run(&["check", "--json", "--max-states", "1"]));
+    assert!(
+        stopped["ok"] == false && stopped["runs"][0]["incomplete"].is_string(),
+        "{stopped}"
+    );
+}
+
+fn mutants_finds_what_check_finds(subject: &Subject) {
+    if subject.mutant.is_empty() {
+        return;
+    }
+    let report = json(&fencepost(&[
+        "mutants",
+        &subject.mutant,
+        "--json",
+        "--threads",
+        "1",
+        "--max-states",
+        &subject.limit,
+    ]));
+    for plan in list(&report["mutants"]) {
+        if [
+            &plan["scenario"],
+            &plan["rules"],
+            &plan["judged"],
+            &plan["status"],
+        ] == [&subject.scenario, &subject.rules, "states", "killed"]
+        {
+            assert!(
+                violated(&subject.report).contains(text(&plan["property"])),
+                "{plan}"
+            );
+        }
+    }
+}
+
+/// `conform` names the faults that never acted, as `check` does. The subject must be of the protocol model.
+pub(super) fn conform_names_idle_faults(subject: &Subject) {
+    let output = fencepost(&[
+        "conform",
+        &subject.scenario,
+        "--rules",
+        &subject.rules,
+        "--json",
+    ]);
+    // The implementation has no changed rules.
+    if code(&output) == 2 && subject.scenario.contains("rule:") {
+        return;
+    }
+    let warnings = json(&output)["warnings"].to_string();
+    let run = &subject.report["runs"][0];
+    for fault in run["bounds"]["faults"].as_object().expect("budgets").keys() {
+        let is_idle = list(&run["idle"]).iter().any(|it| it["name"] == **fault);
+        assert_eq!(
+            warnings.contains(&format!("fault {fault} ")),
+            is_idle,
+            "{fault}: {warnings}"
         );
     }
 }

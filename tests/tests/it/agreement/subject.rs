@@ -23,10 +23,10 @@ pub(super) const MODELS: [&[&str]; 7] = [
 /// A run whose state space is small.
 pub(super) struct Subject {
     pub scenario: String,
-    rules: String,
-    mutant: String,
+    pub rules: String,
+    pub mutant: String,
     /// The state limit of searches that turn a reduction off.
-    limit: String,
+    pub limit: String,
     /// The report of a plain `check`.
     pub report: Value,
 }
