@@ -51,7 +51,7 @@ pub(crate) enum TxnCommand {
                             Exit codes: 0 none remains, 1 some remain, 2 inconclusive, 3 a leader is unreachable."
     )]
     Hanging(Hanging),
-    /// Scan partition logs for missing markers, writes of fenced producers and duplicate batches.
+    /// Scan partition logs for split transactions, missing markers, writes of fenced producers and duplicate batches.
     #[command(after_help = "Examples:\n  fencepost txn audit orders --last 2h\n  \
                             fencepost txn audit --files /var/lib/kafka/orders-0")]
     Audit(Audit),
@@ -90,7 +90,7 @@ pub(crate) struct Audit {
     /// Audit only this recent period, such as 90s, 5m or 2h. Earlier records are read as far as its transactions need them.
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub last: Option<Duration>,
-    /// Scan the segment files in these partition directories instead of connecting to a broker.
+    /// Scan the segment files in these partition directories of one cluster instead of connecting to a broker.
     #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = ["topics", "last"])]
     pub files: Vec<PathBuf>,
 }

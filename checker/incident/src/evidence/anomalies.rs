@@ -2,13 +2,15 @@
 
 use super::audit::Audited;
 use super::summary::printable;
-use fencepost_admin::audit::{BLIND_SPOTS, Flaw};
+use fencepost::types::Timestamp;
+use fencepost_admin::audit::{BLIND_SPOTS, Finding, Flaw, compare};
 use fencepost_model::exit::Exit;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
 /// The maximum number printed; `--json` includes all.
 const SHOWN: usize = 20;
+const NO_RESULTS: &str = "The dump cannot show a split transaction, because it omits whether markers commit; add --print-data-log.";
 
 /// The anomalies in the dumped logs, and what the dumps omit.
 #[derive(Default, Serialize)]
@@ -47,26 +49,43 @@ impl Anomalies {
                 .extend(coverage.notes().iter().map(|it| format!("{name}: {it}.")));
             all.missing_offsets = all.missing_offsets.saturating_add(coverage.missing_offsets);
             all.is_damaged |= coverage.is_damaged();
-            all.findings.extend(log.findings.iter().map(|it| Anomaly {
-                partition: log.partition.clone(),
-                kind: it.flaw.name(),
-                says: it.qualified(match it.flaw {
+            for finding in &log.findings {
+                let description = finding.qualified(match finding.flaw {
                     // The dump may omit the next marker's result.
                     Flaw::Unmarked(None) => "a transaction without a marker".to_owned(),
                     flaw => flaw.to_string(),
-                }),
-                first_offset: it.written.first_offset.get(),
-                last_offset: it.written.last_offset.get(),
-                producer_id: it.written.producer_id.get(),
-                producer_epoch: it.written.producer_epoch.get(),
-                rule: it.flaw.rule(),
-                is_inconclusive: it.is_inconclusive(),
-            }));
+                });
+                all.add(log, finding, description);
+            }
+        }
+        let outcomes = Vec::from_iter(logs.iter().map(|log| &log.outcomes));
+        // A dump does not say when it was taken, so no marker counts as recent.
+        for conflict in compare(&outcomes, Timestamp::from_millis(i64::MAX)) {
+            let description = conflict.description(|index| printable(&logs[index].partition));
+            all.add(&logs[conflict.partition], &conflict.finding, description);
+        }
+        if outcomes.iter().any(|it| it.lacks_results) {
+            all.notes.push(NO_RESULTS.to_owned());
         }
         if !logs.is_empty() && all.exit().is_none() {
             all.notes.push(BLIND_SPOTS.to_owned());
         }
         all
+    }
+
+    fn add(&mut self, log: &Audited, finding: &Finding, description: String) {
+        let written = finding.written;
+        self.findings.push(Anomaly {
+            partition: log.partition.clone(),
+            kind: finding.flaw.name(),
+            says: description,
+            first_offset: written.first_offset.get(),
+            last_offset: written.last_offset.get(),
+            producer_id: written.producer_id.get(),
+            producer_epoch: written.producer_epoch.get(),
+            rule: finding.flaw.rule(),
+            is_inconclusive: finding.is_inconclusive(),
+        });
     }
 
     /// The exit code that they call for, if any.

@@ -3,7 +3,7 @@
 use super::lines::number;
 use fencepost::batch::BatchProducer;
 use fencepost::types::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TransactionResult};
-use fencepost_admin::audit::{BatchSummary, Content, Coverage, Finding, LogAudit};
+use fencepost_admin::audit::{BatchSummary, Content, Coverage, Finding, LogAudit, Outcomes};
 
 /// The result for one partition.
 #[derive(Debug, PartialEq, Eq)]
@@ -11,6 +11,7 @@ pub(super) struct Audited {
     pub partition: String,
     pub findings: Vec<Finding>,
     pub coverage: Coverage,
+    pub outcomes: Outcomes,
 }
 
 /// The dumped batches of one directory.
@@ -104,6 +105,7 @@ impl Batches {
             partition: partition.to_owned(),
             findings: audit.findings(),
             coverage: audit.coverage(),
+            outcomes: audit.outcomes(),
         })
     }
 }

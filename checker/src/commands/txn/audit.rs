@@ -2,9 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use fencepost::types::TransactionResult;
-use fencepost_admin::audit::{BLIND_SPOTS, Coverage, Finding, Flaw, LogAudit, read_partition};
+use fencepost::types::{Timestamp, TransactionResult};
+use fencepost_admin::audit::{
+    BLIND_SPOTS, Conflict, Coverage, Finding, Flaw, LogAudit, Outcomes, compare, read_partition,
+};
 use fencepost_admin::txn::{self, is_corrupt, partition_name};
 use fencepost_wire::{Cluster, RequestError, TopicPartition};
 use serde::Serialize;
@@ -19,6 +22,9 @@ use fencepost_model::progress::{self, Pace};
 
 const BY_TIMESTAMP: &str = "--last selects by timestamp. Recent records with an older event time are audited only if they follow \
                             a batch of the period, or a marker of the period decides them.";
+const OPEN: &str = "An open transaction blocks read_committed consumers. A log may not show whether it hangs; `fencepost txn hanging` does.";
+/// How long the markers of one transaction may take to reach all its partitions, clock skew included.
+const MARKER_SPREAD: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default, Serialize)]
 struct Report {
@@ -42,6 +48,8 @@ struct Partition {
     unread_bytes: u64,
     #[serde(skip)]
     coverage: Coverage,
+    #[serde(skip)]
+    outcomes: Outcomes,
 }
 
 #[derive(Debug, Serialize)]
@@ -73,14 +81,57 @@ struct Marker {
 
 /// Scans partition directories.
 pub(super) fn files(directories: &[PathBuf], json: bool) -> Result<Exit, Failure> {
-    let mut report = Report::default();
-    for directory in directories {
+    let read = |directory: &Path| {
         let mut audit = LogAudit::default();
         let read = read_partition(directory, &mut audit);
         read.map_err(|error| Failure::Usage(error.to_string()))?;
-        report.add(name(directory), &audit);
+        Ok::<_, Failure>(audit)
+    };
+    let mut report = Report::default();
+    for directory in directories {
+        report.add(name(directory), &read(directory)?);
+    }
+    for conflicts in report.compare().chunk_by(|a, b| a.partition == b.partition) {
+        // A running broker may have written the marker while the other directories were read.
+        let again = conflicts
+            .iter()
+            .any(may_hang)
+            .then(|| read(&directories[conflicts[0].partition]));
+        let open = Vec::from_iter(again.transpose()?.iter().flat_map(LogAudit::open));
+        for conflict in conflicts {
+            let first = conflict.finding.written.first_offset;
+            if !may_hang(conflict) || open.iter().any(|records| records.first_offset == first) {
+                report.add_conflict(conflict);
+            }
+        }
     }
     report.print(json)
+}
+
+fn may_hang(conflict: &Conflict) -> bool {
+    conflict.finding.flaw == Flaw::Hanging
+}
+
+/// Compares the partitions that were read. They were read one by one, so a transaction hangs only if it is still open.
+fn compare_live(cluster: &mut Cluster, partitions: &[TopicPartition], report: &mut Report) {
+    let conflicts = report.compare();
+    let suspects = conflicts.iter().filter(|conflict| may_hang(conflict));
+    let suspects =
+        BTreeSet::from_iter(suspects.map(|conflict| partitions[conflict.partition].clone()));
+    let stable = txn::last_stable_offsets(cluster, Vec::from_iter(suspects));
+    for mut conflict in conflicts {
+        let first = conflict.finding.written.first_offset.get();
+        match stable
+            .get(&partitions[conflict.partition])
+            .filter(|_| may_hang(&conflict))
+        {
+            Some(Ok(offset)) if *offset == first => conflict.confirm_open(),
+            // It has ended, or an older transaction hides whether it has.
+            Some(Ok(_)) => continue,
+            Some(Err(_)) | None => {}
+        }
+        report.add_conflict(&conflict);
+    }
 }
 
 /// Scans the partitions of a cluster.
@@ -113,11 +164,13 @@ pub(super) fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Ex
             part
         },
     );
+    let mut read = Vec::new();
     for (partition, result) in results {
         match result {
             Ok(part) => {
                 report.findings.extend(part.findings);
                 report.partitions.extend(part.partitions);
+                read.push(partition);
             }
             Err(error) => {
                 report.not_read.push(partition_name(&partition));
@@ -125,6 +178,7 @@ pub(super) fn live(cluster: &mut Cluster, args: &Audit, json: bool) -> Result<Ex
             }
         }
     }
+    compare_live(cluster, &read, &mut report);
     report
         .notes
         .extend(args.last.map(|_| BY_TIMESTAMP.to_owned()));
@@ -151,6 +205,23 @@ impl Report {
             missing_offsets: coverage.missing_offsets,
             unread_bytes: coverage.unread_bytes,
             coverage,
+            outcomes: audit.outcomes(),
+        });
+    }
+
+    fn compare(&self) -> Vec<Conflict> {
+        let outcomes = Vec::from_iter(self.partitions.iter().map(|it| &it.outcomes));
+        compare(
+            &outcomes,
+            Timestamp::from_millis(txn::before_now(MARKER_SPREAD)),
+        )
+    }
+
+    fn add_conflict(&mut self, conflict: &Conflict) {
+        let name = |index: usize| &self.partitions[index].partition;
+        self.findings.push(Row {
+            says: conflict.description(|index| printable(name(index))),
+            ..Row::of(name(conflict.partition), &conflict.finding)
         });
     }
 
@@ -175,6 +246,8 @@ impl Report {
             self.notes
                 .extend(notes.iter().map(|note| format!("{name}: {note}")));
         }
+        let has_open = self.partitions.iter().any(|it| it.open > 0);
+        self.notes.extend(has_open.then(|| OPEN.to_owned()));
         let is_clear = self.findings.is_empty().then_some(BLIND_SPOTS);
         self.notes
             .extend(self.inconclusive_reason().or(is_clear).map(str::to_owned));

@@ -42,6 +42,12 @@ pub enum Flaw {
     SuspectMarker(Offset),
     /// The batch does not start at this expected sequence, and compaction cannot explain the difference.
     OutOfSequence(Sequence),
+    /// The marker at this offset aborts records of a transaction that is committed elsewhere.
+    Split(Offset),
+    /// The records are aborted, and the producer's next batch, at this offset, is a COMMIT marker (KIP-664).
+    Overridden(Offset),
+    /// The transaction is open, although its producer has a later epoch in another partition.
+    Hanging,
 }
 
 impl Flaw {
@@ -54,6 +60,9 @@ impl Flaw {
             Self::Repeated(_) => "repeated",
             Self::SuspectMarker(_) => "suspect-marker",
             Self::OutOfSequence(_) => "out-of-sequence",
+            Self::Split(_) => "split",
+            Self::Overridden(_) => "overridden",
+            Self::Hanging => "hanging",
         }
     }
 
@@ -86,6 +95,13 @@ impl Flaw {
                 "A producer's sequence numbers are consecutive within an epoch. A batch is lost, repeated or reordered, unless the \
                  producer's state had expired."
             }
+            Self::Split(_) | Self::Overridden(_) => {
+                "A transaction has one outcome in all its partitions. Consumers never receive the aborted part of this commit. \
+                 An operator's abort (KIP-664) or a partition restored from a backup can cause this."
+            }
+            Self::Hanging => {
+                "A transaction without a marker blocks read_committed consumers. It may be a commit: see `fencepost txn hanging`."
+            }
         }
     }
 }
@@ -112,6 +128,17 @@ impl fmt::Display for Flaw {
             ),
             Self::OutOfSequence(expected) => {
                 write!(out, "does not start at the expected sequence, {expected}")
+            }
+            Self::Split(offset) => write!(
+                out,
+                "a split transaction, aborted at offset {offset} but committed"
+            ),
+            Self::Overridden(offset) => write!(
+                out,
+                "an overridden commit, aborted before its COMMIT marker at offset {offset}"
+            ),
+            Self::Hanging => {
+                out.write_str("a hanging transaction, whose producer has a later epoch")
             }
         }
     }

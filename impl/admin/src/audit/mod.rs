@@ -3,6 +3,7 @@
 //! A marker is missing if a producer continues at a later epoch while its earlier transaction is still open. Each transaction has
 //! its own epoch under TV2 (KIP-890), and each producer session under TV1.
 
+mod comparison;
 mod coverage;
 mod finding;
 mod live;
@@ -16,6 +17,8 @@ use std::collections::BTreeMap;
 use fencepost::batch::{BatchError, BatchProducer, ControlRecord, RecordBatch};
 use fencepost::types::{Offset, ProducerId, Sequence, Timestamp, TransactionResult};
 
+#[doc(hidden)]
+pub use comparison::{Conflict, Outcomes, compare};
 pub use coverage::{BLIND_SPOTS, Coverage};
 pub use finding::{Decision, Finding, Flaw, Written};
 pub(crate) use live::audit_live;
@@ -59,6 +62,7 @@ pub struct LogAudit {
     window_start: i64,
     unread_gaps: u64,
     follows_unread: bool,
+    outcomes: Outcomes,
 }
 
 impl LogAudit {
@@ -137,6 +141,7 @@ impl LogAudit {
                 last_sequence,
                 is_transactional,
             } => {
+                self.outcomes.records(&written);
                 let data = Data {
                     written,
                     sequences: by.base_sequence.zip(last_sequence).map(Into::into),
@@ -146,6 +151,9 @@ impl LogAudit {
                 (Vec::from_iter(producer.writes(data, position)), 0)
             }
             Content::Marker(result) => {
+                let decided = producer.decided_at(position);
+                self.outcomes
+                    .marker(&written, result, decided, position.missing_offsets);
                 let ended = producer.open().len() as u64;
                 (producer.ends(written, result, position), ended)
             }
@@ -180,7 +188,16 @@ impl LogAudit {
         self.producers.values().filter_map(last)
     }
 
-    /// The findings, in log order.
+    /// What [`compare`] needs of this log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn outcomes(&self) -> Outcomes {
+        let mut outcomes = self.outcomes.clone();
+        outcomes.open = self.open().collect();
+        outcomes
+    }
+
+    /// The findings that need no other partition, in log order.
     #[must_use]
     pub fn findings(&self) -> Vec<Finding> {
         let mut found = self.found.clone();

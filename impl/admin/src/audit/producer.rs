@@ -68,6 +68,13 @@ impl Producer {
         self.open.iter().map(|it| it.0)
     }
 
+    /// The records that a marker at this position decides, unless they are late, outside the window, or before an unread gap.
+    pub(super) fn decided_at(&self, position: Position) -> Option<Written> {
+        let is_known = !position.is_context && position.unread_gaps == self.position.unread_gaps;
+        let last = self.open().last();
+        last.filter(|records| is_known && records.producer_epoch == self.epoch)
+    }
+
     pub(super) const fn lacks_context(&self) -> bool {
         self.is_in_window && !self.has_context
     }

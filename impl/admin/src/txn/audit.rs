@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fencepost_wire::cluster::PerPartition;
-use fencepost_wire::{Cluster, RequestError, TopicPartition};
+use fencepost_wire::{Cluster, IsolationLevel, RequestError, TopicPartition};
 use kafka_protocol::ResponseError;
 
 use crate::audit::{LiveError, LogAudit, audit_live};
@@ -23,6 +23,18 @@ pub fn audit<T>(
         on_start(partition);
         let audit = audit_live(leader, partition, since).map_err(classify)?;
         Ok(summarize(partition, &audit))
+    })
+}
+
+/// The last stable offset of each partition, which is where its oldest open transaction begins.
+pub fn last_stable_offsets(
+    cluster: &mut Cluster,
+    partitions: Vec<TopicPartition>,
+) -> PerPartition<i64> {
+    cluster.on_each_leader(partitions, |leader, partition| {
+        let (error, offset) = leader.latest_offset(partition, IsolationLevel::ReadCommitted)?;
+        RequestError::check("the leader", error.0)?;
+        Ok(offset)
     })
 }
 
@@ -48,7 +60,9 @@ fn classify(error: LiveError) -> RequestError {
     }
 }
 
-fn before_now(time: Duration) -> i64 {
+/// The timestamp, in milliseconds, of this long ago.
+#[must_use]
+pub fn before_now(time: Duration) -> i64 {
     let then = SystemTime::now().checked_sub(time);
     let then = then.and_then(|it| it.duration_since(UNIX_EPOCH).ok());
     then.map_or(0, |it| i64::try_from(it.as_millis()).unwrap_or(i64::MAX))

@@ -12,7 +12,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use fencepost_wire::{RequestError, TopicPartition};
 
 pub use abort::{Abort, Outcome, abort};
-pub use audit::{audit, is_corrupt};
+pub use audit::{audit, before_now, is_corrupt, last_stable_offsets};
 pub use coordinators::{Listing, describe, list};
 
 type Result<T, E = RequestError> = std::result::Result<T, E>;

@@ -22,7 +22,9 @@ fn inspect(rng: &mut Rng, log: &[Batch]) -> (Report, Report, String) {
 
 fn findings(report: &Report) -> Vec<[&Value; 3]> {
     let all = report.json["findings"].as_array().into_iter().flatten();
-    all.map(|it| ["kind", "first_offset", "producer_id"].map(|field| &it[field]))
+    // These two need the markers' results, which a dump may omit.
+    all.filter(|it| it["kind"] != "split" && it["kind"] != "overridden")
+        .map(|it| ["kind", "first_offset", "producer_id"].map(|field| &it[field]))
         .collect()
 }
 

@@ -3,18 +3,20 @@
 //!
 //! Histories run under TV1 and TV2, with retention, compaction and fetch size limits. Corruptions drop, repeat, reorder or truncate
 //! batches. Further cases cover transactions over many partitions with pipelining, lost responses and zombies, responses changed
-//! to errors, missing segments, `--last` and pasted commands.
+//! to errors, missing segments, `--last` and pasted commands. Runs of the model and the simulator test the comparison of partitions.
 //!
 //! `FENCEPOST_SEED` is the first seed of the ignored tests, which run `FENCEPOST_SCALE` (100) times as many cases.
 
 mod corruption;
 mod history;
 mod logs;
+mod modelled;
 mod oracle;
 mod pasted;
 mod recording;
 mod regressions;
 mod segments;
+mod simulated;
 mod tools;
 mod validate;
 mod wide;
@@ -85,4 +87,6 @@ generated! {
     logs::a_valid_log_has_no_findings: 40,
     logs::a_corrupt_log_is_reported_by_both_tools: 120,
     logs::a_truncated_file_is_reported: 30,
+    modelled::a_modelled_run_is_reported_as_it_was: 100,
+    simulated::a_simulated_run_has_findings_only_if_a_commit_is_split: 8,
 }

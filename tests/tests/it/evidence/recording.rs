@@ -25,8 +25,8 @@ pub(crate) struct Response {
     pub batches: Vec<Batch>,
     /// Producer ID and first offset.
     pub aborted: Vec<(i64, i64)>,
-    high_watermark: i64,
-    last_stable_offset: i64,
+    pub high_watermark: i64,
+    pub last_stable_offset: i64,
 }
 
 impl Response {
@@ -104,7 +104,7 @@ impl Recording {
                 Step::Fetch(length) => {
                     if let Some(rng) = &mut rng {
                         let from = rng.i64(0..=history.log[length - 1].end());
-                        recording.fetch(from, &Response::of(&history.log[..length], from, rng.usize(..4)));
+                        recording.fetch(from, &Response::of(&history.log[..length], from, rng.usize(1..4)));
                     }
                 }
             }

@@ -6,7 +6,7 @@ use crate::evidence::history::{Batch, History, Step};
 use crate::evidence::pasted::session;
 use crate::evidence::recording::{Recording, Response};
 use crate::evidence::segments::{dump, later_segment, segment};
-use crate::evidence::tools::{Report, audit, explain, validate};
+use crate::evidence::tools::{Report, audit, explain, inspect_partitions, validate};
 use crate::evidence::wide::Run;
 
 /// Batches of one record by producer 7, each given as its epoch and, for a marker, its result.
@@ -143,6 +143,82 @@ fn a_commit_that_still_blocks_consumers_is_noted() {
     let report = commit_then_fetch(0..1);
     assert_eq!(report.code, 0);
     assert_eq!(report.json["limitations"][0]["kind"], "awaited-marker");
+}
+
+#[test]
+fn a_consumer_that_makes_no_progress_is_inconclusive() {
+    let code = |served: &[_]| validate(&commit_then_fetches(served).join("\n"), true, false).code;
+    assert_eq!(code(&[0..1, 0..1, 0..1]), 2);
+    assert_eq!(code(&[0..1, 0..1, 0..1, 0..2]), 0);
+    // The marker is in the log, but the responses have no batches, or their last stable offset does not pass it.
+    for stable in [2, 0] {
+        let mut lines = commit_then_fetches(&[0..2, 0..2, 0..2]);
+        for line in &mut lines {
+            let mut event: Value = line.parse().expect("JSON");
+            if let Some(partition) = event.pointer_mut("/answer/partitions/0") {
+                (partition["batches"], partition["last_stable_offset"]) =
+                    (json!([]), json!(stable));
+            }
+            *line = event.to_string();
+        }
+        let report = validate(&lines.join("\n"), true, false);
+        assert_eq!(
+            (report.code, report.mentions("stalled-consumer")),
+            (2, true),
+            "{stable}"
+        );
+    }
+}
+
+#[test]
+fn partitions_are_compared_by_producer_epoch() {
+    let (data, commit, abort) = (
+        |epoch| (epoch, None),
+        |epoch| (epoch, Some(true)),
+        |epoch| (epoch, Some(false)),
+    );
+    for (first, second, expected) in [
+        (
+            vec![data(0), abort(1)],
+            vec![data(0), commit(1)],
+            Some(("split", false)),
+        ),
+        (
+            vec![data(0), abort(0), commit(1)],
+            vec![data(0), commit(1)],
+            Some(("split", false)),
+        ),
+        (
+            vec![data(0), abort(0)],
+            vec![data(0), commit(1)],
+            Some(("split", true)),
+        ),
+        (
+            vec![data(0), abort(0), commit(0)],
+            vec![data(0), commit(0)],
+            Some(("overridden", true)),
+        ),
+        (
+            vec![data(0)],
+            vec![data(0), commit(1)],
+            Some(("hanging", true)),
+        ),
+        // Under TV1, these are two transactions.
+        (vec![data(0), abort(0)], vec![data(0), commit(0)], None),
+        (vec![data(0), abort(1)], vec![data(64), commit(65)], None),
+    ] {
+        let (reports, dump) = inspect_partitions(&[log(&first), log(&second)]);
+        for report in reports {
+            let finding = &report.json["findings"][0];
+            assert_eq!(
+                finding["kind"]
+                    .as_str()
+                    .zip(finding["inconclusive"].as_bool()),
+                expected,
+                "{dump}"
+            );
+        }
+    }
 }
 
 #[test]

@@ -8,6 +8,9 @@ use std::process::Command;
 use fencepost_tests::program::program;
 use serde_json::Value;
 
+use crate::evidence::history::Batch;
+use crate::evidence::segments::{dump, segment};
+
 /// The result of a command with `--json`.
 pub(crate) struct Report {
     pub code: i32,
@@ -82,6 +85,23 @@ pub(crate) fn audit(segments: &[Vec<u8>]) -> Report {
         fs::write(path, bytes).expect("the directory is writable");
     }
     Report::of(&["txn", "audit", "--files"], directory.path(), &[])
+}
+
+/// Runs `txn audit` and `explain` on the partitions of one topic, and returns their dump too.
+pub(crate) fn inspect_partitions(logs: &[Vec<Batch>]) -> ([Report; 2], String) {
+    let root = tempfile::tempdir().expect("a temporary directory");
+    let (mut directories, mut text) = (Vec::new(), String::new());
+    for (index, log) in logs.iter().enumerate() {
+        let name = format!("orders-{index}");
+        let directory = root.path().join(&name);
+        fs::create_dir(&directory).expect("the directory is writable");
+        fs::write(directory.join("0.log"), segment(log)).expect("the directory is writable");
+        directories.push(directory.display().to_string());
+        text += &dump(log, true).replace("orders-0", &name);
+    }
+    let others = Vec::from_iter(directories[1..].iter().map(String::as_str));
+    let audited = Report::of(&["txn", "audit", "--files"], &directories[0], &others);
+    ([audited, explain(&text)], text)
 }
 
 /// Audits the last hour of the topic `orders`.

@@ -53,6 +53,20 @@ fn a_commit_survives_hanging_abort_while_its_coordinator_is_unavailable() {
 }
 
 #[test]
+fn audit_finds_a_transaction_that_its_producer_has_left_behind_in_one_partition() {
+    let (_broker, cluster) = start();
+    let (orders, stock) = (cluster.topic("orders", 1), cluster.topic("stock", 1));
+    cluster.write("shop", cluster.init("shop"), &orders);
+    cluster.expect(0, "audit orders stock");
+    cluster.begin("shop", &stock);
+    let finding = &cluster.expect(1, "audit orders stock")["findings"][0];
+    assert_eq!(
+        [&finding["kind"], &finding["partition"]],
+        ["hanging", "orders-0"]
+    );
+}
+
+#[test]
 fn a_producer_that_no_coordinator_knows_is_aborted_once_it_is_old_enough() {
     let (_broker, cluster) = start();
     // The last partition is in the second DescribeProducers request.
