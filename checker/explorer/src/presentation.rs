@@ -3,7 +3,7 @@
 //! The page lists a counterexample only when its own checker has found it, and that checker is slow. So it is confined to the
 //! paths that are already known. Browsing is not confined.
 
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
 use stateright::{Model, Path, Property};
 use std::fmt::Debug;
 

@@ -6,13 +6,13 @@ use crate::presentation::{Exhibit, Presentation};
 use fencepost_model::actor_model::{self, MAX_GENERATED};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::export::html;
-use fencepost_model::model::{Model as _, Target, with_model};
+use fencepost_model::model::{Model as _, Source, Target, with_model};
 use fencepost_model::output::print_text;
 use fencepost_model::traces::{Replay, Trace, replay};
 use fencepost_model::{address, progress, select};
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::{ExtendedWorld, Id};
 use maud::html;
 use stateright::Model;
 use std::fmt::Debug;
@@ -59,6 +59,15 @@ impl Server {
         property: Option<Id>,
         expected: &[Id],
     ) -> Result<Self, Failure> {
+        // The actors lack the extended faults, so these scenarios show the protocol model itself.
+        if let Source::Extended(entry) = target.scenario.source {
+            let Some(id) = property.or(expected.first().copied()) else {
+                let model = Adapter::new(ExtendedWorld::build(entry, target), target.title());
+                return Self::start(listener, model.with_labels(), Vec::new());
+            };
+            let trace = crate::counterexample::counterexample(target, id)?;
+            return Self::of_trace(listener, &trace, &replay(&trace)?);
+        }
         let system = actor_model::system(target)?;
         let exhibits = match (property, expected) {
             (None, []) => Vec::new(),
@@ -163,7 +172,13 @@ fn counterexamples(
     properties: &[Id],
     limit: usize,
 ) -> Result<(Vec<Exhibit>, bool), Failure> {
-    let system = system.clone().with_properties(properties);
+    let released = properties.iter().map(|id| {
+        let unknown = || Failure::Usage(format!("the actor model does not check {}", id.name()));
+        id.released().ok_or_else(unknown)
+    });
+    let system = system
+        .clone()
+        .with_properties(&released.collect::<Result<Vec<_>, _>>()?);
     let system = system.map_err(|error| Failure::Usage(error.to_string()))?;
     // With one thread, the search is breadth first throughout and gives the same URL each time.
     let report = system.check(1, Some(limit));
@@ -175,7 +190,7 @@ fn counterexamples(
             choices: steps
                 .and_then(address::choices)
                 .ok_or_else(|| Failure::Internal("stateright's path is too long".to_owned()))?,
-            violated: vec![found.property],
+            violated: vec![found.property.into()],
             explanation: explanation(&trace, &replay(&trace)?),
         });
     }
