@@ -28,8 +28,24 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
     ),
 ];
 
+/// Gives the model every rule of the setting.
+#[doc(hidden)]
+pub fn enable_protocol_fixes(rules: &mut Rules) {
+    let further = FURTHER.iter().map(|(setting, _)| *setting);
+    let f2_and_f4 = [
+        "log.refused_completion_clears_pending=off",
+        GUARD_ONLY_FOR_TV1,
+    ];
+    for setting in further.chain(f2_and_f4) {
+        Setting::read(setting)
+            .expect("a rule of the model")
+            .apply(rules);
+    }
+}
+
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.
-pub(crate) fn are_enabled(rules: &Rules) -> bool {
+#[doc(hidden)]
+pub fn are_enabled(rules: &Rules) -> bool {
     !rules.log.refused_completion_clears_pending
         && (!rules.produce.compare_guard || is_in_effect(GUARD_ONLY_FOR_TV1, rules))
 }

@@ -87,6 +87,11 @@ impl Oracle {
         }
     }
 
+    /// Whether the rules are those of `transaction.protocol.fixes.enable`.
+    pub(crate) fn has_protocol_fixes(&self) -> bool {
+        fencepost_lockstep::has_protocol_fixes(&self.world.rules)
+    }
+
     /// The next request's correlation.
     pub(crate) fn correlation(&mut self) -> Correlation {
         self.number = self.number.wrapping_add(1);

@@ -16,6 +16,7 @@ use super::managed_broker::ManagedBroker;
 use super::parallel::{self, Schedule};
 use super::prefix::fresh_prefix;
 use super::probe::{api_versions, lacks};
+use super::protocol_fixes;
 use super::result::{CaseResult, Report, Verdict};
 use super::run_case::{CaseRun, run_case};
 use super::walk::{self, Walks};
@@ -37,7 +38,8 @@ pub struct Options {
     pub case_limit: Duration,
     /// For the run; cases that it leaves no time for are skipped.
     pub total_limit: Duration,
-    /// The oracle's rules; none for those of Apache Kafka at the cluster's level.
+    /// The oracle's rules; none for those of Apache Kafka at the cluster's level, with the repairs of
+    /// `transaction.protocol.fixes.enable` if the broker has that setting enabled.
     pub rules: Option<Rules>,
     /// Process control, if the suite started the broker.
     pub judge: Option<ManagedBroker>,
@@ -120,6 +122,13 @@ pub(super) fn run_cases(
 ) -> Result<Report, SuiteError> {
     let bootstrap = bootstrap.into();
     let response = api_versions(&bootstrap, options.timeout)?;
+    let rules = options.rules.clone().unwrap_or_else(|| {
+        let mut rules = rules_of(response.transaction_version());
+        if protocol_fixes::are_enabled(&bootstrap, options.timeout) {
+            fencepost_lockstep::enable_protocol_fixes(&mut rules);
+        }
+        rules
+    });
     let setting = RunConfig {
         bootstrap,
         timeout: options.timeout,
@@ -127,10 +136,7 @@ pub(super) fn run_cases(
         prefix: fresh_prefix(),
         apis: response.apis.clone(),
         transaction_version: response.transaction_version(),
-        rules: options
-            .rules
-            .clone()
-            .unwrap_or_else(|| rules_of(response.transaction_version())),
+        rules,
         judge: options.judge.clone(),
         verifications: Default::default(),
     };

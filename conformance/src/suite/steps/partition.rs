@@ -185,15 +185,23 @@ pub(crate) fn marker(
         "WriteTxnMarkers v{version} {result} {} coordinator epoch {on_the_wire}",
         pair(who)
     );
+    let is_from_real_coordinator = !s.faults.is_coordinator_fenced();
     s.check(
         &request,
         &message,
         |error| error,
         |router| {
             let leader = router.leader(&marker.partition)?;
-            leader
-                .write_txn_markers(version, &marker)
-                .map(Observed::error)
+            let mut marker = marker.clone();
+            let mut error = leader.write_txn_markers(version, &marker)?;
+            // The model's epoch 0 stands for the real coordinator's, which is higher after a restart or an election.
+            if is_from_real_coordinator && error.to_string() == "TRANSACTION_COORDINATOR_FENCED" {
+                let (_, producers) = leader.describe_producers(&marker.partition)?;
+                let epochs = producers.iter().map(|producer| producer.coordinator_epoch);
+                marker.coordinator_epoch = epochs.fold(0, i32::max);
+                error = leader.write_txn_markers(version, &marker)?;
+            }
+            Ok(Observed::error(error))
         },
     )?;
     Ok(())

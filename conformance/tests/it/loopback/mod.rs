@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use crate::neighbour::Neighbour;
 use crate::report::settled;
 use fencepost::types::TransactionVersion;
+use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::suite::loopback::{FaultCommand, Loopback, LoopbackConfig, Tamper};
 use fencepost_conformance::suite::{
     InProcessRun, Level, MUTATION, Options, Report, Verdict, probed, run, run_in_process,
@@ -62,6 +63,38 @@ fn transaction_version_1() {
         let report = all_pass(broker.address(), level);
         skips_only_for(&report, &[ALONE, NOBODY_HALTS, "transaction.version"]);
     }
+}
+
+/// The suite expects the repaired responses, and does not assume a coordinator epoch of 0.
+#[test]
+fn a_restarted_broker_with_the_protocol_fixes_passes() {
+    passes_with_fixes("transaction.version=1");
+    passes_with_fixes("transaction.version=2");
+}
+
+fn passes_with_fixes(version: &str) {
+    let directory = tempfile::tempdir().unwrap();
+    let mut settings = Settings::default();
+    settings.listen = ([127, 0, 0, 1], 0).into();
+    settings.data_dir = Some(directory.path().into());
+    for pair in [
+        "transaction.protocol.fixes.enable=true",
+        "fsync=never",
+        version,
+    ] {
+        settings.set_pair(pair, "the test").unwrap();
+    }
+    drop(Broker::start(&settings).unwrap());
+    let broker = Broker::start(&settings).unwrap();
+    let mut options = at(Level::Full);
+    let cases = [
+        "end/2?",
+        "tour/init_producer_id_expected/*",
+        "tour/write_txn_markers_tv?/closed/*",
+    ];
+    options.globs = cases.map(str::to_owned).to_vec();
+    options.walks.steps = 300;
+    settled(run(broker.address(), &options, |_| {}).expect("a broker"));
 }
 
 /// `--probe` predicts how many cases run on a single broker, with and without two-phase commit.
