@@ -13,7 +13,7 @@ use super::proxy::Traffic;
 use super::testbed::Testbed;
 use super::wait::{wait_for, wait_until};
 
-const RETRIABLE: [&str; 5] = [
+pub(super) const RETRIABLE: [&str; 5] = [
     "COORDINATOR_LOAD_IN_PROGRESS",
     "COORDINATOR_NOT_AVAILABLE",
     "NOT_COORDINATOR",
@@ -249,13 +249,23 @@ impl<'a> Client<'a> {
         println!("  coordinator: {state}");
     }
 
+    /// The whole log. A response may end at a segment's end.
     pub(super) fn fetch(&self) -> FetchResponse {
         let mut leader = self.kafka.connect(self.leader);
-        let response = leader
-            .fetch(&self.partition, 0, IsolationLevel::ReadUncommitted)
-            .unwrap();
-        assert_eq!(response.error, ErrorCode::NONE);
-        response
+        let mut fetch = |offset| {
+            let response = leader
+                .fetch(&self.partition, offset, IsolationLevel::ReadUncommitted)
+                .unwrap();
+            assert_eq!(response.error, ErrorCode::NONE);
+            response
+        };
+        let mut log = fetch(0);
+        while let Some(next) = log.batches.last().map(|batch| batch.last_offset + 1)
+            && next < log.high_watermark
+        {
+            log.batches.extend(fetch(next).batches);
+        }
+        log
     }
 
     /// The coordinator's state, the partition's log and its last stable offset.

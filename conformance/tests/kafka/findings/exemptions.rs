@@ -1,15 +1,16 @@
 //! Kafka's error codes after each fault that exempts a producer from S7 (`spec/src/world/rejection.rs`).
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fencepost_wire::TransactionResult::{Abort, Commit};
 use fencepost_wire::{
-    Batch, Connection, Producer, TopicPartition, TransactionLogValue, transaction_log_key,
+    Batch, Connection, InitProducerId, Producer, TopicPartition, TransactionLogValue,
+    transaction_log_key,
 };
 
 use super::client::{Client, ok};
+use super::node::TRANSACTION_LOG;
 use super::proxy::Traffic::{Markers, VerificationRequests};
-use super::testbed::TRANSACTION_LOG;
 use super::wait::{TIMEOUT, wait_until};
 
 /// An experiment's name and body.
@@ -52,6 +53,7 @@ fn assert_coordinator_errors(p: &mut Client<'_>, tv1: &str, tv2_commit_and_abort
 fn writes_after_timeout(p: &mut Client<'_>) -> [String; 3] {
     p.timeout_ms = TRANSACTION_TIMEOUT_MS;
     p.open_transaction();
+    p.kafka.skip(Duration::from_secs(6));
     p.wait_for_state("CompleteAbort");
     let elsewhere = Client {
         partition: Client::new(p.kafka, p.is_tv2).partition,
@@ -80,12 +82,29 @@ fn rotation(mut p: Client<'_>) {
         (EPOCH, FENCED)
     };
     assert_coordinator_errors(&mut p, tv1_error, [STATE, "NONE"]);
-    assert_coordinator_errors(&mut other_version, tv1_error, [STATE, "NONE"]);
+    // Kafka takes an EndTxn v5 after a TV1 fence for a retry, as in `zombie_abort`.
+    let v5_errors = if p.kafka.is_kafka() {
+        [STATE, "NONE"]
+    } else {
+        [FENCED; 2]
+    };
+    assert_coordinator_errors(&mut other_version, tv1_error, v5_errors);
     assert_eq!(writes, [EPOCH, write_error, write_error]);
 }
 
-/// Writes the record that `epoch` bumps would leave in the transaction log, and has a coordinator load it.
-fn seed_epoch(p: &mut Client<'_>, epoch: i16) {
+/// Bumps the epoch up to `epoch`. On Kafka it is quicker to write the record that would result, and have a coordinator load it.
+pub(super) fn seed_epoch(p: &mut Client<'_>, epoch: i16) {
+    if !p.kafka.is_kafka() {
+        let mut coordinator = p.kafka.coordinator();
+        while p.producer.epoch < epoch {
+            let response = coordinator
+                .init_producer_id(5, InitProducerId::plain(&p.id))
+                .unwrap();
+            ok(response.error.to_string());
+            p.producer = response.producer;
+        }
+        return;
+    }
     p.producer.epoch = epoch;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     let empty = TransactionLogValue {
@@ -161,6 +180,7 @@ fn expiry(mut p: Client<'_>) {
         other.add_partition()
     });
 
+    p.kafka.skip(Duration::from_secs(41));
     p.wait_for_state("TRANSACTIONAL_ID_NOT_FOUND");
     assert_eq!([p.produce(0), p.commit_offset(1)], [MAPPING; 2]);
     assert_coordinator_errors(&mut p, MAPPING, [MAPPING; 2]);

@@ -4,6 +4,7 @@
 
 mod client;
 mod consumer_group;
+mod elections;
 mod exemptions;
 mod experiment;
 mod node;
@@ -26,19 +27,28 @@ use testbed::Testbed;
 struct Group {
     /// The broker properties that they need.
     properties: &'static [(&'static str, &'static str)],
+    kafka_brokers: usize,
     experiments: &'static [&'static [Experiment]],
     exemptions: &'static [Exemption],
 }
 
-const GROUPS: [Group; 2] = [
+const GROUPS: [Group; 3] = [
     Group {
         properties: &[],
+        kafka_brokers: 2,
         experiments: &[violations::EXPERIMENTS],
         exemptions: EXEMPTIONS,
     },
     Group {
         properties: replicas::PROPERTIES,
+        kafka_brokers: 2,
         experiments: &[consumer_group::EXPERIMENTS, replicas::EXPERIMENTS],
+        exemptions: &[],
+    },
+    Group {
+        properties: &[],
+        kafka_brokers: 3,
+        experiments: &[elections::EXPERIMENTS],
         exemptions: &[],
     },
 ];
@@ -58,14 +68,22 @@ fn names() -> Vec<&'static str> {
     GROUPS.iter().flat_map(Group::names).collect()
 }
 
+/// The names in `FINDING`, or else all.
+fn selected() -> Vec<&'static str> {
+    let Ok(selection) = std::env::var("FINDING") else {
+        return names();
+    };
+    let known = |wanted| {
+        let name = names().into_iter().find(|name| *name == wanted);
+        name.unwrap_or_else(|| panic!("{wanted} is not one of {:?}", names()))
+    };
+    selection.split(',').map(known).collect()
+}
+
 #[test]
 #[ignore = "takes minutes: .ci/nightly findings"]
 fn reproduce_on_kafka() {
-    let selection = std::env::var("FINDING").unwrap_or_else(|_| names().join(","));
-    let selected = Vec::from_iter(selection.split(','));
-    for name in &selected {
-        assert!(names().contains(name), "{name} is not one of {:?}", names());
-    }
+    let selected = selected();
     let _permit = Permit::wait();
     let is_selected = |it: &&Group| it.names().any(|name| selected.contains(&name));
     let groups = GROUPS.iter().filter(is_selected);
@@ -79,7 +97,7 @@ fn reproduce_on_kafka() {
 /// Returns the titles of the runs that failed.
 fn run_group(group: &Group, selected: &[&str]) -> Vec<String> {
     let mut failed = Vec::new();
-    let Some(kafka) = started(Testbed::start(group.properties)) else {
+    let Some(kafka) = started(Testbed::start(group.properties, group.kafka_brokers)) else {
         return failed;
     };
     let mut run = |name: &str, version: i16, body: &dyn Fn(Client<'_>)| {
@@ -129,5 +147,9 @@ fn every_experiment_is_documented() {
     let page = std::fs::read_to_string(PAGE).unwrap();
     for name in names() {
         assert!(page.contains(&format!("`FINDING={name}`")), "{name}");
+    }
+    for report in std::fs::read_dir("reproductions/reports").unwrap() {
+        let path = report.unwrap().path();
+        assert!(page.contains(path.to_str().unwrap()), "{path:?}");
     }
 }

@@ -1,14 +1,16 @@
 //! Runs the experiments on Fencepost, without and with `transaction.protocol.fixes.enable`. Their outcomes are the last column
 //! of the page's tables.
 
-use super::client::Client;
-use super::experiment::Experiment;
-use super::node::Node;
-use super::testbed::Testbed;
-use super::{GROUPS, Group, PAGE};
+use std::thread;
 
-/// These delay messages between Kafka's brokers or stop one of two. Fencepost's nodes exchange other messages.
-const NEED_TWO_BROKERS: [&str; 10] = [
+use super::client::Client;
+use super::exemptions::EXEMPTIONS;
+use super::experiment::Experiment;
+use super::testbed::Testbed;
+use super::{GROUPS, Group, PAGE, selected};
+
+/// These delay messages between brokers, or stop one.
+const NEED_A_CLUSTER: [&str; 12] = [
     "leaderless",
     "stale_verification",
     "stale_rejection",
@@ -19,30 +21,99 @@ const NEED_TWO_BROKERS: [&str; 10] = [
     "compacted_marker",
     "compacted_tombstone",
     "unclean_election",
+    "unreplicated_commit",
+    "unreplicated_begin",
 ];
+
+/// It needs 32,765 epoch bumps.
+const SLOW: &str = "retried_last_bump";
+/// It only shows that Kafka lacks a feature, and has no cell.
+const KAFKA_ONLY: &str = "two_phase_takeover";
 
 const UPDATE: &str = "FENCEPOST_UPDATE_DOCS";
 
 #[test]
 fn the_fencepost_column_is_current() {
-    let testbeds = [false, true].map(|has_fixes| Testbed::on_fencepost(Node::start(has_fixes)));
-    let page = std::fs::read_to_string(PAGE).unwrap();
-    let mut has_column = false;
-    let mut current = String::new();
-    for line in page.lines() {
-        let is_named =
-            |experiment: &&Experiment| line.contains(&format!("`FINDING={}`", experiment.name));
-        match GROUPS.iter().flat_map(Group::experiments).find(is_named) {
-            Some(experiment) if has_column => {
-                let (others, _) = line.trim_end_matches('|').rsplit_once('|').expect("a row");
-                current += &format!("{others}| {} |", cell(experiment, &testbeds));
-            }
-            _ => current += line,
-        }
-        current.push('\n');
-        has_column = line.ends_with("| Fencepost |") || has_column && line.starts_with('|');
+    check_on_one_node(|name| !NEED_A_CLUSTER.contains(&name) && name != SLOW && name != KAFKA_ONLY);
+}
+
+#[test]
+#[ignore = "slow: .ci/nightly findings"]
+fn the_slow_cell_is_current() {
+    check_on_one_node(|name| name == SLOW && selected().contains(&name));
+}
+
+fn check_on_one_node(is_due: impl Fn(&'static str) -> bool) {
+    let experiments = GROUPS.iter().flat_map(Group::experiments);
+    let experiments = Vec::from_iter(experiments.filter(|experiment| is_due(experiment.name)));
+    check_cells(&experiments, |has_fixes| {
+        Testbed::on_fencepost(&[], has_fixes, false)
+    });
+}
+
+#[test]
+#[ignore = "waits for elections: .ci/nightly findings"]
+fn the_cells_that_need_a_cluster_are_current() {
+    let selected = selected();
+    let is_due = |name| NEED_A_CLUSTER.contains(&name) && selected.contains(&name);
+    for group in &GROUPS {
+        let experiments = Vec::from_iter(
+            group
+                .experiments()
+                .filter(|experiment| is_due(experiment.name)),
+        );
+        check_cells(&experiments, |has_fixes| {
+            Testbed::on_fencepost(group.properties, has_fixes, true)
+        });
     }
-    assert!(current.contains("| Fencepost |"));
+}
+
+/// `s7_operator_marker` is omitted: a single node verifies at once, and shards have no verification guard to clear.
+#[test]
+#[ignore = "nightly, like the same experiments on Kafka: .ci/nightly findings"]
+fn the_errors_that_s7_allows_are_as_on_kafka() {
+    let selected = selected();
+    let is_due = |name| name != "s7_operator_marker" && selected.contains(&name);
+    for version in [1, 2] {
+        for (name, check) in EXEMPTIONS.iter().filter(|(name, _)| is_due(*name)) {
+            println!("\n{name}, transaction.version {version}");
+            let testbed = Testbed::on_fencepost(&[], false, false);
+            testbed.set_transaction_version(version);
+            check(Client::new(&testbed, version == 2));
+        }
+    }
+}
+
+/// `start` takes the value of the setting.
+fn check_cells(experiments: &[&Experiment], start: impl Fn(bool) -> Testbed + Sync) {
+    if experiments.is_empty() {
+        return;
+    }
+    let outcomes = |has_fixes| {
+        let testbed = start(has_fixes);
+        Vec::from_iter(
+            experiments
+                .iter()
+                .map(|experiment| outcome(experiment, &testbed)),
+        )
+    };
+    let (by_default, with_fixes) = thread::scope(|scope| {
+        let with_fixes = scope.spawn(|| outcomes(true));
+        (outcomes(false), with_fixes.join().unwrap())
+    });
+    let page = std::fs::read_to_string(PAGE).unwrap();
+    let mut current = page.clone();
+    for (experiment, (mut cell, fixed)) in experiments
+        .iter()
+        .zip(by_default.into_iter().zip(with_fixes))
+    {
+        if fixed != cell {
+            cell += &format!("<br>With the setting: {fixed}");
+        }
+        let row = row_of(&page, experiment.name);
+        let (others, _) = row.trim_end_matches('|').rsplit_once('|').expect("a row");
+        current = current.replace(row, &format!("{others}| {cell} |"));
+    }
     if std::env::var_os(UPDATE).is_some() {
         return std::fs::write(PAGE, current).unwrap();
     }
@@ -51,22 +122,29 @@ fn the_fencepost_column_is_current() {
     }
 }
 
-fn cell(experiment: &Experiment, testbeds: &[Testbed; 2]) -> String {
-    if NEED_TWO_BROKERS.contains(&experiment.name) {
-        return "Not run".to_owned();
-    }
-    let [by_default, with_fixes] = testbeds.each_ref().map(|it| outcome(experiment, it));
-    if by_default == with_fixes {
-        return by_default;
-    }
-    format!("{by_default}<br>With the setting: {with_fixes}")
+/// The experiment's row in a table that has the column.
+fn row_of<'a>(page: &'a str, name: &str) -> &'a str {
+    let has_column = |table: &&str| {
+        table
+            .lines()
+            .next()
+            .is_some_and(|head| head.ends_with("| Fencepost |"))
+    };
+    let mut rows = page.split("\n\n").filter(has_column).flat_map(str::lines);
+    let row = rows.find(|row| row.contains(&format!("`FINDING={name}`")));
+    row.unwrap_or_else(|| panic!("{name} has no Fencepost cell"))
 }
 
 fn outcome(experiment: &Experiment, testbed: &Testbed) -> String {
     let version = experiment.transaction_version;
     println!("\n{}, transaction.version {version}", experiment.name);
     testbed.set_transaction_version(version);
-    let run = |fault| (experiment.run)(Client::new(testbed, version == 2), fault);
+    let run = |fault| {
+        if testbed.is_cluster() {
+            testbed.fail_over_to(1);
+        }
+        (experiment.run)(Client::new(testbed, version == 2), fault)
+    };
     assert_eq!(run(false), experiment.without_fault, "the control");
     match run(true) {
         outcome if outcome == experiment.with_fault => "As Kafka".to_owned(),

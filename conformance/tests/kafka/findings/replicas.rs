@@ -1,13 +1,18 @@
 //! The counterexamples of the replicas model. Broker 2 leads, and the proxy holds back broker 1's fetches until it leaves the ISR.
+//! On Fencepost, a follower of shard 0 lags instead.
 
 use bytes::Bytes;
 use fencepost_wire::TransactionResult::{Abort, Commit};
-use fencepost_wire::{Batch, BatchView, ErrorCode, IsolationLevel, Producer, TopicPartition};
+use fencepost_wire::{
+    Batch, BatchView, Connection, ErrorCode, IsolationLevel, Producer, TopicPartition,
+    transaction_log_key,
+};
 
 use super::client::{Client, ok};
 use super::experiment::{Experiment, experiments};
+use super::node::{FOLLOWER, TRANSACTION_LOG};
 use super::proxy::{Delay, Traffic};
-use super::testbed::{TRANSACTION_LOG, Testbed};
+use super::testbed::Testbed;
 use super::wait::{wait_for, wait_until};
 
 /// Shortens the waits, which take days by default.
@@ -31,28 +36,27 @@ const SEGMENT_BYTES: usize = 1 << 20;
 /// KAFKA-20716.
 fn unclean_election(mut p: Client<'_>, fault: bool) -> String {
     let kafka = p.kafka;
+    let leader = kafka.replicate(&p.partition);
+    p.leader = leader;
     kafka.set_topic_config(&p.id, "unclean.leader.election.enable", "true");
-    kafka.reassign(&p.id, &[2, 1]);
     p.open_transaction();
     let replication = fault.then(|| stop_replication(kafka));
     p.complete(Commit);
-    println!("  admin: stops broker 2");
-    kafka.server().stop(2).unwrap();
+    kafka.stop(leader);
     drop(replication);
     p.leader = 1;
     kafka.wait_for_leader_at(&p.partition, 1);
     let outcome = p.outcome();
-    println!("  admin: starts broker 2");
-    kafka.server().restart(2).unwrap();
+    kafka.restart(leader);
     kafka.delete_topic(&p.partition);
     outcome
 }
 
 fn compacted_marker(mut p: Client<'_>, fault: bool) -> String {
     let kafka = p.kafka;
+    p.leader = kafka.replicate(&p.partition);
     kafka.set_topic_config(&p.id, "cleanup.policy", "compact");
     kafka.set_topic_config(&p.id, "segment.bytes", &SEGMENT_BYTES.to_string());
-    kafka.reassign(&p.id, &[2, 1]);
     ok(p.init());
     ok(p.produce_batch(&keyed(p.producer, "aborted", 1)));
     let replication = fault.then(|| stop_replication(kafka));
@@ -62,18 +66,26 @@ fn compacted_marker(mut p: Client<'_>, fault: bool) -> String {
     // The cleaner makes a pass whenever a segment has been rolled.
     wait_until("the compaction of the abort marker", || {
         let filler = keyed(Producer::NONE, "filler", SEGMENT_BYTES * 2 / 3);
-        let response = kafka.leader().produce(12, None, &p.partition, &filler);
+        let response = kafka
+            .connect(p.leader)
+            .produce(12, None, &p.partition, &filler);
         assert_eq!(response.unwrap().error, ErrorCode::NONE);
-        let (log, _) = read(kafka, 2, &p.partition, IsolationLevel::ReadUncommitted);
+        let (log, _) = read(
+            kafka.connect(p.leader),
+            &p.partition,
+            IsolationLevel::ReadUncommitted,
+        );
         log.iter().all(|it| it.base_offset > 1)
     });
-    println!("  broker 2: has compacted the aborted record and its marker");
+    println!("  leader: has compacted the aborted record and its marker");
     drop(replication);
-    // This waits until broker 1 is in the ISR, so the election is clean.
-    kafka.reassign(&p.id, &[2, 1]);
-    kafka.reassign(&p.id, &[1]);
+    kafka.promote_follower(&p.id);
     kafka.wait_for_leader_at(&p.partition, 1);
-    let (log, aborted) = read(kafka, 1, &p.partition, IsolationLevel::ReadCommitted);
+    let (log, aborted) = read(
+        kafka.connect(1),
+        &p.partition,
+        IsolationLevel::ReadCommitted,
+    );
     // Each transaction has one batch.
     let is_visible =
         |it: &&BatchView| it.transactional && !aborted.contains(&(it.producer.id, it.base_offset));
@@ -102,15 +114,19 @@ fn compacted_tombstone(mut p: Client<'_>, fault: bool) -> String {
     };
     wait_until("the compaction of the tombstone", || {
         ok(filler.init());
-        let (batches, _) = read(kafka, 2, &log, IsolationLevel::ReadUncommitted);
+        // Fencepost serves this topic from memory. The filler shows that a checkpoint has written the earlier records.
+        if let Some(nodes) = kafka.cluster() {
+            let is_stored = |id| nodes.has_stored(&transaction_log_key(id));
+            return is_stored(&filler.id) && !is_stored(&p.id);
+        }
+        let (batches, _) = read(kafka.coordinator(), &log, IsolationLevel::ReadUncommitted);
         let records = batches.iter().flat_map(|it| &it.records);
         let mut keys = records.filter_map(|it| it.key.as_ref());
         !keys.any(|key| key.ends_with(p.id.as_bytes()))
     });
-    println!("  broker 2: has compacted every record of the transactional ID");
+    println!("  leader: has compacted every record of the transactional ID");
     drop(replication);
-    kafka.reassign(TRANSACTION_LOG, &[2, 1]);
-    kafka.fail_over_to(1);
+    kafka.promote_follower(TRANSACTION_LOG);
     let error = p.end(Commit);
     let marker = p.fetch().batches.iter().find_map(|it| it.control);
     match marker
@@ -124,7 +140,8 @@ fn compacted_tombstone(mut p: Client<'_>, fault: bool) -> String {
 
 /// Returns once the follower has no fetch left at the leader.
 fn stop_replication(kafka: &Testbed) -> Delay {
-    let delay = kafka.proxy.delay(Traffic::Replication);
+    let follower = if kafka.is_cluster() { FOLLOWER } else { 1 };
+    let delay = kafka.proxy.delay_at(Traffic::Replication, follower);
     delay.wait();
     delay
 }
@@ -140,14 +157,12 @@ fn keyed(producer: Producer, key: &'static str, value_bytes: usize) -> Batch {
     }
 }
 
-/// Every batch that a consumer can fetch from `broker`, and the aborted transactions that the responses list.
+/// Every batch that a consumer can fetch, and the aborted transactions that the responses list.
 fn read(
-    kafka: &Testbed,
-    broker: i32,
+    mut connection: Connection,
     partition: &TopicPartition,
     isolation: IsolationLevel,
 ) -> (Vec<BatchView>, Vec<(i64, i64)>) {
-    let mut connection = kafka.connect(broker);
     let (mut batches, mut aborted) = (Vec::<BatchView>::new(), Vec::new());
     loop {
         let next = batches.last().map_or(0, |it| it.last_offset + 1);

@@ -1,5 +1,5 @@
 //! Two Kafka brokers behind the proxy. Broker 1 is also the controller and the group coordinator, broker 2 leads all data
-//! partitions, and the transaction coordinator moves between them. Or else one Fencepost node, which plays both.
+//! partitions, and the transaction coordinator moves between them. Or else Fencepost's [`Nodes`], which play both.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering::Relaxed};
@@ -13,28 +13,31 @@ use fencepost_wire::{
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
+use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, ApiVersionsRequest, BrokerId,
-    IncrementalAlterConfigsRequest, MetadataRequest, TopicName, UpdateFeaturesRequest,
+    AlterPartitionReassignmentsRequest, ApiVersionsRequest, BrokerId, ElectLeadersRequest,
+    IncrementalAlterConfigsRequest, ListOffsetsRequest, MetadataRequest, TopicName,
+    UpdateFeaturesRequest,
 };
 use kafka_protocol::protocol::Request;
 
-use super::node::Node;
+use super::node::{FIRST_LEADER, FOLLOWER, Nodes, TRANSACTION_LOG, VOTERS};
 use super::proxy::Proxy;
-use super::wait::{TIMEOUT, wait_until};
+use super::wait::{TIMEOUT, wait_for, wait_until};
 
-pub(super) const TRANSACTION_LOG: &str = "__transaction_state";
 const FEATURE: &str = "transaction.version";
 
-const PROPERTIES: [(&str, &str); 8] = [
+/// A loaded machine must not cause a failover.
+const SESSION_TIMEOUT: (&str, &str) = ("broker.session.timeout.ms", "30000");
+const PROPERTIES: [(&str, &str); 7] = [
     ("transaction.state.log.num.partitions", "1"),
-    // A loaded machine must not cause a failover.
-    ("broker.session.timeout.ms", "30000"),
     // Short enough to wait for, and much longer than the other experiments.
     ("transactional.id.expiration.ms", "40000"),
     ("producer.id.expiration.ms", "40000"),
@@ -50,7 +53,7 @@ const PROPERTIES: [(&str, &str); 8] = [
 
 enum Server {
     Kafka(Mutex<KafkaServer>),
-    Fencepost(Box<Node>),
+    Fencepost(Nodes),
 }
 
 pub(super) struct Testbed {
@@ -62,25 +65,27 @@ pub(super) struct Testbed {
 
 impl Testbed {
     /// `overrides` are broker properties, which take precedence.
-    pub(super) fn start(overrides: &[(&str, &str)]) -> Result<Self, StartError> {
-        let properties = PROPERTIES.iter().chain(overrides);
+    pub(super) fn start(overrides: &[(&str, &str)], brokers: usize) -> Result<Self, StartError> {
+        let properties = PROPERTIES.iter().chain([&SESSION_TIMEOUT]).chain(overrides);
         let config = KafkaConfig {
             properties: properties
                 .map(|&(key, value)| (key.into(), value.into()))
                 .collect(),
-            ..KafkaConfig::two_brokers(1)
+            nodes: brokers,
+            ..KafkaConfig::one_node(1)
         };
         let proxy = Proxy::default();
+        // The controller's listener comes first.
+        let nodes = AtomicI32::new(0);
+        let listen = |address| proxy.listen(nodes.fetch_add(1, Relaxed), address);
         let kafka = Self {
-            server: Server::Kafka(
-                KafkaServer::start_proxied(&config, |node| proxy.listen(node))?.into(),
-            ),
+            server: Server::Kafka(KafkaServer::start_proxied(&config, listen)?.into()),
             proxy,
             coordinator: 1.into(),
             names: 0.into(),
         };
         let mut broker = kafka.connect(1);
-        wait_until("both brokers", || broker.brokers().unwrap().len() == 2);
+        wait_until("all brokers", || broker.brokers().unwrap().len() == brokers);
         for key in [
             CoordinatorKey::Group("any"),
             CoordinatorKey::Transaction("any"),
@@ -93,40 +98,75 @@ impl Testbed {
         Ok(kafka)
     }
 
-    pub(super) fn on_fencepost(node: Node) -> Self {
+    pub(super) fn on_fencepost(
+        overrides: &[(&str, &str)],
+        has_fixes: bool,
+        is_cluster: bool,
+    ) -> Self {
+        let fixes = [("transaction.protocol.fixes.enable", &*has_fixes.to_string())];
+        let properties = [&PROPERTIES, overrides, &fixes].concat();
+        let proxy = Proxy::default();
         Self {
-            proxy: Proxy::default(),
-            server: Server::Fencepost(Box::new(node)),
+            server: Server::Fencepost(Nodes::start(&properties, is_cluster.then_some(&proxy))),
+            proxy,
             coordinator: 1.into(),
             names: 0.into(),
         }
     }
 
-    pub(super) fn server(&self) -> MutexGuard<'_, KafkaServer> {
+    pub(super) fn is_kafka(&self) -> bool {
+        matches!(self.server, Server::Kafka(_))
+    }
+
+    pub(super) fn cluster(&self) -> Option<&Nodes> {
         match &self.server {
-            Server::Kafka(server) => server.lock().unwrap_or_else(PoisonError::into_inner),
-            Server::Fencepost(_) => panic!("the experiment needs two brokers"),
+            Server::Fencepost(nodes) if nodes.is_cluster() => Some(nodes),
+            Server::Fencepost(_) | Server::Kafka(_) => None,
+        }
+    }
+
+    /// Whether this is a Fencepost cluster.
+    pub(super) fn is_cluster(&self) -> bool {
+        self.cluster().is_some()
+    }
+
+    pub(super) fn stop(&self, broker: i32) {
+        println!("  admin: stops broker {broker}");
+        match &self.server {
+            Server::Kafka(server) => lock(server).stop(broker as usize).unwrap(),
+            Server::Fencepost(nodes) => nodes.stop(broker),
+        }
+    }
+
+    pub(super) fn restart(&self, broker: i32) {
+        println!("  admin: starts broker {broker}");
+        match &self.server {
+            Server::Kafka(server) => lock(server).restart(broker as usize).unwrap(),
+            Server::Fencepost(nodes) => nodes.restart(broker),
         }
     }
 
     pub(super) fn address(&self, broker: i32) -> SocketAddr {
         match &self.server {
-            Server::Kafka(_) => self.server().address(broker as usize),
-            Server::Fencepost(node) => node.address(),
+            Server::Kafka(server) => lock(server).address(broker as usize),
+            Server::Fencepost(nodes) => nodes.address(broker),
         }
     }
 
-    fn data_broker(&self) -> i32 {
-        match self.server {
-            Server::Kafka(_) => 2,
-            Server::Fencepost(_) => 1,
+    /// The broker's ID in the cluster's metadata.
+    fn node_id(&self, broker: i32) -> i32 {
+        match &self.server {
+            Server::Kafka(_) => broker,
+            Server::Fencepost(nodes) => nodes.resolve(broker),
         }
     }
 
-    /// Advances Fencepost's clock. On Kafka the caller's next wait takes this long instead.
+    /// Advances the clock of a single Fencepost node. Elsewhere the caller's next wait takes this long instead.
     pub(super) fn skip(&self, time: Duration) {
-        if let Server::Fencepost(node) = &self.server {
-            node.skip(time);
+        if let Server::Fencepost(nodes) = &self.server
+            && !nodes.is_cluster()
+        {
+            nodes.skip(time);
         }
     }
 
@@ -147,19 +187,86 @@ impl Testbed {
     }
 
     pub(super) fn create_topic(&self, partition: &TopicPartition) {
+        self.create_topic_at(partition, 2);
+    }
+
+    pub(super) fn create_topic_at(&self, partition: &TopicPartition, broker: i32) {
         let topic = TopicSpec {
-            replicas: vec![self.data_broker()],
+            replicas: match broker {
+                1 if self.is_cluster() => VOTERS.to_vec(),
+                _ => vec![self.node_id(broker)],
+            },
             ..TopicSpec::one_partition(&partition.topic)
         };
         assert_eq!(
             self.connect(1).create_topic(&topic).unwrap(),
             ErrorCode::NONE
         );
-        self.wait_for_leader(partition);
+        self.wait_for_leader_at(partition, broker);
     }
 
-    pub(super) fn wait_for_leader(&self, partition: &TopicPartition) {
-        self.wait_for_leader_at(partition, self.data_broker());
+    /// Gives a new topic a follower that [`Self::promote_follower`] can elect, and returns its leader.
+    pub(super) fn replicate(&self, partition: &TopicPartition) -> i32 {
+        if !self.is_cluster() {
+            self.reassign(&partition.topic, &[2, 1]);
+            return 2;
+        }
+        // A partition cannot move to another shard.
+        self.delete_topic(partition);
+        self.create_topic_at(partition, 1);
+        FIRST_LEADER
+    }
+
+    /// A clean election, once the follower has caught up. It is broker 1 afterwards.
+    pub(super) fn promote_follower(&self, topic: &str) {
+        if let Some(nodes) = self.cluster() {
+            return nodes.transfer_leader(FOLLOWER);
+        }
+        self.reassign(topic, &[2, 1]);
+        match topic {
+            TRANSACTION_LOG => self.fail_over_to(1),
+            _ => self.reassign(topic, &[1]),
+        }
+    }
+
+    /// Replaces the first leader of a Fencepost cluster's shard 0: by an election if it `is_cut_off`, and otherwise by a transfer.
+    pub(super) fn await_successor(&self, is_cut_off: bool) {
+        match is_cut_off {
+            true => wait_until("an election", || self.node_id(1) != FIRST_LEADER),
+            false => self.promote_follower(TRANSACTION_LOG),
+        }
+    }
+
+    /// A preferred election of Kafka's coordinator, with all replicas in the ISR. Waits until its predecessor has resigned.
+    pub(super) fn elect_coordinator(&self, replicas: [i32; 3]) {
+        self.reassign(TRANSACTION_LOG, &replicas);
+        let log = TopicPartitions::default()
+            .with_topic(TopicName(TRANSACTION_LOG.into()))
+            .with_partitions(vec![0]);
+        self.call(
+            1,
+            2,
+            &ElectLeadersRequest::default().with_topic_partitions(Some(vec![log])),
+        );
+        self.wait_for_lookup(replicas[0], "TRANSACTIONAL_ID_NOT_FOUND");
+        self.wait_for_lookup(
+            self.coordinator.swap(replicas[0], Relaxed),
+            "NOT_COORDINATOR",
+        );
+        println!("  admin: has elected broker {} as coordinator", replicas[0]);
+    }
+
+    /// The end of a Kafka broker's replica, including the records above the high watermark.
+    pub(super) fn transaction_log_end(&self, broker: i32) -> i64 {
+        const DEBUGGING_REPLICA: BrokerId = BrokerId(-2);
+        const LATEST: i64 = -1;
+        let log = ListOffsetsTopic::default()
+            .with_name(TopicName(TRANSACTION_LOG.into()))
+            .with_partitions(vec![ListOffsetsPartition::default().with_timestamp(LATEST)]);
+        let request = ListOffsetsRequest::default()
+            .with_replica_id(DEBUGGING_REPLICA)
+            .with_topics(vec![log]);
+        self.call(broker, 7, &request).topics[0].partitions[0].offset
     }
 
     pub(super) fn wait_for_leader_at(&self, partition: &TopicPartition, broker: i32) {
@@ -167,7 +274,8 @@ impl Testbed {
             let offset = self
                 .connect(broker)
                 .latest_offset(partition, IsolationLevel::ReadCommitted);
-            offset.unwrap().0 == ErrorCode::NONE && self.leader_of(partition, 1) == Some(broker)
+            offset.is_ok_and(|(error, _)| error == ErrorCode::NONE)
+                && self.leader_of(partition, 1) == Some(self.node_id(broker))
         });
     }
 
@@ -186,8 +294,25 @@ impl Testbed {
 
     /// The partition's leader in the metadata of `broker`.
     pub(super) fn leader_of(&self, partition: &TopicPartition, broker: i32) -> Option<i32> {
-        let (_, partitions) = self.connect(broker).leaders(&partition.topic).unwrap();
+        // A Fencepost member may disconnect a client during an election.
+        let (_, partitions) = wait_for("metadata", || {
+            self.connect(broker).leaders(&partition.topic).ok()
+        });
         partitions.first().map(|it| it.leader)
+    }
+
+    /// Fencepost keeps naming the last leader of a shard that it cannot reach, but with an empty ISR.
+    pub(super) fn is_offline(&self, partition: &TopicPartition) -> bool {
+        let state = self.describe(&partition.topic);
+        state.leader_id == -1 || state.isr_nodes.is_empty()
+    }
+
+    /// Partition 0 in the metadata of broker 1.
+    fn describe(&self, topic: &str) -> MetadataResponsePartition {
+        let topic =
+            MetadataRequestTopic::default().with_name(Some(TopicName(topic.to_owned().into())));
+        let request = MetadataRequest::default().with_topics(Some(vec![topic]));
+        self.call(1, 12, &request).topics[0].partitions[0].clone()
     }
 
     /// Makes `broker` the only replica of the transaction log, and waits until it has loaded the log.
@@ -199,10 +324,15 @@ impl Testbed {
         self.wait_for_lookup(broker, "TRANSACTIONAL_ID_NOT_FOUND");
     }
 
-    /// Also waits until the other broker has resigned.
+    /// Also waits until the other broker has resigned. A Fencepost cluster returns to its first leader.
     pub(super) fn fail_over_to(&self, broker: i32) {
-        if let Server::Fencepost(node) = &self.server {
-            return node.restart();
+        match &self.server {
+            Server::Fencepost(nodes) if nodes.is_cluster() => {
+                return nodes.transfer_leader(FIRST_LEADER);
+            }
+            // Its coordinator then knows only what the log has, like another broker's.
+            Server::Fencepost(_) => return self.restart(1),
+            Server::Kafka(_) => {}
         }
         self.move_coordinator(broker);
         self.wait_for_lookup(3 - broker, "NOT_COORDINATOR");
@@ -210,6 +340,9 @@ impl Testbed {
 
     /// Makes broker 2 the coordinator, with broker 1 in sync so that it can take over unaided.
     pub(super) fn prepare_takeover(&self) {
+        if self.is_cluster() {
+            return;
+        }
         self.fail_over_to(2);
         self.reassign(TRANSACTION_LOG, &[2, 1]);
         // Broker 2 has applied the reassignment once it has applied a later change.
@@ -257,10 +390,8 @@ impl Testbed {
             response.responses[0].partitions[0].error_code, 0,
             "{response:?}"
         );
-        let topic = MetadataRequestTopic::default().with_name(Some(name));
-        let request = MetadataRequest::default().with_topics(Some(vec![topic]));
         wait_until("the reassignment", || {
-            let partition = &self.call(1, 12, &request).topics[0].partitions[0];
+            let partition = self.describe(&name);
             partition.replica_nodes == replicas && partition.isr_nodes.len() == replicas.len()
         });
     }
@@ -293,4 +424,8 @@ impl Testbed {
             .call_unvalidated(version, request)
             .unwrap()
     }
+}
+
+fn lock(server: &Mutex<KafkaServer>) -> MutexGuard<'_, KafkaServer> {
+    server.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -7,6 +7,8 @@ use fencepost_wire::InitProducerId;
 use fencepost_wire::TransactionResult::{Abort, Commit};
 
 use super::client::{Client, ok};
+use super::elections;
+use super::exemptions::seed_epoch;
 use super::experiment::{Experiment, experiments};
 use super::proxy::Traffic::{
     Markers, Metadata, Replication, VerificationRequests, VerificationResponses,
@@ -16,6 +18,7 @@ use super::wait::{TIMEOUT, wait_for, wait_until};
 pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     stale_verification, TV 1: "CompleteAbort, log [ABORT], LSO 1" => "CompleteAbort, log [ABORT data], LSO 1";
     retried_bump, TV 1: "NONE" => "PRODUCER_FENCED";
+    retried_last_bump, TV 1: "NONE" => "UNKNOWN_SERVER_ERROR";
     late_bump, TV 1: "NONE" => "PRODUCER_FENCED";
     late_duplicate, TV 1: "NONE" => "OUT_OF_ORDER_SEQUENCE_NUMBER";
     expired_id, TV 1: "INVALID_PRODUCER_EPOCH" => "NONE";
@@ -33,46 +36,53 @@ pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     leaderless, TV 2: "CompleteCommit, log [data COMMIT], LSO 2" => "CompleteCommit, log [data], LSO 0";
 };
 
-/// Moves the coordinator from broker 2 to broker 1 and runs `then`. If `is_stale`, broker 2 learns of it only afterwards.
-fn after_takeover(
-    p: &mut Client<'_>,
-    is_stale: bool,
-    then: fn(&mut Client<'_>) -> String,
-) -> String {
-    if !is_stale {
-        p.kafka.fail_over_to(1);
-        return then(p);
+/// Moves the coordinator from broker 2 to broker 1, runs `meanwhile` and sends a batch. If `is_stale`, broker 2 learns of the
+/// move only afterwards.
+fn after_takeover(p: &mut Client<'_>, is_stale: bool, meanwhile: fn(&mut Client<'_>)) -> String {
+    if p.kafka.is_cluster() {
+        return elections::produce_at_deposed_leader(p, is_stale, meanwhile);
     }
-    let metadata = p.kafka.proxy.delay(Metadata);
-    metadata.wait();
-    p.kafka.move_coordinator(1);
-    then(p)
+    let metadata = is_stale.then(|| p.kafka.proxy.delay(Metadata));
+    match &metadata {
+        Some(metadata) => {
+            metadata.wait();
+            p.kafka.move_coordinator(1);
+        }
+        None => p.kafka.fail_over_to(1),
+    }
+    meanwhile(p);
+    p.produce(0)
+}
+
+/// Makes one broker both the coordinator and the partition's leader.
+fn colocate(p: &Client<'_>) {
+    match p.kafka.is_cluster() {
+        true => _ = p.kafka.replicate(&p.partition),
+        false => p.kafka.prepare_takeover(),
+    }
 }
 
 fn stale_verification(mut p: Client<'_>, fault: bool) -> String {
-    p.kafka.prepare_takeover();
+    colocate(&p);
     ok(p.init());
     p.begin();
-    after_takeover(&mut p, fault, |p| {
-        // P aborts because its batch has expired in flight.
-        p.complete(Abort);
-        p.produce(0)
-    });
+    // P aborts because its batch has expired in flight.
+    after_takeover(&mut p, fault, |p| p.complete(Abort));
     p.kafka.fail_over_to(1);
     p.outcome()
 }
 
 fn stale_rejection(mut p: Client<'_>, fault: bool) -> String {
-    p.kafka.prepare_takeover();
-    after_takeover(&mut p, fault, |p| {
-        ok(p.init());
-        p.produce(0)
-    })
+    colocate(&p);
+    after_takeover(&mut p, fault, |p| ok(p.init()))
 }
 
 /// The window opens when the broker loses the log partition and closes when its coordinator resigns. One thread does both,
 /// so no network delay widens it, and the test retries the race.
 fn failed_completion(p: Client<'_>, fault: bool) -> String {
+    if p.kafka.is_cluster() {
+        return elections::abort_during_completion(p, fault);
+    }
     let mut attempts = (0..30).map(|_| abort_during_completion(p.clone(), fault));
     attempts
         .find(|it| it != "NOT_COORDINATOR")
@@ -126,7 +136,10 @@ fn duplicate_marker(mut p: Client<'_>, fault: bool) -> String {
     });
     let deliver = || {
         drop(first_copy);
-        wait_until("the second marker", || p.fetch().high_watermark == 3);
+        // A shard discards a message that others have overtaken.
+        wait_until("the second marker", || {
+            p.kafka.is_cluster() || p.fetch().high_watermark == 3
+        });
     };
     if fault {
         return q.produce_during(VerificationRequests, deliver);
@@ -142,10 +155,10 @@ fn expired_batch(p: Client<'_>, fault: bool) -> String {
         return append_expired_batch(p, None);
     }
     let attempt = |seconds| append_expired_batch(p.clone(), Some(Duration::from_secs(seconds)));
-    (1..6)
-        .map(attempt)
-        .find(|it| it != "NONE")
-        .expect("a rejection")
+    // A shard's verification times out after four seconds.
+    let longest = if p.kafka.is_cluster() { 1 } else { 5 };
+    let rejection = (1..=longest).map(attempt).find(|error| error != "NONE");
+    rejection.unwrap_or_else(|| "NONE".to_owned())
 }
 
 /// The next transaction's first batch is sent `overlap` before the expired batch is appended, or else after it.
@@ -207,6 +220,16 @@ fn retried_bump(mut p: Client<'_>, fault: bool) -> String {
     if fault {
         p.kafka.fail_over_to(2);
     }
+    p.init()
+}
+
+fn retried_last_bump(mut p: Client<'_>, fault: bool) -> String {
+    ok(p.init());
+    if fault {
+        seed_epoch(&mut p, i16::MAX - 2);
+    }
+    // The response is lost.
+    ok(p.clone().init());
     p.init()
 }
 
@@ -315,17 +338,18 @@ fn two_phase_takeover(mut p: Client<'_>, keep_prepared: bool) -> String {
 fn leaderless(mut p: Client<'_>, fault: bool) -> String {
     p.open_transaction();
     if fault {
-        println!("  admin: stops broker 2");
-        p.kafka.server().stop(2).unwrap();
-        wait_until("no leader", || {
-            p.kafka.leader_of(&p.partition, 1) == Some(-1)
-        });
+        p.kafka.stop(2);
+        wait_until("no leader", || p.kafka.is_offline(&p.partition));
     }
-    p.complete(Commit);
+    ok(p.end(Commit));
     if fault {
-        println!("  admin: starts broker 2");
-        p.kafka.server().restart(2).unwrap();
-        p.kafka.wait_for_leader(&p.partition);
+        // Fencepost completes the transaction only when the leader is back.
+        if p.kafka.is_kafka() {
+            p.wait_for_state("CompleteCommit");
+        }
+        p.kafka.restart(2);
+        p.kafka.wait_for_leader_at(&p.partition, 2);
     }
+    p.wait_for_state("CompleteCommit");
     p.outcome()
 }
