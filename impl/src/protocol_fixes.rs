@@ -23,6 +23,8 @@ pub struct ProtocolFixes {
     pub entry_version_follows_epoch: bool,
     /// A TV2 commit after a timeout gets TRANSACTION_ABORTABLE, so that its producer can abort and continue.
     pub late_commit_is_abortable: bool,
+    /// An epoch bump to 32766 can be retried, like any earlier one.
+    pub last_bump_can_be_retried: bool,
 }
 
 impl ProtocolFixes {
@@ -38,6 +40,7 @@ impl ProtocolFixes {
             log_last_epoch: enabled,
             entry_version_follows_epoch: enabled,
             late_commit_is_abortable: enabled,
+            last_bump_can_be_retried: enabled,
         }
     }
 }

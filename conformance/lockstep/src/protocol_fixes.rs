@@ -22,6 +22,9 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
     ("repair.entry_version_follows_epoch=on", |fixes| {
         &mut fixes.entry_version_follows_epoch
     }),
+    ("repair.last_bump_can_be_retried=on", |fixes| {
+        &mut fixes.last_bump_can_be_retried
+    }),
     (
         "end_txn.cell=tv2:complete_abort:commit:retry:TRANSACTION_ABORTABLE",
         |fixes| &mut fixes.late_commit_is_abortable,

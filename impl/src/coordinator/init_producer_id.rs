@@ -17,6 +17,7 @@ use super::state_transitions::TransactionState;
 use super::transaction_metadata::{Slot, TransactionMetadata, TransactionTimeout};
 use super::{Config, Coordinator};
 use crate::error_code::ErrorCode;
+use crate::protocol_fixes::ProtocolFixes;
 use crate::types::{
     ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionVersion, TransactionalId,
 };
@@ -194,20 +195,24 @@ pub(super) enum NextIdentity {
 pub(super) fn next_identity(
     stored: &TransactionMetadata,
     expected: Option<ProducerEpoch>,
+    fixes: ProtocolFixes,
 ) -> NextIdentity {
     let exhausted = stored
         .producer_epoch
         .is_some_and(ProducerEpoch::is_exhausted);
     let current = stored.producer_epoch.is_none() || expected == stored.producer_epoch;
+    // At 32767, a retry would receive an epoch that no client may have.
+    let is_repaired =
+        fixes.last_bump_can_be_retried && stored.producer_epoch == Some(ProducerEpoch::LAST_USABLE);
     match (exhausted, expected) {
         (true, None) => NextIdentity::Rotated,
         (true, Some(_)) if current => NextIdentity::Rotated,
         // Kafka 4.4 fails here instead of comparing with the last epoch.
-        (true, Some(_)) => NextIdentity::Reject(ErrorCode::UnknownServerError),
+        (true, Some(_)) if !is_repaired => NextIdentity::Reject(ErrorCode::UnknownServerError),
         (false, None) => NextIdentity::Raised,
         (false, Some(_)) if current => NextIdentity::Raised,
-        (false, Some(_)) if expected == stored.last_producer_epoch => NextIdentity::Repeated,
-        (false, Some(_)) => NextIdentity::Reject(ErrorCode::ProducerFenced),
+        (true | false, Some(_)) if expected == stored.last_producer_epoch => NextIdentity::Repeated,
+        (true | false, Some(_)) => NextIdentity::Reject(ErrorCode::ProducerFenced),
     }
 }
 
@@ -363,7 +368,7 @@ impl Coordinator {
         let expected = request.expected_producer_epoch;
         // Only a request with an expected epoch can be recognised as a retry.
         let before = expected.and(stored.producer_epoch);
-        let (identity, last) = match next_identity(&stored, expected) {
+        let (identity, last) = match next_identity(&stored, expected, self.protocol_fixes) {
             NextIdentity::Rotated => (
                 (
                     self.producer_ids.generate(now, effects)?,

@@ -394,12 +394,15 @@ fn is_current(request: &InitProducerId, metadata: &TransactionMetadata) -> bool 
 fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &TransactionMetadata) -> Row {
     let stored = metadata.producer_epoch;
     let rotates = stored.is_exhausted() && ctx.rules.init.init_rotates;
+    // At 32767, a retry would receive an epoch that no client may have.
+    let is_repaired =
+        || stored == ProducerEpoch::EXHAUSTED && ctx.rules.repairs().last_bump_can_be_retried;
     match request.expected.map(|e| e.producer_epoch) {
         None if rotates => Row::Rotate(None),
         None => Row::Bump(None),
         Some(epoch) if epoch == stored && rotates => Row::Rotate(Some(stored)),
         // Observed on Kafka 4.4.0: incrementEpoch rejects an exhausted epoch as an illegal state.
-        Some(_) if rotates => Row::Reject(ErrorCode::UnknownServerError),
+        Some(_) if rotates && !is_repaired() => Row::Reject(ErrorCode::UnknownServerError),
         Some(epoch) if epoch == stored => Row::Bump(Some(stored)),
         Some(epoch) if Some(epoch) == metadata.last_producer_epoch => Row::Retry,
         Some(_) => Row::Reject(ErrorCode::ProducerFenced),

@@ -10,6 +10,7 @@ pub(crate) struct Repairs {
     pub bump_needs_mapping: bool,
     pub sequence_follows_state: bool,
     pub entry_version_follows_epoch: bool,
+    pub last_bump_can_be_retried: bool,
     pub empty_commit: bool,
     pub follower_rejects_requests: bool,
     pub empty_log_starts_at_0: bool,
@@ -46,5 +47,11 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "A verification entry takes the version of a request with a higher epoch.",
         source: "KIP-890",
         field: |it| Box::new(&mut it.repairs.entry_version_follows_epoch),
+    },
+    Rule {
+        key: "repair.last_bump_can_be_retried",
+        description: "InitProducerId that expects another epoch than the stored 32766 is a retry or fenced, as at any lower epoch.",
+        source: "KIP-360",
+        field: |it| Box::new(&mut it.repairs.last_bump_can_be_retried),
     },
 ];

@@ -77,6 +77,12 @@ const REPAIRS: &[(&str, &str, RuleSet, &str)] = &[
         RuleSet::Upgrade,
         "L1",
     ),
+    (
+        "repair.last_bump_can_be_retried",
+        "like: bump-retry;start: id 0 at 42/32764, next producer id 73;rule: log.log_last_epoch=on",
+        RuleSet::Tv1,
+        "S7",
+    ),
 ];
 
 #[test]

@@ -1,5 +1,6 @@
 use super::*;
 use crate::coordinator::init_producer_id::{InitRow, NextIdentity, init_row, next_identity};
+use crate::protocol_fixes::ProtocolFixes;
 use TransactionState::{
     CompleteAbort, CompleteCommit, Dead, Empty, Ongoing, PrepareAbort, PrepareCommit,
     PrepareEpochFence,
@@ -59,9 +60,27 @@ fn the_next_epoch_by_current_last_and_expected_epoch() {
         metadata.last_producer_epoch = ProducerEpoch::from_wire(last);
         let expected = expected.map(ProducerEpoch::new);
         assert_eq!(
-            next_identity(&metadata, expected),
+            next_identity(&metadata, expected, ProtocolFixes::all(false)),
             identity,
             "{current} {last} {expected:?}"
+        );
+    }
+}
+
+#[test]
+fn with_the_fixes_a_bump_to_the_last_usable_epoch_can_be_retried() {
+    use NextIdentity::{Reject, Repeated};
+    for (current, expected, identity) in [
+        (EXH, EXH - 1, Repeated),
+        (EXH, EXH - 2, Reject(ErrorCode::ProducerFenced)),
+        (MAX, EXH, Reject(ErrorCode::UnknownServerError)),
+    ] {
+        let mut metadata = stored(Empty, P, current);
+        metadata.last_producer_epoch = ProducerEpoch::from_wire(current - 1);
+        let expected = Some(ProducerEpoch::new(expected));
+        assert_eq!(
+            next_identity(&metadata, expected, ProtocolFixes::all(true)),
+            identity
         );
     }
 }

@@ -5,6 +5,7 @@ use crate::coordinator::add_partitions_to_txn::{add_row, verify_row};
 use crate::coordinator::init_producer_id::{init_row, next_identity};
 use crate::coordinator::markers::marker_row;
 use crate::coordinator::{end_txn_tv1, end_txn_tv2};
+use crate::protocol_fixes::ProtocolFixes;
 use std::fmt::{Debug, Write};
 
 #[derive(Default)]
@@ -59,7 +60,13 @@ fn init_producer_id_is_pinned() {
             last_producer_epoch: ProducerEpoch::from_wire(epoch - 1),
             ..stored(TransactionState::Empty, P, epoch)
         };
-        let expect = |expected| next_identity(&known, ProducerEpoch::from_wire(expected));
+        let expect = |expected| {
+            next_identity(
+                &known,
+                ProducerEpoch::from_wire(expected),
+                ProtocolFixes::all(false),
+            )
+        };
         let [none, before, same] = [-1, epoch - 1, epoch].map(expect);
         table.row(
             format!("epoch {epoch}"),
