@@ -28,7 +28,6 @@ mod panics;
 mod plan;
 mod reference;
 mod report;
-mod requests;
 mod shrink;
 pub mod single;
 mod swarm;
@@ -39,6 +38,7 @@ mod world;
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use fencepost_broker::test_support::requests;
 use history::{Property, Violation};
 
 pub use coverage::{Coverage, CoverageItems};

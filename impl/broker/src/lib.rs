@@ -41,6 +41,8 @@ pub mod cluster;
 pub mod commit;
 #[doc(hidden)]
 pub mod maintenance;
+#[doc(hidden)]
+pub mod test_support;
 
 pub use broker::Broker;
 pub use data::BrokerError;

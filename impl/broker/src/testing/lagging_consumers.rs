@@ -6,14 +6,13 @@ use std::thread;
 use std::time::Duration;
 
 use fencepost::types::{IsolationLevel, TransactionVersion};
-use fencepost_storage::{Disk, DiskFile, Lock, SimDisk};
-use kafka_protocol::messages::MetadataRequest;
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use fencepost_storage::{Disk, DiskFile, Lock, Options, SimDisk, Storage};
 
 use super::connection::{Connection, Error};
-use super::list_offsets::offset_at;
-use super::responses::{over, topic};
-use super::{Producer, Server, reader};
+use super::{Producer, Server, ServerConfig, reader};
+use crate::node::{Node, NodeConfig, Unwatched};
+use crate::test_support::Client;
+use crate::test_support::requests::list_offsets;
 
 /// More than the number of reader threads.
 const READERS: usize = 9;
@@ -95,7 +94,16 @@ impl SlowDisk {
     }
 
     fn serve(&self) -> Result<Server, Error> {
-        over(Arc::new(self.clone()), |_| {})
+        let (storage, recovered) =
+            Storage::open(Arc::new(self.clone()), Options::default()).unwrap();
+        let ends = (storage.journal, storage.reader);
+        let any = ServerConfig::new(([127, 0, 0, 1], 0).into());
+        let disk = Some((storage.writer, storage.background));
+        Server::start(any, disk, |address, clock| {
+            let advertised = (address.ip().to_string(), address.port());
+            let config = NodeConfig::new(advertised, TransactionVersion::V1);
+            Ok(Node::open(config, clock, Box::new(Unwatched), ends, recovered).unwrap())
+        })
     }
 }
 
@@ -168,9 +176,7 @@ fn a_commit_is_not_blocked_by_fetches_waiting_for_the_disk() -> Result<(), Error
         gate: Arc::default(),
     };
     let server = disk.serve()?;
-    let names = vec![MetadataRequestTopic::default().with_name(Some(topic("t")))];
-    let request = MetadataRequest::default().with_topics(Some(names));
-    Connection::open(server.address())?.call(12, &request)?;
+    Connection::open(server.address())?.create_topic("t", 1);
     commit(&server, "old")?;
     drop(server);
 
@@ -178,7 +184,8 @@ fn a_commit_is_not_blocked_by_fetches_waiting_for_the_disk() -> Result<(), Error
     let server = disk.serve()?;
     let address = server.address();
     let closed = Closed::new(&disk.gate);
-    let search = thread::spawn(move || offset_at(&mut Connection::open(address)?, 0));
+    let mut connection = Connection::open(address)?;
+    let search = thread::spawn(move || connection.succeed(7, &list_offsets("t", 0)));
     let readers: Vec<_> = (0..READERS)
         .map(|_| {
             thread::spawn(move || reader::read(address, ("t", 0), IsolationLevel::ReadCommitted))
@@ -191,6 +198,7 @@ fn a_commit_is_not_blocked_by_fetches_waiting_for_the_disk() -> Result<(), Error
     for reader in readers {
         assert_eq!(reader.join().expect("no panic")?, ["old", "new"]);
     }
-    assert_eq!(search.join().expect("no panic")?.1, 0);
+    let found = search.join().expect("no panic");
+    assert_eq!(found.topics[0].partitions[0].offset, 0);
     Ok(())
 }

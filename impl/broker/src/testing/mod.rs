@@ -23,32 +23,16 @@
 //! ```
 
 pub(crate) mod connection;
-#[cfg(test)]
-mod consumer_groups;
 mod control;
 #[cfg(test)]
 mod lagging_consumers;
-#[cfg(test)]
-mod list_offsets;
-#[cfg(test)]
-mod members;
 mod orders;
-#[cfg(test)]
-mod produce_responses;
 mod producer;
 mod reader;
 #[cfg(test)]
-mod rejections;
-#[cfg(test)]
-mod responses;
-#[cfg(test)]
-mod sessions;
-#[cfg(test)]
 mod settings;
 #[cfg(test)]
-mod tools;
-#[cfg(test)]
-mod writes;
+mod sockets;
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -5,31 +5,16 @@ use std::path::Path;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
-use fencepost::batch::{NewBatch, NewRecord};
-use fencepost::types::{IsolationLevel, Offset, Timestamp};
-use kafka_protocol::ResponseError;
-use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
-use kafka_protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
-use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
-use kafka_protocol::messages::{
-    ApiVersionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DescribeConfigsRequest,
-    IncrementalAlterConfigsRequest, ListOffsetsRequest, ProduceRequest, UpdateFeaturesRequest,
-};
-use kafka_protocol::protocol::StrBytes;
+use fencepost::batch::NewRecord;
+use fencepost::types::{IsolationLevel, Timestamp};
+use kafka_protocol::ResponseError::{self, *};
+use kafka_protocol::messages::ApiVersionsRequest;
 
 use super::connection::{Connection, Error};
-use super::responses::topic;
+use crate::test_support::Client;
+use crate::test_support::requests::*;
 use crate::{Broker, Settings};
 
-/// Kinds of resources: a topic, a broker.
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A broker on this directory with these settings, and a connection to it.
@@ -44,113 +29,53 @@ fn start(directory: &Path, pairs: &[&str]) -> Result<(Broker, Connection), Error
     Ok((broker, connection))
 }
 
-/// Creates a topic of one partition, with one setting or without.
-fn create(
-    connection: &mut Connection,
-    name: &'static str,
-    setting: Option<(&'static str, &'static str)>,
-) -> Result<(), Error> {
-    assert_eq!(try_create(connection, name, setting)?, 0);
-    Ok(())
+fn create(connection: &mut Connection, topic: &str, config: (&str, &str)) {
+    connection.succeed(7, &create_configured_topic(topic, 1, &[config]));
 }
 
-/// As [`create`], but returns the error code.
-fn try_create(
-    connection: &mut Connection,
-    name: &'static str,
-    setting: Option<(&'static str, &'static str)>,
-) -> Result<i16, Error> {
-    let settings = setting.into_iter().map(|(name, value)| {
-        CreatableTopicConfig::default()
-            .with_name(StrBytes::from_static_str(name))
-            .with_value(Some(StrBytes::from_static_str(value)))
-    });
-    let requested = CreatableTopic::default()
-        .with_name(topic(name))
-        .with_num_partitions(1)
-        .with_replication_factor(1)
-        .with_configs(settings.collect());
-    let request = CreateTopicsRequest::default().with_topics(vec![requested]);
-    Ok(connection.call(7, &request)?.topics[0].error_code)
+/// Writes a record from 1970, and returns its log append time.
+#[track_caller]
+fn write(connection: &mut Connection, topic: &str, error: Option<ResponseError>) -> i64 {
+    let value = Some(vec![b'v'; 100].into());
+    let record = NewRecord::new(Timestamp::from_millis(7), Some("k".into()), value);
+    let request = produce(topic, 0, &new_batch(0, vec![record]).write().unwrap());
+    connection.expect(9, &request, error).responses[0].partition_responses[0].log_append_time_ms
 }
 
-/// Writes a record from 1970. Returns the error code and the log append time.
-fn write(connection: &mut Connection, name: &'static str) -> Result<(i16, i64), Error> {
-    let value = Some(Bytes::from_static(&[b'v'; 100]));
-    let batch = NewBatch {
-        base_offset: Offset::ZERO,
-        leader_epoch: None,
-        producer: None,
-        is_transactional: false,
-        is_control: false,
-        records: vec![NewRecord::new(
-            Timestamp::from_millis(7),
-            Some("k".into()),
-            value,
-        )],
-    };
-    let data = PartitionProduceData::default().with_records(Some(batch.write()?.bytes().clone()));
-    let data = TopicProduceData::default()
-        .with_name(topic(name))
-        .with_partition_data(vec![data]);
-    let request = ProduceRequest::default()
-        .with_acks(-1)
-        .with_topic_data(vec![data]);
-    let response = connection.call(9, &request)?;
-    let line = &response.responses[0].partition_responses[0];
-    Ok((line.error_code, line.log_append_time_ms))
+fn log_start_offset(connection: &mut Connection, topic: &str) -> i64 {
+    connection.succeed(5, &list_offsets(topic, -2)).topics[0].partitions[0].offset
 }
 
-/// The log start offset.
-fn begins(connection: &mut Connection, name: &'static str) -> Result<i64, Error> {
-    let partition = ListOffsetsPartition::default().with_timestamp(-2);
-    let requested = ListOffsetsTopic::default()
-        .with_name(topic(name))
-        .with_partitions(vec![partition]);
-    let request = ListOffsetsRequest::default().with_topics(vec![requested]);
-    Ok(connection.call(5, &request)?.topics[0].partitions[0].offset)
-}
-
-/// The value of a setting.
-fn described(
-    connection: &mut Connection,
-    (kind, name): (i8, &'static str),
-    key: &'static str,
-) -> Result<String, Error> {
-    let requested = DescribeConfigsResource::default()
-        .with_resource_type(kind)
-        .with_resource_name(StrBytes::from_static_str(name))
-        .with_configuration_keys(Some(vec![StrBytes::from_static_str(key)]));
-    let request = DescribeConfigsRequest::default().with_resources(vec![requested]);
-    let response = connection.call(4, &request)?;
-    let value = response.results[0].configs[0].value.as_ref();
-    Ok(value.map_or_else(String::new, ToString::to_string))
+fn described(connection: &mut Connection, resource: ConfigResource<'_>, key: &str) -> String {
+    let config = &connection
+        .succeed(4, &describe_config(resource, key))
+        .results[0]
+        .configs[0];
+    config.value.as_deref().unwrap().to_owned()
 }
 
 #[test]
 fn topic_configs_default_to_the_broker_settings() -> Result<(), Error> {
-    const TOO_LARGE: i16 = 10;
     let data = tempfile::tempdir()?;
     let settings = [
         "message.max.bytes=100",
         "log.message.timestamp.type=LogAppendTime",
     ];
     let (broker, mut connection) = start(data.path(), &settings)?;
-    create(&mut connection, "small", None)?;
-    create(&mut connection, "large", Some(("max.message.bytes", "500")))?;
-    let resource = |name| (TOPIC, name);
+    connection.create_topic("small", 1);
+    create(&mut connection, "large", ("max.message.bytes", "500"));
+    let resource = |name| (TOPIC_CONFIG, name);
     for (name, expected) in [("small", "100"), ("large", "500")] {
-        let bytes = described(&mut connection, resource(name), "max.message.bytes")?;
+        let bytes = described(&mut connection, resource(name), "max.message.bytes");
         assert_eq!(bytes, expected, "{name}");
     }
-    assert_eq!(write(&mut connection, "small")?.0, TOO_LARGE);
-    let (error, time) = write(&mut connection, "large")?;
-    assert_eq!(error, 0);
+    write(&mut connection, "small", Some(MessageTooLarge));
+    let time = write(&mut connection, "large", None);
     assert!(time > 7, "the broker's clock: {time}");
     drop(broker);
     // The defaults are not stored with the topic.
     let (_broker, mut connection) = start(data.path(), &[])?;
-    assert_eq!(write(&mut connection, "small")?, (0, -1));
+    assert_eq!(write(&mut connection, "small", None), -1);
     Ok(())
 }
 
@@ -175,11 +100,11 @@ fn segments(directory: &Path) -> Result<Vec<usize>, Error> {
 fn segment_roll_and_retention_follow_the_broker_settings() -> Result<(), Error> {
     let data = tempfile::tempdir()?;
     let (broker, mut connection) = start(data.path(), &["log.segment.bytes=1"])?;
-    create(&mut connection, "kept", Some(("retention.ms", "-1")))?;
-    create(&mut connection, "old", None)?;
+    create(&mut connection, "kept", ("retention.ms", "-1"));
+    connection.create_topic("old", 1);
     for name in ["kept", "old"] {
         for _ in 0..3 {
-            assert_eq!(write(&mut connection, name)?.0, 0);
+            write(&mut connection, name, None);
         }
     }
     // Shutdown moves everything into segments.
@@ -188,11 +113,11 @@ fn segment_roll_and_retention_follow_the_broker_settings() -> Result<(), Error> 
     let settings = ["log.retention.hours=1", "log.retention.check.interval.ms=1"];
     let (_broker, mut connection) = start(data.path(), &settings)?;
     let began = Instant::now();
-    while begins(&mut connection, "old")? < 3 {
+    while log_start_offset(&mut connection, "old") < 3 {
         assert!(began.elapsed() < TIMEOUT, "the log is never cut");
         sleep(Duration::from_millis(10));
     }
-    assert_eq!(begins(&mut connection, "kept")?, 0);
+    assert_eq!(log_start_offset(&mut connection, "kept"), 0);
     Ok(())
 }
 
@@ -200,24 +125,15 @@ fn segment_roll_and_retention_follow_the_broker_settings() -> Result<(), Error> 
 fn describe_configs_returns_the_finalized_transaction_version() -> Result<(), Error> {
     const LEVEL: &str = "transaction.version";
     let data = tempfile::tempdir()?;
-    let own = (BROKER, "1");
+    let own = (BROKER_CONFIG, "1");
     let (broker, mut connection) = start(data.path(), &["transaction.version=1"])?;
-    assert_eq!(described(&mut connection, own, LEVEL)?, "1");
+    assert_eq!(described(&mut connection, own, LEVEL), "1");
     drop(broker);
     let (_broker, mut connection) = start(data.path(), &["transaction.version=2"])?;
-    assert_eq!(described(&mut connection, own, LEVEL)?, "1");
-    let raise = FeatureUpdateKey::default()
-        .with_feature(StrBytes::from_static_str(LEVEL))
-        .with_max_version_level(2);
-    let request = UpdateFeaturesRequest::default().with_feature_updates(vec![raise]);
-    assert_eq!(connection.call(1, &request)?.error_code, 0);
-    assert_eq!(described(&mut connection, own, LEVEL)?, "2");
+    assert_eq!(described(&mut connection, own, LEVEL), "1");
+    connection.succeed(1, &update_feature(LEVEL, 2));
+    assert_eq!(described(&mut connection, own, LEVEL), "2");
     Ok(())
-}
-
-fn delete(connection: &mut Connection, name: &'static str) -> Result<i16, Error> {
-    let request = DeleteTopicsRequest::default().with_topic_names(vec![topic(name)]);
-    Ok(connection.call(4, &request)?.responses[0].error_code)
 }
 
 #[test]
@@ -229,15 +145,9 @@ fn protective_settings_are_enforced() -> Result<(), Error> {
         "delete.topic.enable=false",
     ];
     let (broker, mut connection) = start(data.path(), &settings)?;
-    create(&mut connection, "a", None)?;
-    assert_eq!(
-        try_create(&mut connection, "b", None)?,
-        ResponseError::PolicyViolation.code()
-    );
-    assert_eq!(
-        delete(&mut connection, "a")?,
-        ResponseError::TopicDeletionDisabled.code()
-    );
+    connection.create_topic("a", 1);
+    connection.expect(7, &create_topic("b", 1), Some(PolicyViolation));
+    connection.expect(4, &delete_topic("a"), Some(TopicDeletionDisabled));
     let mut second = Connection::open(broker.address())?;
     assert!(second.call(0, &ApiVersionsRequest::default()).is_err());
     Ok(())
@@ -266,14 +176,12 @@ fn each_listener_has_its_own_connection_limits() -> Result<(), Error> {
 #[test]
 fn a_name_collides_until_its_topic_is_deleted() -> Result<(), Error> {
     let data = tempfile::tempdir()?;
-    create(&mut start(data.path(), &[])?.1, "a.b", None)?;
+    start(data.path(), &[])?.1.create_topic("a.b", 1);
     let (_broker, mut connection) = start(data.path(), &[])?;
-    assert_eq!(
-        try_create(&mut connection, "a_b", None)?,
-        ResponseError::InvalidTopicException.code()
-    );
-    assert_eq!(delete(&mut connection, "a.b")?, 0);
-    create(&mut connection, "a_b", None)
+    connection.expect(7, &create_topic("a_b", 1), Some(InvalidTopicException));
+    connection.succeed(4, &delete_topic("a.b"));
+    connection.create_topic("a_b", 1);
+    Ok(())
 }
 
 #[test]
@@ -281,24 +189,9 @@ fn configs_of_an_internal_topic_survive_a_restart() -> Result<(), Error> {
     const OFFSETS: &str = "__consumer_offsets";
     let data = tempfile::tempdir()?;
     let (broker, mut connection) = start(data.path(), &["offsets.topic.segment.bytes=5000"])?;
-    for (name, value, code) in [
-        ("segment.ms", "7", 0),
-        (
-            "cleanup.policy",
-            "delete",
-            ResponseError::InvalidConfig.code(),
-        ),
-    ] {
-        let change = AlterableConfig::default()
-            .with_name(name.into())
-            .with_value(Some(value.into()));
-        let resource = AlterConfigsResource::default()
-            .with_resource_type(TOPIC)
-            .with_resource_name(OFFSETS.into())
-            .with_configs(vec![change]);
-        let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
-        assert_eq!(connection.call(1, &request)?.responses[0].error_code, code);
-    }
+    let set = |key, value| set_config((TOPIC_CONFIG, OFFSETS), key, value);
+    connection.succeed(1, &set("segment.ms", "7"));
+    connection.expect(1, &set("cleanup.policy", "delete"), Some(InvalidConfig));
     drop(broker);
     let (_broker, mut connection) = start(data.path(), &[])?;
     for (name, value) in [
@@ -306,7 +199,10 @@ fn configs_of_an_internal_topic_survive_a_restart() -> Result<(), Error> {
         ("segment.bytes", "5000"),
         ("cleanup.policy", "compact"),
     ] {
-        assert_eq!(described(&mut connection, (TOPIC, OFFSETS), name)?, value);
+        assert_eq!(
+            described(&mut connection, (TOPIC_CONFIG, OFFSETS), name),
+            value
+        );
     }
     Ok(())
 }
@@ -321,9 +217,9 @@ fn the_maximum_compaction_lag_forces_compaction() -> Result<(), Error> {
         "log.message.timestamp.type=LogAppendTime",
     ];
     let (broker, mut connection) = start(data.path(), &settings)?;
-    create(&mut connection, "t", Some(("max.compaction.lag.ms", "1")))?;
+    create(&mut connection, "t", ("max.compaction.lag.ms", "1"));
     for _ in 0..5 {
-        assert_eq!(write(&mut connection, "t")?.0, 0);
+        write(&mut connection, "t", None);
         sleep(Duration::from_millis(5));
     }
     let began = Instant::now();

@@ -3,18 +3,14 @@
 use fencepost::batch::{ControlRecord, RecordBatch};
 use fencepost::types::{ProducerEpoch, ProducerId, TransactionResult};
 use fencepost_broker::protocol::compression::decompress;
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
-use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use fencepost_broker::test_support::Client;
+use fencepost_broker::test_support::requests::{self, *};
 use kafka_protocol::messages::fetch_response::PartitionData;
-use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{
-    DescribeConfigsRequest, DescribeTransactionsRequest, FetchRequest, GroupId,
-    InitProducerIdRequest, ListGroupsRequest, ListOffsetsRequest, ListTransactionsRequest,
-    MetadataRequest, OffsetFetchRequest, TopicName,
+    DescribeTransactionsRequest, GroupId, InitProducerIdRequest, ListGroupsRequest,
+    ListTransactionsRequest, OffsetFetchRequest,
 };
-
-use super::client::Client;
 
 /// The fetch size in bytes.
 const PIECE: i32 = 300;
@@ -33,21 +29,18 @@ pub(crate) fn everything(broker: &mut impl Client) -> Vec<String> {
 /// An unused producer ID.
 pub(crate) fn new_producer_id(broker: &mut impl Client) -> i64 {
     let request = InitProducerIdRequest::default().with_transactional_id(None);
-    let response = broker.call(5, &request);
-    assert_eq!(response.error_code, 0);
-    response.producer_id.0
+    broker.succeed(5, &request).producer_id.0
 }
 
 fn topics(broker: &mut impl Client) -> Vec<String> {
-    let request = MetadataRequest::default().with_topics(None);
-    let mut topics = broker.call(12, &request).topics;
+    let mut topics = broker.call(12, &all_metadata()).topics;
     topics.sort_by(|one, other| one.name.cmp(&other.name));
     let mut lines = Vec::new();
     for topic in topics {
         let (name, id) = (topic.name.unwrap(), topic.topic_id);
         lines.push(format!("topic {} {id}{}", name.0, settings(broker, &name)));
         for partition in 0..topic.partitions.len() {
-            let at = (&name, partition as i32);
+            let at = (name.as_str(), partition as i32);
             let (head, batches) = log(broker, at);
             if topic.is_internal {
                 // The contents of internal topics are checked through the coordinators.
@@ -62,12 +55,9 @@ fn topics(broker: &mut impl Client) -> Vec<String> {
     lines
 }
 
-fn settings(broker: &mut impl Client, topic: &TopicName) -> String {
-    let resource = DescribeConfigsResource::default()
-        .with_resource_type(2)
-        .with_resource_name(topic.0.clone())
-        .with_configuration_keys(None);
-    let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
+fn settings(broker: &mut impl Client, topic: &str) -> String {
+    let mut request = describe_config((TOPIC_CONFIG, topic), "");
+    request.resources[0].configuration_keys = None;
     let response = broker.call(4, &request).results.remove(0);
     let own = response.configs.into_iter();
     let own = own.filter(|it| it.config_source == OF_THE_TOPIC);
@@ -75,46 +65,31 @@ fn settings(broker: &mut impl Client, topic: &TopicName) -> String {
         .collect()
 }
 
-fn log_start(broker: &mut impl Client, (topic, partition): (&TopicName, i32)) -> i64 {
+fn log_start(broker: &mut impl Client, (topic, partition): (&str, i32)) -> i64 {
     const EARLIEST: i64 = -2;
-    let requested = ListOffsetsPartition::default()
-        .with_partition_index(partition)
-        .with_timestamp(EARLIEST);
-    let topic = ListOffsetsTopic::default()
-        .with_name(topic.clone())
-        .with_partitions(vec![requested]);
-    let request = ListOffsetsRequest::default().with_topics(vec![topic]);
+    let mut request = list_offsets(topic, EARLIEST);
+    request.topics[0].partitions[0].partition_index = partition;
     broker.call(7, &request).topics[0].partitions[0].offset
 }
 
 fn fetch(
     broker: &mut impl Client,
-    (topic, partition): (&TopicName, i32),
+    (topic, partition): (&str, i32),
     from: i64,
     isolation: i8,
 ) -> PartitionData {
-    let requested = FetchPartition::default()
-        .with_partition(partition)
-        .with_fetch_offset(from)
-        .with_partition_max_bytes(PIECE);
-    let topic = FetchTopic::default()
-        .with_topic(topic.clone())
-        .with_partitions(vec![requested]);
-    let request = FetchRequest::default()
-        .with_isolation_level(isolation)
-        .with_topics(vec![topic]);
-    let mut response = broker.call(12, &request);
-    let data = response.responses.remove(0).partitions.remove(0);
-    assert_eq!(data.error_code, 0, "from {from}");
-    data
+    let mut request = requests::fetch(topic, partition..partition + 1, from);
+    request.topics[0].partitions[0].partition_max_bytes = PIECE;
+    let mut response = broker.succeed(12, &request.with_isolation_level(isolation));
+    response.responses.remove(0).partitions.remove(0)
 }
 
 /// The log start offset, last stable offset, log end offset and aborted transactions, and then all batches.
-pub(crate) fn log(broker: &mut impl Client, at: (&TopicName, i32)) -> (String, Vec<RecordBatch>) {
+pub(crate) fn log(broker: &mut impl Client, at: (&str, i32)) -> (String, Vec<RecordBatch>) {
     let start = log_start(broker, at);
     let first = fetch(broker, at, start, 1);
     let (stable, end) = (first.last_stable_offset, first.high_watermark);
-    let mut head = format!("{}-{} {start}..{stable}..{end}", at.0.0, at.1);
+    let mut head = format!("{}-{} {start}..{stable}..{end}", at.0, at.1);
     let (mut from, mut aborted, mut batches) = (start, Vec::new(), Vec::new());
     while from < end {
         let committed = fetch(broker, at, from, 1).aborted_transactions;

@@ -1,8 +1,6 @@
 //! Every release opens a stored sample of each data format without losing anything.
 
-mod acknowledged;
 mod broker;
-mod client;
 mod found;
 mod metadata;
 mod replica;
@@ -15,7 +13,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use broker::Broker;
 use fencepost_storage::{Options, RealDisk};
 
 /// The path of a format's sample.
@@ -139,7 +136,7 @@ fn opens_whole(version: u32, expected: &str) {
     let mut producer_id = 1001;
     for start in 0..3 {
         let disk = RealDisk::new(dir.path()).unwrap();
-        let mut broker = Broker::open(Arc::new(disk), Options::default(), start);
+        let mut broker = broker::open(Arc::new(disk), Options::default(), start);
         let problems = broker.node.take_problems();
         assert!(problems.is_empty(), "{problems:?}");
         let found = found::everything(&mut broker).join("\n");
@@ -151,7 +148,7 @@ fn opens_whole(version: u32, expected: &str) {
         assert!(marker.exists(), "releases before it wrote none");
         if start == 1 {
             // From here on, the segments also hold the data that was only in the journal.
-            broker.store();
+            broker.checkpoint();
         }
     }
 }
@@ -165,7 +162,7 @@ fn first_line(dir: &Path) -> String {
 fn the_format_of_this_release_has_a_sample() {
     let dir = tempfile::tempdir().unwrap();
     let disk = RealDisk::new(dir.path()).unwrap();
-    drop(Broker::open(Arc::new(disk), Options::default(), 1));
+    drop(broker::open(Arc::new(disk), Options::default(), 1));
     let newest = (1..).take_while(|it| sample(*it).exists()).last();
     assert_eq!(first_line(dir.path()), first_line(&sample(newest.unwrap())));
 }

@@ -5,14 +5,13 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fs, io};
 
+use fencepost_broker::test_support::Client;
+use fencepost_broker::test_support::requests::delete_group;
 use fencepost_storage::replica::is_replica;
 use fencepost_storage::{Disk, Options, RealDisk, SimDisk};
-use kafka_protocol::messages::{DeleteGroupsRequest, GroupId};
 
-use super::broker::Broker;
-use super::client::Client;
 use super::voter::SoleVoter;
-use super::{FORMAT_1, copy, found, sample};
+use super::{FORMAT_1, broker, copy, found, sample};
 
 pub(crate) fn options() -> Options {
     Options {
@@ -31,7 +30,7 @@ fn migrate(disk: Arc<dyn Disk>) -> io::Result<()> {
 }
 
 fn assert_holds(disk: Arc<dyn Disk>, expected: &str) {
-    let mut broker = Broker::open(disk, options(), 1);
+    let mut broker = broker::open(disk, options(), 1);
     assert_eq!(found::everything(&mut broker).join("\n"), expected);
     assert!(
         found::new_producer_id(&mut broker) > 1001,
@@ -93,11 +92,7 @@ fn write_member_sample() {
     copy(&sample(1), &to);
     let disk = Arc::new(RealDisk::new(&to).unwrap());
     migrate(disk.clone()).unwrap();
-    let request = DeleteGroupsRequest::default().with_groups_names(vec![GroupId("audit".into())]);
-    assert_eq!(
-        Broker::open(disk, options(), 1).call(2, &request).results[0].error_code,
-        0
-    );
+    broker::open(disk, options(), 1).succeed(2, &delete_group("audit"));
 }
 
 #[test]
@@ -171,7 +166,7 @@ fn a_member_is_recovered_with_a_crash_at_every_disk_operation() {
             crash(&disk);
             recover(&disk).unwrap();
             disk.lose_power();
-            let mut broker = Broker::open(Arc::new(disk), options(), 1);
+            let mut broker = broker::open(Arc::new(disk), options(), 1);
             let mut found = found::everything(&mut broker);
             let marker = found.iter().position(|it| it == "  8 abort by 1001/1");
             found.remove(marker.expect("the open transaction is aborted"));

@@ -3,13 +3,12 @@
 use std::fs;
 use std::path::PathBuf;
 
+use fencepost_broker::test_support::Client;
+use fencepost_broker::test_support::requests::*;
 use fencepost_storage::{Random, SimDisk};
-use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
-use kafka_protocol::messages::{CreatePartitionsRequest, MetadataRequest};
 
-use super::client::Client;
 use super::two_shards::TwoShards;
-use super::written::{Producer, create, delete, name, save};
+use super::written::{Producer, save};
 use super::{found, metadata, replica, sample};
 
 fn shard_sample(shard: usize) -> PathBuf {
@@ -24,12 +23,12 @@ fn write_shard_sample() {
     let mut cluster = TwoShards::open(&disks, true);
     metadata::write_before_checkpoint(&mut cluster);
     metadata::write_after_checkpoint(&mut cluster);
-    create(&mut cluster, "orders", 2, &[]);
+    cluster.create_topic("orders", 2);
     for (coordinator, id, commits) in [(0, "b", false), (1, "a", true)] {
         let mut producer = Producer::new(cluster.shard(coordinator), id);
         for shard in 0..2 {
             producer.sequence = 0;
-            producer.produce(cluster.shard(shard), "orders", shard as i32, id);
+            producer.produce(cluster.shard(shard), shard as i32, id);
         }
         cluster.is_connected = !commits;
         producer.end(cluster.shard(coordinator), commits);
@@ -57,7 +56,7 @@ fn two_shards_of_format_3_open_without_data_loss_and_complete_their_transaction(
     cluster.is_connected = true;
     cluster.settle();
     for shard in 0..2 {
-        let (head, batches) = found::log(cluster.shard(shard), (&name("orders"), shard as i32));
+        let (head, batches) = found::log(cluster.shard(shard), ("orders", shard as i32));
         let records: Vec<_> = batches.iter().flat_map(found::records).collect();
         // Shard 1 repeats its own marker when it starts.
         let end = 4 + shard;
@@ -88,9 +87,7 @@ fn assert_has_security_and_configs(broker: &mut TwoShards) {
 
 /// Each topic's name and ID, and the replica of each partition.
 fn topics(broker: &mut TwoShards) -> Vec<String> {
-    let topics = broker
-        .call(12, &MetadataRequest::default().with_topics(None))
-        .topics;
+    let topics = broker.call(12, &all_metadata()).topics;
     let lines = topics.iter().map(|topic| {
         let replicas: Vec<_> = topic
             .partitions
@@ -117,20 +114,15 @@ fn a_shard_stores_the_controllers_metadata_whatever_changes_it_has_missed() {
                 2 => cluster.settle(),
                 _ if *count == 0 => {
                     *count = 1 + random.below(3) as i32;
-                    create(cluster.shard(0), topic, *count, &[]);
+                    cluster.shard(0).create_topic(topic, *count);
                 }
                 3 | 4 => {
                     *count += 1;
-                    let grown = CreatePartitionsTopic::default()
-                        .with_assignments(None)
-                        .with_name(name(topic))
-                        .with_count(*count);
-                    let request = CreatePartitionsRequest::default().with_topics(vec![grown]);
-                    assert_eq!(cluster.call(3, &request).results[0].error_code, 0);
+                    cluster.succeed(3, &create_partitions(topic, *count));
                 }
                 _ => {
                     *count = 0;
-                    delete(cluster.shard(0), topic);
+                    cluster.shard(0).succeed(5, &delete_topic(topic));
                 }
             }
         }
@@ -152,7 +144,7 @@ fn a_shard_stores_the_controllers_metadata_whatever_changes_it_has_missed() {
 #[test]
 fn every_reachable_shard_has_a_topic_when_its_creation_is_acknowledged() {
     let disks = TwoShards::new_disks();
-    create(&mut TwoShards::open(&disks, true), "orders", 2, &[]);
+    TwoShards::open(&disks, true).create_topic("orders", 2);
     disks.iter().for_each(SimDisk::lose_power);
     assert_eq!(topics(TwoShards::open(&disks, false).shard(1)).len(), 3);
 }

@@ -8,12 +8,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use fencepost_broker::cluster::{Input, Member, Output, engine_config};
 use fencepost_broker::node::{Clock, ConnectionId, Event};
+use fencepost_broker::test_support::Client;
 use fencepost_cluster::{self as engine, Engine, Sharding};
 use fencepost_storage::replica::ReplicaStore;
 use fencepost_storage::{Config, Disk, SimDisk};
 
-use super::broker::{NOW, config};
-use super::client::Client;
+use super::broker::{CLOCK, config};
 use super::replica::options;
 
 const CLIENT: ConnectionId = ConnectionId(1);
@@ -52,10 +52,7 @@ impl TwoShards {
     }
 
     pub(crate) fn open(disks: &[SimDisk; 2], is_connected: bool) -> Self {
-        let clock = Clock {
-            now: NOW,
-            elapsed: Duration::ZERO,
-        };
+        let clock = CLOCK;
         let shards = disks.clone().map(|disk| {
             let (seed, timeouts) = (disk.random(), engine_config(1));
             let (replica, store, state) =
@@ -132,7 +129,9 @@ impl Shard {
         self.member.step(Input::Client(Event::Wake), clock).unwrap();
         for output in self.member.poll() {
             match output {
-                Output::Respond(_, frame) => *response = frame.map(|it| it.contiguous()),
+                Output::Respond(_, frame) => {
+                    *response = frame.map(|frame| frame.contiguous().slice(4..))
+                }
                 Output::Close(_, reason) => panic!("{reason}"),
                 Output::Engine(input) => self.inputs.push_back(input),
                 Output::Job(tag, job) => self

@@ -5,15 +5,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencepost_broker::cluster::engine_config;
+use fencepost_broker::test_support::Store;
 use fencepost_cluster::{Engine, Event, Input, Output};
 use fencepost_storage::replica::{LeaderState, ReplicaStore};
-use fencepost_storage::{Config, Disk, Group, Options};
+use fencepost_storage::{Background, Config, Disk, Group, Options};
 
 pub(crate) struct SoleVoter {
-    pub store: ReplicaStore,
+    store: ReplicaStore,
     engine: Engine,
     now: Duration,
     term: u64,
+}
+
+impl Store for SoleVoter {
+    fn write(&mut self, group: Group) {
+        let (term, group) = (self.term, Some(group));
+        self.run(Input::Propose { term, group }).unwrap();
+    }
+
+    fn background(&mut self) -> &mut Background {
+        self.store.background()
+    }
 }
 
 impl SoleVoter {
@@ -32,14 +44,6 @@ impl SoleVoter {
         };
         voter.term = term;
         Ok((voter, *state))
-    }
-
-    pub(crate) fn commit(&mut self, group: Group) -> io::Result<()> {
-        self.run(Input::Propose {
-            term: self.term,
-            group: Some(group),
-        })
-        .map(drop)
     }
 
     /// Steps until an election or a commit.

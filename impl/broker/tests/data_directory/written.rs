@@ -6,34 +6,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use fencepost::batch::{BatchProducer, NewBatch, NewRecord};
-use fencepost::types::{Offset, ProducerEpoch, ProducerId, Sequence};
+use fencepost::batch::{NewBatch, NewRecord};
+use fencepost_broker::test_support::requests::{self, *};
+use fencepost_broker::test_support::{Client, Fixture};
 use fencepost_storage::{Disk, Options, SimDisk};
-use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
-use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use kafka_protocol::messages::delete_records_request::{
-    DeleteRecordsPartition, DeleteRecordsTopic,
-};
-use kafka_protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use kafka_protocol::messages::txn_offset_commit_request::{
-    TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::{
-    CreatePartitionsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
-    EndTxnRequest, GroupId, IncrementalAlterConfigsRequest, InitProducerIdRequest,
-    OffsetCommitRequest, ProduceRequest, ProducerId as WireProducerId, TopicName, TransactionalId,
-    TxnOffsetCommitRequest,
-};
-use kafka_protocol::protocol::StrBytes;
+use kafka_protocol::messages::ProducerId;
 
-use super::broker::{Broker, NOW};
-use super::client::Client;
+use super::broker::{self, NOW};
 use super::metadata;
 
 /// Small files, so that there are several of each kind.
@@ -50,11 +29,11 @@ const SMALL: Options = Options {
 /// Writes the sample into an empty directory. The broker shuts down cleanly once, and is killed at the end.
 pub(crate) fn write(to: &Path) {
     let disk = SimDisk::new(1);
-    let mut broker = Broker::open(Arc::new(disk.clone()), SMALL, 1);
+    let mut broker = broker::open(Arc::new(disk.clone()), SMALL, 1);
     metadata::write_before_checkpoint(&mut broker);
     in_segments(&mut broker);
     drop(broker);
-    let mut broker = Broker::open(Arc::new(disk.clone()), SMALL, 2);
+    let mut broker = broker::open(Arc::new(disk.clone()), SMALL, 2);
     metadata::write_after_checkpoint(&mut broker);
     in_the_journal(&mut broker);
     save(&disk, to);
@@ -71,189 +50,119 @@ pub(crate) fn save(disk: &SimDisk, to: &Path) {
     }
 }
 
-fn in_segments(broker: &mut Broker) {
-    create(broker, "orders", 2, &[("retention.ms", "-1")]);
-    create(broker, "prices", 1, &[("cleanup.policy", "compact")]);
-    create(broker, "gone", 1, &[]);
-    produce(broker, "gone", 0, None, &[("", "never seen again")], false);
-    broker.store();
-    delete(broker, "gone");
+fn in_segments(broker: &mut Fixture) {
+    let request = create_configured_topic("orders", 2, &[("retention.ms", "-1")]);
+    broker.succeed(7, &request);
+    let request = create_configured_topic("prices", 1, &[("cleanup.policy", "compact")]);
+    broker.succeed(7, &request);
+    broker.create_topic("gone", 1);
+    produce(broker, "gone", ("", "never seen again"));
+    broker.checkpoint();
+    broker.succeed(5, &delete_topic("gone"));
 
     let mut payments = Producer::new(broker, "payments");
     for number in 0..12 {
-        payments.produce(broker, "orders", 0, &format!("payment {number}"));
+        payments.produce(broker, 0, &format!("payment {number}"));
         payments.commit_offset(broker, "billing", 100 + number);
         payments.end(broker, true);
         commit_offset(broker, "audit", 200 + number);
     }
     let mut refunds = Producer::new(broker, "refunds");
-    refunds.produce(broker, "orders", 0, "refund 0");
+    refunds.produce(broker, 0, "refund 0");
     refunds.commit_offset(broker, "billing", 999);
     refunds.end(broker, false);
     let packed = [("a", "1"), ("b", "2"), ("a", "3")];
-    produce(broker, "orders", 1, None, &packed, true);
-    produce(broker, "prices", 0, None, &[("tea", "4")], false);
-    broker.store();
-    broker.compact();
+    produce_gzip(broker, "orders", 1, &packed);
+    produce(broker, "prices", ("tea", "4"));
+    broker.checkpoint();
+    broker.background().compact(NOW).unwrap();
 }
 
 /// No checkpoint has any of this.
-fn in_the_journal(broker: &mut Broker) {
-    create(broker, "late", 1, &[]);
-    produce(broker, "late", 0, None, &[("", "gone as well")], false);
-    delete(broker, "late");
-    let topic = CreatePartitionsTopic::default()
-        .with_assignments(None)
-        .with_name(name("prices"))
-        .with_count(3);
-    let request = CreatePartitionsRequest::default().with_topics(vec![topic]);
-    assert_eq!(broker.call(3, &request).results[0].error_code, 0);
-    let setting = AlterableConfig::default()
-        .with_name("max.message.bytes".into())
-        .with_value(Some("5000".into()));
-    let resource = AlterConfigsResource::default()
-        .with_resource_type(2)
-        .with_resource_name("orders".into())
-        .with_configs(vec![setting]);
-    let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
-    assert_eq!(broker.call(1, &request).responses[0].error_code, 0);
-    let partition = DeleteRecordsPartition::default().with_offset(4);
-    let topic = DeleteRecordsTopic::default()
-        .with_name(name("orders"))
-        .with_partitions(vec![partition]);
-    let request = DeleteRecordsRequest::default().with_topics(vec![topic]);
-    let response = broker.call(2, &request);
-    assert_eq!(response.topics[0].partitions[0].error_code, 0);
+fn in_the_journal(broker: &mut Fixture) {
+    broker.create_topic("late", 1);
+    produce(broker, "late", ("", "gone as well"));
+    broker.succeed(5, &delete_topic("late"));
+    broker.succeed(3, &create_partitions("prices", 3));
+    let limit = set_config((TOPIC_CONFIG, "orders"), "max.message.bytes", "5000");
+    broker.succeed(1, &limit);
+    broker.succeed(2, &delete_records("orders", 4));
 
-    produce(
-        broker,
-        "prices",
-        2,
-        None,
-        &[("milk", "1"), ("milk", "2")],
-        true,
-    );
+    produce_gzip(broker, "prices", 2, &[("milk", "1"), ("milk", "2")]);
     let mut returns = Producer::new(broker, "returns");
-    returns.produce(broker, "orders", 1, "return 0");
+    returns.produce(broker, 1, "return 0");
     returns.end(broker, true);
-    returns.produce(broker, "orders", 1, "return 1");
+    returns.produce(broker, 1, "return 1");
     returns.end(broker, false);
     commit_offset(broker, "audit", 300);
     let mut shipping = Producer::new(broker, "shipping");
-    shipping.produce(broker, "orders", 1, "shipment 0");
+    shipping.produce(broker, 1, "shipment 0");
     shipping.commit_offset(broker, "billing", 500);
 }
 
 pub(crate) struct Producer {
-    id: TransactionalId,
-    producer: (WireProducerId, i16),
+    transactional_id: &'static str,
+    id: ProducerId,
+    epoch: i16,
     pub sequence: i32,
 }
 
 impl Producer {
-    pub(crate) fn new(broker: &mut impl Client, id: &'static str) -> Self {
-        let id = TransactionalId(StrBytes::from_static_str(id));
-        let request = InitProducerIdRequest::default()
-            .with_transactional_id(Some(id.clone()))
-            .with_transaction_timeout_ms(60_000);
-        let response = broker.call(5, &request);
-        assert_eq!(response.error_code, 0);
+    pub(crate) fn new(broker: &mut impl Client, transactional_id: &'static str) -> Self {
+        let request = init_producer(transactional_id).with_transaction_timeout_ms(60_000);
+        let response = broker.succeed(5, &request);
         Self {
-            id,
-            producer: (response.producer_id, response.producer_epoch),
+            transactional_id,
+            id: response.producer_id,
+            epoch: response.producer_epoch,
             sequence: 0,
         }
     }
 
-    pub(crate) fn produce(
-        &mut self,
-        broker: &mut impl Client,
-        topic: &'static str,
-        partition: i32,
-        value: &str,
-    ) {
-        produce(
-            broker,
-            topic,
-            partition,
-            Some(&*self),
-            &[("", value)],
-            false,
-        );
+    pub(crate) fn produce(&mut self, broker: &mut impl Client, partition: i32, value: &str) {
+        let mut batch = keyed(&[("", value)]);
+        batch.producer = Some(batch_producer(self.id.0, self.epoch, self.sequence));
+        batch.is_transactional = true;
+        let request = requests::produce("orders", partition, &batch.write().unwrap());
+        let id = Some(name(self.transactional_id));
+        broker.succeed(12, &request.with_transactional_id(id));
         self.sequence += 1;
     }
 
-    fn commit_offset(&self, broker: &mut impl Client, group: &'static str, offset: i64) {
-        let partition = TxnOffsetCommitRequestPartition::default()
-            .with_committed_offset(offset)
-            .with_committed_metadata(Some("by a transaction".into()));
-        let topic = TxnOffsetCommitRequestTopic::default()
-            .with_name(name("orders"))
-            .with_partitions(vec![partition]);
-        let request = TxnOffsetCommitRequest::default()
-            .with_transactional_id(self.id.clone())
-            .with_group_id(GroupId(StrBytes::from_static_str(group)))
-            .with_producer_id(self.producer.0)
-            .with_producer_epoch(self.producer.1)
-            .with_topics(vec![topic]);
-        let response = broker.call(5, &request);
-        assert_eq!(response.topics[0].partitions[0].error_code, 0);
+    fn commit_offset(&self, broker: &mut impl Client, group: &str, offset: i64) {
+        let mut request = commit_txn_offset(self.transactional_id, self.id, group, "orders");
+        let partition = &mut request.topics[0].partitions[0];
+        partition.committed_offset = offset;
+        partition.committed_metadata = Some(name("by a transaction"));
+        broker.succeed(5, &request.with_producer_epoch(self.epoch));
     }
 
     /// The next transaction has the next epoch, and restarts its sequences at 0.
     pub(crate) fn end(&mut self, broker: &mut impl Client, is_commit: bool) {
-        let request = EndTxnRequest::default()
-            .with_transactional_id(self.id.clone())
-            .with_producer_id(self.producer.0)
-            .with_producer_epoch(self.producer.1)
-            .with_committed(is_commit);
-        let response = broker.call(5, &request);
-        assert_eq!(response.error_code, 0);
-        self.producer = (response.producer_id, response.producer_epoch);
+        let request = abort(self.transactional_id, self.id).with_producer_epoch(self.epoch);
+        let response = broker.succeed(5, &request.with_committed(is_commit));
+        (self.id, self.epoch) = (response.producer_id, response.producer_epoch);
         self.sequence = 0;
     }
 }
 
-fn produce(
-    broker: &mut impl Client,
-    topic: &'static str,
-    partition: i32,
-    producer: Option<&Producer>,
-    records: &[(&str, &str)],
-    is_packed: bool,
-) {
+/// An empty key stands for none.
+fn keyed(records: &[(&str, &str)]) -> NewBatch {
     let record = |(key, value): &(&str, &str)| {
         let key = (!key.is_empty()).then(|| Bytes::from(key.to_string()));
         NewRecord::new(NOW, key, Some(Bytes::from(value.to_string())))
     };
-    let batch = NewBatch {
-        base_offset: Offset::ZERO,
-        leader_epoch: None,
-        producer: producer.map(|it| BatchProducer {
-            producer_id: ProducerId::new(it.producer.0.0),
-            producer_epoch: ProducerEpoch::new(it.producer.1),
-            base_sequence: Some(Sequence::new(it.sequence)),
-        }),
-        is_transactional: producer.is_some(),
-        is_control: false,
-        records: records.iter().map(record).collect(),
-    };
-    let mut bytes = batch.write().unwrap().bytes().clone();
-    if is_packed {
-        bytes = gzip(&bytes);
-    }
-    let data = PartitionProduceData::default()
-        .with_index(partition)
-        .with_records(Some(bytes));
-    let topic = TopicProduceData::default()
-        .with_name(name(topic))
-        .with_partition_data(vec![data]);
-    let request = ProduceRequest::default()
-        .with_transactional_id(producer.map(|it| it.id.clone()))
-        .with_acks(-1)
-        .with_topic_data(vec![topic]);
-    let response = broker.call(12, &request);
-    assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+    new_batch(0, records.iter().map(record).collect())
+}
+
+fn produce(broker: &mut Fixture, topic: &str, record: (&str, &str)) {
+    let batch = keyed(&[record]).write().unwrap();
+    broker.succeed(12, &requests::produce(topic, 0, &batch));
+}
+
+fn produce_gzip(broker: &mut Fixture, topic: &str, partition: i32, records: &[(&str, &str)]) {
+    let batch = gzip(keyed(records).write().unwrap().bytes());
+    broker.succeed(12, &produce_bytes(topic, partition, batch));
 }
 
 /// The batch as a client sends it with `compression.type=gzip`.
@@ -271,46 +180,10 @@ fn gzip(batch: &[u8]) -> Bytes {
     packed.into()
 }
 
-pub(crate) fn name(topic: &'static str) -> TopicName {
-    TopicName(StrBytes::from_static_str(topic))
-}
-
-pub(crate) fn create(
-    broker: &mut impl Client,
-    topic: &'static str,
-    partitions: i32,
-    config: &[(&'static str, &'static str)],
-) {
-    let config = config.iter().map(|&(key, value)| {
-        CreatableTopicConfig::default()
-            .with_name(StrBytes::from_static_str(key))
-            .with_value(Some(StrBytes::from_static_str(value)))
-    });
-    let topic = CreatableTopic::default()
-        .with_name(name(topic))
-        .with_num_partitions(partitions)
-        .with_replication_factor(1)
-        .with_configs(config.collect());
-    let request = CreateTopicsRequest::default().with_topics(vec![topic]);
-    assert_eq!(broker.call(7, &request).topics[0].error_code, 0);
-}
-
-pub(crate) fn delete(broker: &mut impl Client, topic: &'static str) {
-    let request = DeleteTopicsRequest::default().with_topic_names(vec![name(topic)]);
-    assert_eq!(broker.call(5, &request).responses[0].error_code, 0);
-}
-
-fn commit_offset(broker: &mut impl Client, group: &'static str, offset: i64) {
-    let partition = OffsetCommitRequestPartition::default()
-        .with_committed_offset(offset)
-        .with_committed_metadata(Some("by hand".into()));
-    let topic = OffsetCommitRequestTopic::default()
-        .with_name(name("orders"))
-        .with_partitions(vec![partition]);
-    let request = OffsetCommitRequest::default()
-        .with_group_id(GroupId(StrBytes::from_static_str(group)))
-        .with_generation_id_or_member_epoch(-1)
-        .with_topics(vec![topic]);
-    let response = broker.call(8, &request);
-    assert_eq!(response.topics[0].partitions[0].error_code, 0);
+fn commit_offset(broker: &mut impl Client, group: &str, offset: i64) {
+    let mut request = requests::commit_offset(group, "orders", 0);
+    let partition = &mut request.topics[0].partitions[0];
+    partition.committed_offset = offset;
+    partition.committed_metadata = Some(name("by hand"));
+    broker.succeed(8, &request);
 }

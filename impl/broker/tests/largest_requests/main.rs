@@ -16,10 +16,10 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use fencepost_broker::node::Reply;
-use fencepost_broker::{error_codes, protocol};
+use fencepost_broker::{error_codes, protocol, test_support};
 use itertools::Itertools;
 
-use fixture::{Fixture, LITERAL, PREFIXED};
+use fixture::{LITERAL, PREFIXED, grant, populated, position};
 use generate::Template;
 use protocol::apis::{APIS, Api, QUORUM_APIS};
 use protocol::limits::{MAX_ELEMENTS, MAX_EXPANDED_BYTES, max_resources};
@@ -32,8 +32,8 @@ const CPU_SECONDS: usize = if cfg!(debug_assertions) { 400 } else { 20 };
 /// Templates whose small requests behave differently, those that append or amplify the most first.
 fn distinct_templates(api: &'static Api) -> impl Iterator<Item = Template> {
     let mut found = BTreeMap::new();
-    let mut node = Fixture::new(16, api.needs_cluster());
-    let populated = node.position();
+    let mut node = populated(16, api.needs_cluster());
+    let start = position(&mut node);
     for template in (0..5000).map(|seed| Template::new(api, seed)) {
         let request = template.frame(3).0;
         if request == template.frame(2).0 {
@@ -41,9 +41,9 @@ fn distinct_templates(api: &'static Api) -> impl Iterator<Item = Template> {
         }
         let request_bytes = request.len();
         let reply = node.serve(request);
-        let appends = node.position().0 - populated.0;
+        let appends = position(&mut node).0 - start.0;
         if appends > 0 {
-            node = Fixture::new(16, api.needs_cluster());
+            node = populated(16, api.needs_cluster());
         }
         let response = match reply {
             Some(Reply::Frame(frame)) => frame,
@@ -80,10 +80,11 @@ fn largest(template: Template) -> Bytes {
 }
 
 fn serve_largest(template: Template) {
-    let mut node = Fixture::new(1000, template.api.needs_cluster());
+    let mut node = populated(1000, template.api.needs_cluster());
     let request = largest(template);
     eprint!("{template}: {} bytes, ", request.len());
-    node.grant((0..10_000).map(|it| (format!("name-{it}-"), [LITERAL, PREFIXED][it % 2])));
+    let topics = (0..10_000).map(|it| (format!("name-{it}-"), [LITERAL, PREFIXED][it % 2]));
+    grant(&mut node, topics);
     let began = Instant::now();
     let result = match node.serve(request) {
         Some(Reply::Frame(frame)) => format!("a response of {}", frame.len()),
@@ -91,7 +92,7 @@ fn serve_largest(template: Template) {
     };
     eprintln!("{} ms, {result}", began.elapsed().as_millis());
     // The node still responds.
-    node.position();
+    position(&mut node);
 }
 
 /// Runs one half of the test in a process with resource limits, and returns its log.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost::batch::{NewRecord, RecordBatch};
+use fencepost_broker::test_support::first_error;
 use kafka_protocol::ResponseError::{
     CoordinatorLoadInProgress, ResourceNotFound, TopicAlreadyExists, TopicAuthorizationFailed,
     UnknownTopicOrPartition,

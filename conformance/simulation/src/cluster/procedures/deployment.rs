@@ -1,10 +1,10 @@
 //! Which hosts form which shard, and the commands that an operator runs on them.
 
 use std::collections::BTreeMap;
-use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
+use fencepost_broker::test_support::{ErrorCodes, first_error};
 use fencepost_cluster::{self as engine, Sharding};
 use fencepost_storage::{Disk, Random};
 use kafka_protocol::ResponseError;
@@ -13,7 +13,7 @@ use kafka_protocol::protocol::Request;
 
 use crate::cluster::peers::address;
 use crate::cluster::testbed::Testbed;
-use crate::requests::{first_error, message, name};
+use crate::requests::{message, name};
 use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 use crate::workload::DEADLINE;
@@ -200,7 +200,7 @@ impl Deployment {
     }
 
     /// The response, unless it has an error.
-    pub(super) fn succeed<R: Request<Response: Debug>>(
+    pub(super) fn succeed<R: Request<Response: ErrorCodes>>(
         &mut self,
         host: i32,
         version: i16,
@@ -212,7 +212,7 @@ impl Deployment {
     }
 
     /// Repeats an admin request at the controller until it succeeds, or fails as the retry of a success does.
-    pub(super) fn administer<R: Request<Response: Debug>>(
+    pub(super) fn administer<R: Request<Response: ErrorCodes>>(
         &mut self,
         version: i16,
         request: &R,

@@ -1,11 +1,11 @@
 //! The filters, pages and version-dependent fields of admin responses.
 
+use fencepost_broker::test_support::{Client, Fixture};
 use fencepost_storage::Random;
 use itertools::Itertools;
 use kafka_protocol::ResponseError::*;
 use kafka_protocol::messages::*;
 
-use super::fixture::Fixture;
 use crate::requests::*;
 use crate::swarm::pick;
 
@@ -80,9 +80,7 @@ fn check_creation(broker: &mut Fixture, random: &mut Random) {
 
 /// The pages of DescribeTopicPartitions are full, and add up to Metadata.
 fn check_pages(broker: &mut Fixture, random: &mut Random) {
-    let topics = broker
-        .call(12, &MetadataRequest::default().with_topics(None))
-        .topics;
+    let topics = broker.call(12, &all_metadata()).topics;
     let all = topics.iter().flat_map(|topic| {
         topic
             .partitions
@@ -197,15 +195,9 @@ fn check_transactions(broker: &mut Fixture, random: &mut Random) {
 /// KIP-584.
 fn check_features(broker: &mut Fixture, random: &mut Random) {
     const FEATURE: &str = "transaction.version";
-    let versions = |client| {
-        message!(ApiVersionsRequest {
-            client_software_name: name(client),
-            client_software_version: name("1.0-a")
-        })
-    };
     broker.expect(
         3,
-        &versions(pick(random, &["", "-a", "a.", "a b"])),
+        &api_versions(pick(random, &["", "-a", "a.", "a b"])),
         Some(InvalidRequest),
     );
     let (mut level, mut epoch) = (2, -1);
@@ -215,15 +207,8 @@ fn check_features(broker: &mut Fixture, random: &mut Random) {
             random.below(5) as i8,
             pick(random, &[1, 2]),
         );
-        let update = message!(update_features_request::FeatureUpdateKey {
-            feature: name(FEATURE),
-            max_version_level: next,
-            upgrade_type: kind
-        });
-        let request = message!(UpdateFeaturesRequest {
-            feature_updates: vec![update],
-            validate_only: random.chance(25)
-        });
+        let mut request = update_feature(FEATURE, next).with_validate_only(random.chance(25));
+        request.feature_updates[0].upgrade_type = kind;
         let is_valid = matches!(kind, 2 | 3) || kind == 1 && next >= level;
         let response = broker.expect(
             version,
@@ -237,7 +222,7 @@ fn check_features(broker: &mut Fixture, random: &mut Random) {
         if is_valid && !request.validate_only && next != level {
             (level, epoch) = (next, epoch + 1);
         }
-        let described = broker.call(version + 2, &versions("a"));
+        let described = broker.call(version + 2, &api_versions("a"));
         let feature = described
             .finalized_features
             .iter()
@@ -304,15 +289,7 @@ fn check_placement(broker: &mut Fixture) {
             error,
         );
     }
-    let topic = message!(describe_quorum_request::TopicData {
-        topic_name: name("a"),
-        partitions: vec![Default::default()]
-    });
-    broker.expect(
-        1,
-        &DescribeQuorumRequest::default().with_topics(vec![topic]),
-        Some(UnknownTopicOrPartition),
-    );
+    broker.expect(1, &describe_quorum("a"), Some(UnknownTopicOrPartition));
     broker.expect(3, &allow(2, "a", 3), Some(SecurityDisabled));
     assert!(broker.closes_connection(0, &RemoveRaftVoterRequest::default()));
 }

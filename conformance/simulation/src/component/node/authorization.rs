@@ -1,12 +1,12 @@
 //! Grants a random set of permissions, and compares each API with those that Kafka requires for it.
 
 use fencepost_broker::node::Event;
+use fencepost_broker::test_support::{Client as _, Fixture, first_error};
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError::TopicAuthorizationFailed;
 use kafka_protocol::messages::*;
 use uuid::Uuid;
 
-use super::fixture::Fixture;
 use super::permissions::Operation::*;
 use super::permissions::{CLUSTER, Client, GROUP, OPERATIONS, TOPIC, TXN};
 use crate::requests::*;
@@ -52,7 +52,7 @@ pub(in crate::component) fn check(random: &mut Random) {
 impl Client<'_> {
     fn check_listings(&mut self) {
         let hides_topics = !self.may(Describe, TOPIC);
-        let listed = self.requires(1..=13, MetadataRequest::default().with_topics(None), &[]);
+        let listed = self.requires(1..=13, all_metadata(), &[]);
         assert_eq!(listed.topics.is_empty(), hides_topics);
         let listed = self.requires(0..=0, DescribeTopicPartitionsRequest::default(), &[]);
         assert_eq!(listed.topics.is_empty(), hides_topics);
@@ -329,15 +329,7 @@ impl Client<'_> {
         let mut by_id = fetch("", 0..1, 0);
         (by_id.topics[0].topic_id, by_id.replica_state.replica_id) = (id, 0.into());
         self.broker.expect(15, &by_id, denial);
-        let topic = message!(metadata_request::MetadataRequestTopic {
-            name: None,
-            topic_id: id
-        });
-        self.requires(
-            12..=13,
-            MetadataRequest::default().with_topics(Some(vec![topic])),
-            &[(Describe, TOPIC)],
-        );
+        self.requires(12..=13, metadata_by_id(id), &[(Describe, TOPIC)]);
         let response = self.requires(1..=5, delete_topic("absent"), &[(Describe, TOPIC)]);
         assert_eq!(response.responses[0].name, Some(name("absent")));
         let topic = delete_topics_request::DeleteTopicState::default().with_topic_id(id);

@@ -1,6 +1,7 @@
 //! Random requests and delays of classic members. After each, the responses and the group's description must be the model's.
 
 use fencepost_broker::node::ConnectionId;
+use fencepost_broker::test_support::{Client as _, Fixture, TICK_MS};
 use fencepost_storage::Random;
 use itertools::Itertools;
 use kafka_protocol::ResponseError::{self, *};
@@ -8,7 +9,6 @@ use kafka_protocol::messages::*;
 use kafka_protocol::protocol::StrBytes;
 
 use super::classic_model::{Group, Member, State};
-use super::fixture::{Fixture, TICK_MS};
 use crate::requests::*;
 use crate::swarm::pick;
 

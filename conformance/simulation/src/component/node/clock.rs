@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use fencepost_broker::test_support::{Client, Fixture, TICK_MS};
 use fencepost_storage::Random;
 
-use super::fixture::{Fixture, TICK_MS};
 use crate::requests::*;
 use crate::swarm::pick;
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use fencepost_broker::test_support::{Client, Fixture};
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError::*;
 use kafka_protocol::messages::*;
 
-use super::fixture::Fixture;
 use crate::requests::*;
 use crate::swarm::pick;
 

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencepost_broker::test_support::{CLIENT_ID, Client, Fixture, TICK_MS};
 use fencepost_storage::Random;
 use itertools::Itertools;
 use kafka_protocol::ResponseError::*;
 use kafka_protocol::messages::*;
 use uuid::Uuid;
 
-use super::fixture::{CLIENT_ID, Fixture, TICK_MS};
 use crate::requests::*;
 use crate::swarm::pick;
 
@@ -69,11 +69,7 @@ pub(in crate::component) fn check(random: &mut Random) {
 }
 
 fn heartbeat(id: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
-    message!(ConsumerGroupHeartbeatRequest {
-        group_id: name("g"),
-        member_id: name(id),
-        member_epoch: epoch
-    })
+    consumer_heartbeat("g", id, epoch)
 }
 
 impl Run {

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use fencepost::batch::{Compression, NewRecord};
+use fencepost_broker::test_support::{Client, Fixture};
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError::*;
 use kafka_protocol::messages::*;
 
-use super::fixture::Fixture;
 use crate::component::batches::encode;
 use crate::requests::*;
 use crate::swarm::pick;
@@ -35,13 +35,6 @@ pub(in crate::component) fn check(random: &mut Random) {
     check_eviction(random);
 }
 
-fn incremental(id: i32, epoch: i32) -> FetchRequest {
-    message!(FetchRequest {
-        session_id: id,
-        session_epoch: epoch
-    })
-}
-
 fn check_cache(broker: &mut Fixture, random: &mut Random) {
     let mut sessions = BTreeMap::<i32, Session>::new();
     for _ in 0..60 {
@@ -49,7 +42,7 @@ fn check_cache(broker: &mut Fixture, random: &mut Random) {
         let now = broker.elapsed_ms();
         let chosen = sessions.iter_mut().nth(random.below(3) as usize);
         if let Some((&id, session)) = chosen {
-            let mut request = incremental(id, session.epoch);
+            let mut request = incremental_fetch(id, session.epoch);
             broker.expect(13, &request, Some(FetchSessionTopicIdError));
             if random.chance(15) {
                 session.partitions -= 1;
@@ -87,7 +80,10 @@ fn check_cache(broker: &mut Fixture, random: &mut Random) {
         );
         // A wrong epoch shows whether a session exists, without using it.
         let is_gone = |id: &i32, _: &mut _| {
-            broker.call(12, &incremental(*id, i32::MAX)).error_code == FetchSessionIdNotFound.code()
+            broker
+                .call(12, &incremental_fetch(*id, i32::MAX))
+                .error_code
+                == FetchSessionIdNotFound.code()
         };
         let evicted = Vec::from_iter(sessions.extract_if(.., is_gone).map(|it| it.1));
         assert!(

@@ -1,13 +1,11 @@
 //! The limits of docs/guides/run-the-broker.md, each at its last accepted and its first rejected value.
 
-use std::fmt::Debug;
-
+use fencepost_broker::test_support::{Client, ErrorCodes, Fixture, first_error};
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError::{self, *};
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::Request;
 
-use super::fixture::Fixture;
 use crate::requests::*;
 
 // The documented estimates, plus the names: IDs have three characters here, and topics one.
@@ -30,7 +28,7 @@ fn id(number: usize) -> String {
 
 /// Returns how many requests succeed before the first rejection, which must have this error and write nothing.
 #[track_caller]
-fn fill<R: Request<Response: Debug>>(
+fn fill<R: Request<Response: ErrorCodes>>(
     broker: &mut Fixture,
     version: i16,
     error: ResponseError,
@@ -84,6 +82,12 @@ fn check_offsets(limit: usize) {
         commit_offset("001", "t", 1 + it as i32)
     });
     assert_eq!(freed, more);
+    broker.expect(8, &commit_offset("new", "t", 0), Some(PolicyViolation));
+    for group in 1..groups {
+        broker.succeed(2, &delete_group(&id(group)));
+    }
+    broker.skip(RECHECK_MS);
+    broker.succeed(8, &commit_offset("new", "t", 0));
 }
 
 fn check_transactions(limit: usize) {
@@ -112,6 +116,34 @@ fn check_transactions(limit: usize) {
         abort_marker(100 + it as i64, "t")
     });
     assert_eq!(added + producers, limit / PRODUCER);
+    restart_above_limit(broker);
+    broker.succeed(4, &init_producer("two"));
+    broker.expect(4, &init_producer("new"), Some(PolicyViolation));
+    check_commit(limit);
+}
+
+/// Recovery ignores the limit, and the clients that it finds keep working.
+fn restart_above_limit(broker: &mut Fixture) {
+    broker.config.set_limits(100, 1);
+    broker.restart();
+}
+
+/// A transaction was charged for its markers when it added their partitions, so it can always end.
+fn check_commit(limit: usize) {
+    let broker = &mut limited(limit);
+    let producer = broker.succeed(4, &init_producer("one")).producer_id;
+    let added = fill(broker, 3, CoordinatorNotAvailable, |partition| {
+        add_partition("one", producer, "t", partition as i32)
+    });
+    restart_above_limit(broker);
+    broker.succeed(3, &abort("one", producer).with_committed(true));
+    let fetched = broker.succeed(12, &fetch("t", 0..added as i32, 0));
+    let partitions = &fetched.responses[0].partitions;
+    assert!(
+        partitions
+            .iter()
+            .all(|partition| partition.high_watermark == 1)
+    );
 }
 
 fn check_producers(limit: usize) {
@@ -128,6 +160,9 @@ fn check_producers(limit: usize) {
         &add_partition("x", producer, "t", 0),
         Some(CoordinatorNotAvailable),
     );
+    restart_above_limit(broker);
+    broker.succeed(9, &write(0));
+    broker.expect(9, &write(20), Some(PolicyViolation));
 }
 
 /// The overhead of a member's names and assignment is not documented, so it is only bounded.
@@ -151,14 +186,9 @@ fn check_members(limit: usize, padding: usize) {
         range(16_384 + 2048).contains(&count),
         "{count} consumer groups in {limit} bytes"
     );
-    broker.config.set_limits(100, 1);
-    broker.restart();
+    restart_above_limit(broker);
     let epoch = broker.succeed(1, &describe_consumer("000")).groups[0].members[0].member_epoch;
-    let plain = message!(ConsumerGroupHeartbeatRequest {
-        group_id: name("000"),
-        member_id: name("m"),
-        member_epoch: epoch
-    });
+    let plain = consumer_heartbeat("000", "m", epoch);
     broker.succeed(1, &plain);
     broker.succeed(1, &join(0).with_member_epoch(-1));
 }

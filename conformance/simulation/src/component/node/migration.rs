@@ -5,12 +5,12 @@ use bytes::{BufMut, Bytes, BytesMut};
 use fencepost::group::consumer::MigrationPolicy::{
     self, Bidirectional, Disabled, Downgrade, Upgrade,
 };
+use fencepost_broker::test_support::{Client, Fixture, TICK_MS};
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError::{self, *};
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Decodable, Encodable};
 
-use super::fixture::{Fixture, TICK_MS};
 use crate::requests::*;
 use crate::swarm::pick;
 
@@ -138,12 +138,8 @@ impl ClassicMember {
     }
 
     fn heartbeat(&self) -> HeartbeatRequest {
-        message!(HeartbeatRequest {
-            group_id: name("g"),
-            member_id: self.join.member_id.clone(),
-            group_instance_id: self.join.group_instance_id.clone(),
-            generation_id: self.generation
-        })
+        classic_heartbeat("g", &self.join.member_id, self.generation)
+            .with_group_instance_id(self.join.group_instance_id.clone())
     }
 
     fn described(&mut self) -> Option<consumer_group_describe_response::Member> {

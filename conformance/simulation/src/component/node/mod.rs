@@ -8,7 +8,6 @@ pub(super) mod clock;
 pub(super) mod configs;
 pub(super) mod consumer_group;
 pub(super) mod fetch;
-mod fixture;
 pub(super) mod limits;
 pub(super) mod migration;
 pub(super) mod offset_expiry;

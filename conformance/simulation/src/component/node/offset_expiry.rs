@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use fencepost_broker::test_support::{Client, Fixture, TICK_MS};
 use fencepost_storage::Random;
 use kafka_protocol::messages::*;
 
-use super::fixture::{Fixture, TICK_MS};
 use crate::requests::*;
 
 const RETENTION_MS: i64 = 500;
@@ -78,13 +78,6 @@ fn join(broker: &mut Fixture, is_classic: bool, is_opaque: bool) -> String {
         3,
         &join_classic("g", &["range"], &SUBSCRIPTION.into()).with_protocol_type(protocol_type),
     );
-    broker.succeed(
-        3,
-        &message!(SyncGroupRequest {
-            group_id: name("g"),
-            member_id: joined.member_id.clone(),
-            generation_id: joined.generation_id
-        }),
-    );
+    broker.succeed(3, &sync_group("g", &joined.member_id, joined.generation_id));
     joined.member_id.to_string()
 }

@@ -1,14 +1,12 @@
 //! A client with a set of permissions, and the errors that it must get without one.
 
-use std::fmt::Debug;
 use std::ops::RangeInclusive;
 
+use fencepost_broker::test_support::{Client as _, ErrorCodes, Fixture, first_error};
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError::{self, *};
 use kafka_protocol::protocol::Request;
 
-use super::fixture::Fixture;
-use crate::requests::first_error;
 use crate::swarm::pick;
 use Operation::*;
 
@@ -97,7 +95,7 @@ impl Client<'_> {
 
     /// The first missing permission determines the error, and a denied request writes nothing.
     #[track_caller]
-    pub(super) fn requires<R: Request<Response: Debug>>(
+    pub(super) fn requires<R: Request<Response: ErrorCodes>>(
         &mut self,
         versions: RangeInclusive<i16>,
         request: R,

@@ -1,15 +1,14 @@
 //! Records with headers and unordered timestamps pass through every codec unchanged, and ListOffsets agrees with a linear search.
 
 use fencepost::batch::{Compression, NewRecord, RecordBatch, scan};
+use fencepost_broker::test_support::{Client, Fixture};
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError::{
     InvalidRecord, InvalidTimestamp, KafkaStorageError, OutOfOrderSequenceNumber,
 };
 use kafka_protocol::messages::DescribeLogDirsRequest;
 
-use super::fixture::Fixture;
 use crate::component::batches::{CODECS, decode, edited, encode, random_records};
-use crate::event_queue::BEGIN;
 use crate::requests::*;
 use crate::swarm::pick;
 

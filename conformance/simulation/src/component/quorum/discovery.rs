@@ -1,6 +1,7 @@
 //! What each node tells clients about the brokers and the leader, and where it handles their requests.
 
 use fencepost_broker::cluster::Input;
+use fencepost_broker::test_support::first_error;
 use fencepost_storage::Random;
 use itertools::Itertools;
 use kafka_protocol::ResponseError::*;

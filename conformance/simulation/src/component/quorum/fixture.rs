@@ -1,8 +1,8 @@
 //! Three nodes on a network that loses nothing, unless a node is isolated.
 
-use std::fmt::Debug;
 use std::ops::{Deref, DerefMut};
 
+use fencepost_broker::test_support::{ErrorCodes, first_error};
 use fencepost_cluster as engine;
 use fencepost_storage::Random;
 use kafka_protocol::ResponseError;
@@ -77,7 +77,7 @@ impl Cluster {
     }
 
     #[track_caller]
-    pub(super) fn expect<R: Request<Response: Debug>>(
+    pub(super) fn expect<R: Request<Response: ErrorCodes>>(
         &mut self,
         node: i32,
         version: i16,
@@ -98,16 +98,7 @@ impl Cluster {
         node: i32,
         error: Option<ResponseError>,
     ) -> describe_quorum_response::PartitionData {
-        let topic = message!(describe_quorum_request::TopicData {
-            topic_name: name("__cluster_metadata"),
-            partitions: vec![Default::default()]
-        });
-        let mut response = self.expect(
-            node,
-            2,
-            &DescribeQuorumRequest::default().with_topics(vec![topic]),
-            error,
-        );
+        let mut response = self.expect(node, 2, &describe_quorum("__cluster_metadata"), error);
         let quorum = response.topics[0].partitions.remove(0);
         let ports = response
             .nodes

@@ -1,254 +1,199 @@
 //! Published authorization bugs of other brokers, and behaviour that the differential test cannot compare.
 
-use fencepost::batch::{BatchProducer, NewBatch};
-use fencepost::types::{ProducerEpoch, ProducerId, Sequence};
-use kafka_protocol::messages::fetch_request::ReplicaState;
-use kafka_protocol::messages::{
-    AddOffsetsToTxnRequest, ApiKey, ConsumerGroupDescribeRequest, EndTxnRequest, FetchRequest,
-    FindCoordinatorRequest, GroupId, MetadataRequest, ProduceRequest,
-};
+use std::sync::Arc;
 
-use super::secured::{ADMIN, ALICE, BOB, allow, fetch, join, produce, secured, session, text};
-use super::support::{NOW, batch, frame, in_memory, response};
+use super::*;
 use crate::metrics::{Measured, Metrics};
-use crate::node::{Node, Unchecked};
-use crate::protocol::producer::{init_producer_id, topic_name, transactional_id};
 use crate::security::authorization::acl::Operation::{All, ClusterAction, Describe, Read, Write};
 use crate::security::authorization::acl::Permission;
-use crate::security::authorization::acl::ResourceType::{Cluster, Group, Topic, TransactionalId};
+use crate::security::authorization::acl::ResourceType::{Cluster, Group, Topic};
+use crate::security::session::Session;
 
-const TOPIC_DENIED: i16 = 29;
-const GROUP_DENIED: i16 = 30;
-const TRANSACTION_DENIED: i16 = 53;
+const TOPIC_DENIED: Option<ResponseError> = Some(TopicAuthorizationFailed);
+const TRANSACTION_DENIED: Option<ResponseError> = Some(TransactionalIdAuthorizationFailed);
 
-fn node() -> Node {
-    let mut node = in_memory(secured());
-    node.create("t");
-    node
+fn secured(configure: fn(&mut NodeConfig)) -> Fixture {
+    let mut broker = Fixture::in_memory(|config| {
+        config.enable_authorizer(ADMIN);
+        configure(config);
+    });
+    broker.login(ADMIN).create_topic("t", 1);
+    broker
 }
 
 #[test]
 fn cve_2018_17196_a_transactional_batch_needs_its_transactional_id() {
     // Without verification, only authorization stands between the batch and the log.
-    let mut config = secured();
-    config.partition.verification = false;
-    let mut node = in_memory(config);
-    node.create("t");
-    node.grant([
-        allow(ALICE, Write, Topic, "t"),
-        allow(ALICE, Write, TransactionalId, "own"),
+    let mut broker = secured(|config| config.partition.verification = false);
+    broker.grant([
+        permit(ALICE, Write, Topic, "t"),
+        permit(ALICE, Write, ResourceType::TransactionalId, "own"),
     ]);
-    let producer = BatchProducer {
-        producer_id: ProducerId::new(7),
-        producer_epoch: ProducerEpoch::new(0),
-        base_sequence: Sequence::from_wire(0),
-    };
-    let transactional = NewBatch {
-        producer: Some(producer),
-        is_transactional: true,
-        ..batch("1")
-    };
     let [plain, transactional] =
-        [batch("1"), transactional].map(|it| it.write().unwrap().bytes().clone());
+        [batch("1"), transactional(7, 0)].map(|batch| batch.write().unwrap().bytes().clone());
     let request = |id: Option<&str>, entries: &[&[u8]]| {
-        let data = entries.iter().flat_map(|it| produce("t", it).topic_data);
-        produce("t", &[])
-            .with_transactional_id(id.map(transactional_id))
-            .with_topic_data(data.collect())
+        let topics = entries
+            .iter()
+            .flat_map(|entry| produce_bytes("t", 0, entry.to_vec().into()).topic_data);
+        message!(ProduceRequest {
+            acks: -1,
+            transactional_id: id.map(name),
+            topic_data: topics.collect()
+        })
     };
-    let before = node.state.store.position();
+    let before = broker.login(ALICE).node.state.store.position();
     for id in [None, Some("other")] {
         for entries in [[&plain[..], &transactional], [&transactional, &plain]] {
-            assert_eq!(
-                node.codes(ALICE, 9, &request(id, &entries)),
-                [TRANSACTION_DENIED; 2]
-            );
+            let errors = broker.call(9, &request(id, &entries)).errors();
+            assert_eq!(errors, [TransactionalIdAuthorizationFailed; 2]);
         }
         let concatenated = [&plain[..], &transactional].concat();
-        assert_eq!(node.codes(ALICE, 9, &request(id, &[&concatenated])), [87]);
+        broker.expect(9, &request(id, &[&concatenated]), Some(InvalidRecord));
     }
-    assert_eq!(node.state.store.position(), before);
-    assert_eq!(
-        node.codes(ALICE, 9, &request(Some("own"), &[&transactional])),
-        [0]
-    );
+    assert_eq!(broker.node.state.store.position(), before);
+    broker.succeed(9, &request(Some("own"), &[&transactional]));
 }
 
 #[test]
 fn cve_2018_1288_a_replica_fetch_needs_cluster_action() {
-    let mut node = node();
-    node.grant([
-        allow(ALICE, Read, Topic, "t"),
-        allow(BOB, ClusterAction, Cluster, "kafka-cluster"),
+    let mut broker = secured(|_| {});
+    broker.grant([
+        permit(ALICE, Read, Topic, "t"),
+        permit(BOB, ClusterAction, Cluster, "kafka-cluster"),
     ]);
-    let mut tagged =
-        fetch("").with_replica_state(ReplicaState::default().with_replica_id(2.into()));
-    tagged.topics[0].topic_id = node.state.replicas.topics.topic("t").unwrap().id;
-    for (version, request) in [(12, fetch("t").with_replica_id(2.into())), (15, tagged)] {
-        assert_eq!(node.codes(ALICE, version, &request), [TOPIC_DENIED]);
-        assert_eq!(node.codes(BOB, version, &request), [0]);
+    let by_name = |replica: i32| fetch("t", 0..1, 0).with_replica_id(replica.into());
+    let mut by_id = fetch("", 0..1, 0);
+    by_id.replica_state.replica_id = 2.into();
+    by_id.topics[0].topic_id = broker.call(12, &metadata("t")).topics[0].topic_id;
+    for (version, request) in [(12, by_name(2)), (15, by_id)] {
+        broker.login(ALICE).expect(version, &request, TOPIC_DENIED);
+        broker.login(BOB).succeed(version, &request);
     }
-    assert_eq!(
-        node.codes(BOB, 12, &fetch("t").with_replica_id((-2).into())),
-        [TOPIC_DENIED]
-    );
+    broker.expect(12, &by_name(-2), TOPIC_DENIED);
 }
 
 #[test]
 fn cve_2024_27309_deleting_one_acl_keeps_the_others_of_its_resource() {
-    let mut node = node();
-    let deny =
-        |principal| allow(principal, Read, Topic, "t").with_permission_type(Permission::Deny as i8);
-    node.grant([allow("User:*", Read, Topic, "t"), deny(ALICE), deny(BOB)]);
-    node.revoke(ALICE, "t");
-    assert_eq!(node.codes(ALICE, 12, &fetch("t")), [0]);
-    assert_eq!(node.codes(BOB, 12, &fetch("t")), [TOPIC_DENIED]);
+    let mut broker = secured(|_| {});
+    let deny = |principal| {
+        permit(principal, Read, Topic, "t").with_permission_type(Permission::Deny as i8)
+    };
+    broker.grant([permit("User:*", Read, Topic, "t"), deny(ALICE), deny(BOB)]);
+    broker.revoke(ALICE, "t");
+    assert!(broker.may_read(ALICE) && !broker.may_read(BOB));
 }
 
 #[test]
 fn kafka_14435_any_acl_on_a_resource_ends_allow_everyone() {
-    let mut config = secured();
-    config.authorizer.allows_without_acl = true;
-    let mut node = in_memory(config);
-    node.create("t");
-    node.grant([allow(BOB, Describe, Topic, "t")]);
-    assert_eq!(node.codes(ALICE, 12, &fetch("t")), [TOPIC_DENIED]);
-    node.revoke(BOB, "t");
-    assert_eq!(node.codes(ALICE, 12, &fetch("t")), [0]);
+    let mut broker = secured(NodeConfig::allow_everyone_without_acl);
+    broker.grant([permit(BOB, Describe, Topic, "t")]);
+    assert!(!broker.may_read(ALICE));
+    broker.revoke(BOB, "t");
+    assert!(broker.may_read(ALICE));
 }
 
 #[test]
 fn kafka_18813_consumer_groups_reveal_no_unauthorized_topic() {
-    let mut node = node();
-    node.create("top-secret");
-    node.grant([
-        allow("User:*", All, Group, "g"),
-        allow(ALICE, Describe, Topic, "t"),
+    let mut broker = secured(|_| {});
+    broker.create_topic("top-secret", 1);
+    broker.grant([
+        permit("User:*", All, Group, "g"),
+        permit(ALICE, Describe, Topic, "t"),
     ]);
-    let by_name = join("g", "a").with_subscribed_topic_names(Some(vec![topic_name("top-secret")]));
-    assert_eq!(node.codes(ALICE, 1, &by_name), [TOPIC_DENIED]);
-    let joined = node.call(
-        ALICE,
-        1,
-        &join("g", "a").with_subscribed_topic_regex(Some(text("t.*"))),
-    );
+    let join =
+        |member| join_consumer("g", member, "").with_subscribed_topic_names(Some(Vec::new()));
+    broker.login(ALICE);
+    broker.expect(1, &join_consumer("g", "a", "top-secret"), TOPIC_DENIED);
+    let joined = broker.call(1, &join("a").with_subscribed_topic_regex(Some(name("t.*"))));
     assert_eq!(joined.assignment.unwrap().topic_partitions.len(), 1);
-    let describe = ConsumerGroupDescribeRequest::default().with_group_ids(vec![GroupId(text("g"))]);
-    assert_eq!(
-        node.call(BOB, 1, &describe).groups[0].error_code,
-        TOPIC_DENIED
-    );
+    broker.login(BOB);
+    broker.expect(1, &describe_consumer("g"), TOPIC_DENIED);
 
     // The regex follows its subscriber's ACLs, whichever member sends a heartbeat.
-    let targets = |node: &mut Node| {
+    let targets = |broker: &mut Fixture| {
         [ADMIN, BOB].map(|other| {
-            assert_eq!(node.codes(other, 1, &join("g", "b")), [0]);
-            node.call(ADMIN, 1, &describe).groups[0].members[0]
-                .target_assignment
-                .topic_partitions
-                .len()
+            broker.login(other).succeed(1, &join("b"));
+            let group = &broker.login(ADMIN).call(1, &describe_consumer("g")).groups[0];
+            group.members[0].target_assignment.topic_partitions.len()
         })
     };
-    assert_eq!(targets(&mut node), [1, 1]);
-    node.grant([allow(ALICE, Describe, Topic, "top-secret")]);
-    assert_eq!(targets(&mut node), [2, 2]);
-    node.revoke(ALICE, "t");
-    assert_eq!(targets(&mut node), [1, 1]);
+    assert_eq!(targets(&mut broker), [1, 1]);
+    broker.grant([permit(ALICE, Describe, Topic, "top-secret")]);
+    assert_eq!(targets(&mut broker), [2, 2]);
+    broker.revoke(ALICE, "t");
+    assert_eq!(targets(&mut broker), [1, 1]);
 }
 
 #[test]
 fn redpanda_5370_and_14969_coordinator_requests_are_authorized() {
-    let mut node = node();
-    let (init, id) = (init_producer_id("p", None, 60_000), transactional_id("p"));
-    assert!((0..2).any(|_| node.codes(ADMIN, 4, &init) == [0]));
-    let add = AddOffsetsToTxnRequest::default()
-        .with_transactional_id(id.clone())
-        .with_group_id(GroupId(text("g")));
-    let end = EndTxnRequest::default().with_transactional_id(id);
+    let mut broker = secured(|_| {});
+    let producer = broker.init_producer("p");
     let find = |kind| {
-        FindCoordinatorRequest::default()
-            .with_key_type(kind)
-            .with_key(text("p"))
+        message!(FindCoordinatorRequest {
+            key_type: kind,
+            key: name("p")
+        })
     };
-    assert_eq!(node.codes(ADMIN, 3, &add), [0]);
-    assert_eq!(node.codes(ALICE, 3, &find(0)), [GROUP_DENIED]);
-    assert_eq!(node.codes(ALICE, 3, &find(1)), [TRANSACTION_DENIED]);
-    assert_eq!(node.codes(ALICE, 4, &init), [TRANSACTION_DENIED]);
-    assert_eq!(node.codes(ALICE, 3, &add), [TRANSACTION_DENIED]);
-    assert_eq!(node.codes(ALICE, 3, &end), [TRANSACTION_DENIED]);
-    assert_eq!(
-        node.codes(ADMIN, 3, &end.with_committed(true)),
-        [0],
-        "neither fenced nor aborted"
-    );
+    broker.succeed(3, &add_offsets("p", producer, "g"));
+    broker.login(ALICE);
+    broker.expect(3, &find(0), Some(GroupAuthorizationFailed));
+    broker.expect(3, &find(1), TRANSACTION_DENIED);
+    broker.expect(4, &init_producer("p"), TRANSACTION_DENIED);
+    broker.expect(3, &add_offsets("p", producer, "g"), TRANSACTION_DENIED);
+    broker.expect(3, &abort("p", producer), TRANSACTION_DENIED);
+    // The transaction is neither fenced nor aborted.
+    let commit = abort("p", producer).with_committed(true);
+    broker.login(ADMIN).succeed(3, &commit);
 }
 
 #[test]
 fn a_fetch_session_carries_no_permission() {
-    let mut node = node();
-    node.grant([allow(ALICE, Read, Topic, "t")]);
-    let id = node
-        .call(ALICE, 12, &fetch("t").with_session_epoch(0))
-        .session_id;
-    let next = |epoch| {
-        FetchRequest::default()
-            .with_session_id(id)
-            .with_session_epoch(epoch)
-    };
-    assert_eq!(node.codes(BOB, 12, &next(1)), [TOPIC_DENIED]);
-    assert_eq!(node.codes(ALICE, 12, &next(2)), [0]);
-    node.revoke(ALICE, "t");
-    assert_eq!(node.codes(ALICE, 12, &next(3)), [TOPIC_DENIED]);
+    let mut broker = secured(|_| {});
+    broker.grant([permit(ALICE, Read, Topic, "t")]);
+    let full = fetch("t", 0..1, 0).with_session_epoch(0);
+    let id = broker.login(ALICE).call(12, &full).session_id;
+    let next = |epoch| incremental_fetch(id, epoch);
+    broker.login(BOB).expect(12, &next(1), TOPIC_DENIED);
+    broker.login(ALICE).succeed(12, &next(2));
+    broker.revoke(ALICE, "t");
+    broker.login(ALICE).expect(12, &next(3), TOPIC_DENIED);
 }
 
 #[test]
 fn an_unauthorized_batch_is_not_opened_and_the_latest_acls_decide() {
-    let mut node = node();
-    let (checks, request) = (
-        node.checks(),
-        frame(9, &produce("t", batch("1").write().unwrap().bytes())),
-    );
-    let check = |is_opened| {
-        let checked = checks.check(
-            Unchecked::read_in(request.clone(), &session(ALICE)).unwrap(),
-            NOW,
-        );
+    let mut broker = secured(|_| {});
+    let checks = broker.node.checks();
+    let mut alice = Session::anonymous();
+    Arc::make_mut(&mut alice).principal = ALICE.to_owned();
+    for is_allowed_at_first in [false, true] {
+        let request = frame(9, &produce_value("t", 0, "1"));
+        let queued = checks.check(Unchecked::read_in(request, &alice).unwrap(), BEGIN);
+        let is_opened = queued.writes.as_ref().unwrap().records[0].is_some();
+        assert_eq!(is_opened, is_allowed_at_first);
+        match is_allowed_at_first {
+            true => broker.revoke(ALICE, "t"),
+            false => broker.grant([permit(ALICE, Write, Topic, "t")]),
+        }
+        let connection = broker.submit(queued);
+        let response = broker.receive::<ProduceRequest>(9, connection).unwrap();
         assert_eq!(
-            checked.writes.as_ref().unwrap().records[0].is_some(),
-            is_opened
+            first_error(&response),
+            TOPIC_DENIED.filter(|_| is_allowed_at_first)
         );
-        checked
-    };
-    let code = |outgoing| {
-        response::<ProduceRequest>(9, outgoing).responses[0].partition_responses[0].error_code
-    };
-    let queued = check(false);
-    node.grant([allow(ALICE, Write, Topic, "t")]);
-    assert_eq!(code(node.run(queued)), 0);
-    let queued = check(true);
-    node.revoke(ALICE, "t");
-    assert_eq!(code(node.run(queued)), TOPIC_DENIED);
+    }
 }
 
 #[test]
 fn denials_are_counted_but_filtered_listings_are_not() {
-    let mut node = node();
-    assert_eq!(
-        node.call(ALICE, 12, &MetadataRequest::default().with_topics(None))
-            .topics,
-        []
-    );
+    let mut broker = secured(|_| {});
+    assert_eq!(broker.login(ALICE).call(12, &all_metadata()).topics, []);
     let metrics = Metrics::new(None);
     for count in 1..=2 {
-        node.call(ALICE, 12, &fetch("t"));
-        let measured = Measured::of(node.state());
+        assert!(!broker.may_read(ALICE));
+        let measured = Measured::of(broker.node.state());
         assert_eq!(measured.denials, [(ApiKey::Fetch as i16, count)].into());
         let text = metrics.text(&measured, 0).unwrap();
-        assert!(
-            text.contains(&format!(
-                "fencepost_authorization_denials_total{{request=\"Fetch\"}} {count}\n"
-            )),
-            "{text}"
-        );
+        let line = format!("fencepost_authorization_denials_total{{request=\"Fetch\"}} {count}\n");
+        assert!(text.contains(&line), "{text}");
     }
 }

@@ -1,242 +1,219 @@
-//! Eviction from memory, and starts from incomplete or corrupt data.
+//! Eviction from memory, a disk that cannot keep up, and starts from incomplete or corrupt data.
 
-use std::sync::Arc;
+use fencepost::batch::EndTxnMarker;
+use fencepost::partition::Partition;
+use fencepost::types::{self, CoordinatorEpoch, Offset, ProducerEpoch, TransactionResult};
 
-use fencepost::batch::{BatchProducer, EndTxnMarker, NewBatch};
-use fencepost::types::{
-    CoordinatorEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TopicPartition,
-    TransactionResult,
-};
-use fencepost_storage::{Disk, Options, SimDisk, Storage};
+use super::*;
 
-use super::support::{CLOCK, NOW, batch, config, open, open_with, open_with_cache};
-use crate::node::{Node, Unwatched};
-use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+const INTERNAL_TOPICS: [&str; 2] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
+const COMPACT: (&str, &str) = ("cleanup.policy", "compact");
 
-#[test]
-fn a_deleted_topic_keeps_no_batch_in_memory() {
-    let (mut node, mut writer, mut background) = open(&SimDisk::new(1));
-    for name in ["gone", "kept"] {
-        node.create(name);
-        node.produce(name, "1");
-    }
-    node.delete("gone");
-    node.create("gone");
-    writer.write(&[node.take_group().unwrap()]).unwrap();
-    let stored = background.checkpoint(NOW).unwrap();
-    // This batch is only in the journal, at the offset of one in the deleted topic.
-    node.produce("gone", "1");
-    node.stored(stored.below);
-    assert_eq!((node.held_from("gone"), node.held_from("kept")), (0, 1));
+fn partition<'a>(broker: &'a Fixture, topic: &str) -> &'a Partition {
+    let replicas = &broker.node.state.replicas;
+    replicas.get(&TopicPartition::new(topic, 0)).unwrap()
+}
+
+/// The first offset of each topic that is in memory.
+fn held_from(broker: &Fixture, topics: [&str; 2]) -> [i64; 2] {
+    topics.map(|topic| partition(broker, topic).log().held_from().get())
 }
 
 #[test]
-fn an_unwritable_log_does_not_block_eviction_of_other_logs() {
-    let disk = SimDisk::new(1);
-    let (mut node, mut writer, mut background) = open(&disk);
-    let mut store = |node: &mut Node| {
-        writer.write(&[node.take_group().unwrap()]).unwrap();
-        let stored = background.checkpoint(NOW).unwrap();
-        node.stored(stored.below);
-    };
-    node.create("stuck");
-    node.produce("stuck", "1");
-    store(&mut node);
-    let mut files = disk.files().into_iter().map(|(path, _)| path);
-    let log = files.rfind(|path| path.ends_with(".log")).unwrap();
-    disk.remove(&log).unwrap();
-    node.create("other");
-    for name in ["stuck", "other"] {
-        node.produce(name, "2");
+fn a_deleted_topic_keeps_no_batch_in_memory() {
+    let mut broker = evicting(Options::default());
+    for topic in ["gone", "kept"] {
+        broker.create_topic(topic, 1);
+        broker.produce(topic, "1");
     }
-    store(&mut node);
-    assert_eq!((node.held_from("stuck"), node.held_from("other")), (1, 1));
+    broker.succeed(5, &delete_topic("gone"));
+    broker.create_topic("gone", 1);
+    let stored = broker.background().checkpoint(BEGIN).unwrap();
+    // This batch is only in the journal, at the offset of one in the deleted topic.
+    broker.produce("gone", "1");
+    broker.node.stored(stored.below);
+    assert_eq!(held_from(&broker, ["gone", "kept"]), [0, 1]);
+}
+
+#[test]
+fn an_unwritable_log_rejects_produce_and_does_not_block_the_eviction_of_others() {
+    let mut broker = evicting(Options::default());
+    broker.create_topic("stuck", 1);
+    broker.produce("stuck", "1");
+    broker.checkpoint();
+    broker.disk.remove(&broker.segments()[0].0).unwrap();
+    broker.create_topic("other", 1);
+    for topic in ["stuck", "other"] {
+        broker.produce(topic, "2");
+    }
+    broker.checkpoint();
+    assert_eq!(held_from(&broker, ["stuck", "other"]), [1, 1]);
+    let [problem] = <[_; 1]>::try_from(broker.node.take_problems()).unwrap();
+    assert!(problem.contains(" cannot be written: "), "{problem}");
+    broker.expect(9, &produce_value("stuck", 0, "3"), Some(KafkaStorageError));
 }
 
 #[test]
 fn compacted_logs_are_evicted_even_if_the_cache_has_capacity() {
-    let (mut node, mut writer, mut background) =
-        open_with_cache(&SimDisk::new(1), Options::default(), usize::MAX);
-    for name in ["compacted", "other"] {
-        node.create(name);
-        node.produce(name, "1");
+    let mut broker = Fixture::new(|config| config.held_bytes = usize::MAX);
+    for topic in ["compacted", "other"] {
+        broker.create_topic(topic, 1);
+        broker.produce(topic, "1");
     }
-    node.compact("compacted");
-    writer.write(&[node.take_group().unwrap()]).unwrap();
-    let stored = background.checkpoint(NOW).unwrap();
-    node.stored(stored.below);
-    assert_eq!(
-        (node.held_from("compacted"), node.held_from("other")),
-        (1, 0)
-    );
+    broker.succeed(2, &replace_configs((TOPIC_CONFIG, "compacted"), &[COMPACT]));
+    broker.checkpoint();
+    assert_eq!(held_from(&broker, ["compacted", "other"]), [1, 0]);
+}
+
+/// Writes records of 1,000 bytes without a checkpoint until Produce is rejected, and returns their number.
+fn fill_journal(capacity: u64) -> (Fixture, usize) {
+    let mut broker = evicting(Options {
+        journal_file_bytes: 16 << 10,
+        ..Options::default()
+    });
+    broker.disk.set_capacity(capacity);
+    broker.create_topic("t", 1);
+    let request = produce_value("t", 0, &"v".repeat(1000));
+    let accepted = (0..100).position(|_| first_error(&broker.call(9, &request)).is_some());
+    broker.expect(9, &produce_value("t", 0, "1"), Some(KafkaStorageError));
+    (broker, accepted.unwrap())
 }
 
 #[test]
-fn an_unreadable_coordinator_log_is_reported() {
-    let disk = SimDisk::new(1);
-    let (mut node, mut writer, mut background) = open(&disk);
-    let topics = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
-    for topic in topics {
-        node.plant(&TopicPartition::new(topic, 7), &batch("1"));
-    }
-    writer.write(&[node.take_group().unwrap()]).unwrap();
-    background.checkpoint(NOW).unwrap();
-    drop((node, writer, background));
-    for (path, _) in disk.files() {
-        if path.ends_with(".log") {
-            disk.corrupt(&path, 50);
+fn produce_is_rejected_while_segment_writes_lag() {
+    let (mut broker, accepted) = fill_journal(u64::MAX);
+    // Four journal files.
+    assert!((50..70).contains(&accepted), "{accepted}");
+    let [problem] = <[_; 1]>::try_from(broker.node.take_problems()).unwrap();
+    assert!(problem.ends_with("Produce is rejected until they catch up"));
+    broker.checkpoint();
+    let problems = broker.node.take_problems();
+    assert_eq!(
+        problems,
+        ["segment writes have caught up: Produce is accepted"]
+    );
+    broker.produce("t", "1");
+}
+
+#[test]
+fn produce_is_rejected_when_the_journal_rolls_on_a_nearly_full_disk() {
+    let (mut broker, accepted) = fill_journal(100_000);
+    assert!(accepted < 50, "{accepted}");
+    let expected = "the disk is nearly full: Produce is rejected until space is freed";
+    assert_eq!(broker.node.take_problems(), [expected]);
+}
+
+#[test]
+fn coordinators_report_an_unreadable_log_and_start_empty_without_its_directory() {
+    for (is_missing, expected) in [(false, " cannot be read"), (true, ": the files in ")] {
+        let mut broker = evicting(Options::default());
+        for topic in INTERNAL_TOPICS {
+            broker.plant(topic, &batch("1"));
         }
-    }
-    let problems = open(&disk).0.take_problems();
-    assert_eq!(problems.len(), 2, "{problems:?}");
-    for topic in topics {
-        let says = format!("{topic}-7 cannot be read");
-        assert!(problems.iter().any(|it| it.starts_with(&says)));
+        broker.checkpoint();
+        for (path, _) in broker.segments() {
+            match is_missing {
+                true => broker
+                    .disk
+                    .remove_dir(path.rsplit_once('/').unwrap().0)
+                    .unwrap(),
+                false => broker.disk.corrupt(&path, 50),
+            }
+        }
+        broker.restart();
+        let problems = broker.node.take_problems();
+        assert_eq!(problems.len(), 2, "{problems:?}");
+        for topic in INTERNAL_TOPICS {
+            let start = format!("{topic}-0{expected}");
+            assert!(problems.iter().any(|problem| problem.starts_with(&start)));
+        }
     }
 }
 
 #[test]
 fn a_missing_partition_directory_is_reported_by_partition_name() {
-    let disk = SimDisk::new(1);
-    let (mut node, mut writer, mut background) = open(&disk);
-    node.create("t");
-    node.produce("t", "1");
-    node.produce("t", "2");
-    let dir = node
-        .state
-        .replicas
-        .topics
-        .partition_id(&TopicPartition::new("t", 0))
-        .unwrap();
-    let dir = format!("topics/{}-0", dir.topic);
-    writer.write(&[node.take_group().unwrap()]).unwrap();
-    background.checkpoint(NOW).unwrap();
-    drop((node, writer, background));
-    disk.remove_dir(&dir).unwrap();
-    let (mut node, mut writer, mut background) = open(&disk);
-    let says = format!(
+    let mut broker = evicting(Options::default());
+    let dir = format!("topics/{}-0", broker.create_topic("t", 1));
+    broker.produce("t", "1");
+    broker.produce("t", "2");
+    broker.checkpoint();
+    broker.disk.remove_dir(&dir).unwrap();
+    broker.restart();
+    let expected = format!(
         "t-0: the files in {dir} are missing, so the records from offset 0 to 1 are lost. The partition resumes at offset 2"
     );
-    assert_eq!(node.take_problems(), [says]);
-    node.produce("t", "3");
-    writer.write(&[node.take_group().unwrap()]).unwrap();
-    background.checkpoint(NOW).unwrap();
-    drop((node, writer, background));
-    let (mut node, ..) = open(&disk);
-    assert_eq!(node.take_problems(), [""; 0]);
-    let replica = node
-        .state
-        .replicas
-        .get(&TopicPartition::new("t", 0))
-        .unwrap();
-    let log = replica.log();
+    assert_eq!(broker.node.take_problems(), [expected]);
+    broker.produce("t", "3");
+    broker.checkpoint();
+    broker.restart();
+    assert_eq!(broker.node.take_problems(), [""; 0]);
+    let log = partition(&broker, "t").log();
     assert_eq!((log.start_offset().get(), log.end_offset().get()), (2, 3));
 }
 
 #[test]
-fn coordinators_start_empty_if_their_partition_directories_are_missing() {
-    let disk = SimDisk::new(1);
-    let (mut node, mut writer, mut background) = open(&disk);
-    let topics = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
-    for topic in topics {
-        node.plant(&TopicPartition::new(topic, 7), &batch("1"));
-    }
-    writer.write(&[node.take_group().unwrap()]).unwrap();
-    background.checkpoint(NOW).unwrap();
-    drop((node, writer, background));
-    let names = disk.list("topics").unwrap().into_iter();
-    // All partition directories, but not the mount marker.
-    for name in names.filter(|name| name.contains('-')) {
-        disk.remove_dir(&format!("topics/{name}")).unwrap();
-    }
-    let problems = open(&disk).0.take_problems();
-    assert_eq!(problems.len(), 2, "{problems:?}");
-    for topic in topics {
-        let says = format!("{topic}-7: the files in ");
-        assert!(problems.iter().any(|it| it.starts_with(&says)));
-    }
-}
-
-/// An aborted transaction of one record, its marker, and a later batch.
-fn aborted() -> [NewBatch; 3] {
-    let (id, epoch) = (ProducerId::new(1), ProducerEpoch::ZERO);
+fn compaction_removes_emptied_transactions_from_the_aborted_index() {
+    let mut broker = evicting(Options {
+        segment_bytes: 1,
+        ..Options::default()
+    });
+    broker.create_topic("t", 1);
     let marker = EndTxnMarker {
         result: TransactionResult::Abort,
         coordinator_epoch: CoordinatorEpoch::new(1),
     };
-    let data = NewBatch {
-        producer: Some(BatchProducer {
-            producer_id: id,
-            producer_epoch: epoch,
-            base_sequence: Some(Sequence::ZERO),
-        }),
-        is_transactional: true,
-        ..batch("1")
-    };
-    let marker = NewBatch::end_txn_marker(id, epoch, marker, NOW);
-    [data, marker, batch("2")]
-}
-
-#[test]
-fn compaction_removes_emptied_transactions_from_the_aborted_index() {
-    let disk = SimDisk::new(1);
-    let options = Options {
-        segment_bytes: 1,
-        ..Options::default()
-    };
-    let (mut node, mut writer, background) = open_with(&disk, options);
-    node.create("t");
-    let logs = ["t", OFFSETS_TOPIC].map(|name| TopicPartition::new(name, 0));
-    for at in &logs {
-        node.compact(at.topic.as_str());
-        for (offset, batch) in (0..).zip(aborted()) {
-            let base_offset = Offset::new(offset);
-            let batch = NewBatch {
-                base_offset,
-                ..batch
-            };
-            node.plant(at, &batch);
+    let abort = NewBatch::end_txn_marker(
+        types::ProducerId::new(1),
+        ProducerEpoch::ZERO,
+        marker,
+        BEGIN,
+    );
+    let topics = ["t", OFFSETS_TOPIC];
+    for topic in topics {
+        broker.succeed(2, &replace_configs((TOPIC_CONFIG, topic), &[COMPACT]));
+        for (offset, mut batch) in (0..).zip([transactional(1, 0), abort.clone(), batch("2")]) {
+            batch.base_offset = Offset::new(offset);
+            broker.plant(topic, &batch);
         }
     }
-    writer.write(&[node.take_group().unwrap()]).unwrap();
-    drop((node, writer, background));
-    let (mut node, _writer, mut background) = open_with(&disk, options);
-    let known = |node: &Node| {
-        let aborted = |at| {
-            node.state
-                .replicas
-                .get(at)
-                .unwrap()
-                .aborted()
-                .iter()
-                .count()
-        };
-        logs.each_ref().map(aborted)
-    };
-    assert_eq!(known(&node), [1, 1]);
-    let late = Timestamp::from_millis(100 * 86_400_000);
-    background.compact(late).unwrap();
-    node.stored(background.checkpoint(late).unwrap().below);
-    assert_eq!(known(&node), [0, 0]);
+    broker.restart();
+    let aborted =
+        |broker: &Fixture| topics.map(|topic| partition(broker, topic).aborted().iter().count());
+    assert_eq!(aborted(&broker), [1, 1]);
+    let late = BEGIN.plus_millis(100 * 86_400_000);
+    broker.background().compact(late).unwrap();
+    broker.checkpoint();
+    assert_eq!(aborted(&broker), [0, 0]);
 }
 
 #[test]
 fn an_internal_topic_without_a_segment_size_gets_one_once() {
-    let disk = SimDisk::new(1);
+    const KEY: &str = "segment.bytes";
+    let mut broker = Fixture::new(|_| {});
     for (configured, expected) in [(None, None), (Some("7"), Some("7")), (Some("8"), Some("7"))] {
-        let (mut storage, recovered) =
-            Storage::open(Arc::new(disk.clone()), Options::default()).unwrap();
-        let mut config = config();
-        config
-            .offsets_topic
-            .extend(configured.map(|it| ("segment.bytes".to_owned(), it.to_owned())));
-        let ends = (storage.journal, storage.reader);
-        let mut node = Node::open(config, CLOCK, Box::new(Unwatched), ends, recovered).unwrap();
-        storage.writer.write(&[node.take_group().unwrap()]).unwrap();
-        let topic = node.state.replicas.topics.topic(OFFSETS_TOPIC).unwrap();
-        assert_eq!(
-            topic.config.get("segment.bytes").map(String::as_str),
-            expected
-        );
+        let configured = configured.map(|bytes| (KEY.to_owned(), bytes.to_owned()));
+        broker.config.offsets_topic.extend(configured);
+        broker.restart();
+        let topic = broker.node.state.replicas.topics.topic(OFFSETS_TOPIC);
+        assert_eq!(topic.unwrap().config.get(KEY).map(String::as_str), expected);
     }
+}
+
+/// A consumer that sees an end offset below its position assumes that the log was truncated.
+#[test]
+fn a_restart_does_not_lower_the_end_offset_of_consumer_offsets() {
+    let mut broker = Fixture::new(|_| {});
+    broker.create_topic("t", 1);
+    broker.succeed(8, &commit_offset("g", "t", 0));
+    broker.checkpoint();
+    broker.restart();
+    let topic = message!(offset_for_leader_epoch_request::OffsetForLeaderTopic {
+        topic: name(OFFSETS_TOPIC),
+        partitions: vec![Default::default()]
+    });
+    let response = broker.call(
+        4,
+        &OffsetForLeaderEpochRequest::default().with_topics(vec![topic]),
+    );
+    assert_eq!(response.topics[0].partitions[0].end_offset, 1);
 }

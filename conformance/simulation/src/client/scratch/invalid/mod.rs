@@ -6,6 +6,7 @@ mod requests;
 use std::time::Duration;
 
 use fencepost_broker::protocol::client::{Encoder, decode};
+use fencepost_broker::test_support::{ErrorCodes, first_error};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::CreateTopicsRequest;
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -63,7 +64,7 @@ fn config(name: &str, value: Option<&str>) -> CreatableTopicConfig {
 /// Sends a request until it has a response, which must have one of these errors at some level.
 async fn expect<R>(caller: &mut Caller, version: i16, request: R, errors: &[ResponseError])
 where
-    R: Request<Response: std::fmt::Debug> + std::fmt::Debug,
+    R: Request<Response: ErrorCodes> + std::fmt::Debug,
 {
     loop {
         let connection = caller.connection().await;
@@ -75,17 +76,14 @@ where
             caller.disconnect().await;
             continue;
         };
-        // Responses have no common trait for their error codes.
-        let response = format!("{response:?}");
-        let fields = response.split(" error_code: ").skip(1);
-        let mut codes = fields.filter_map(|it| it.split_once(',')?.0.parse().ok());
-        let code: i16 = codes.find(|it| *it != 0).unwrap_or(0);
+        let code = first_error(&response).map_or(0, |error| error.code());
         if errors.iter().any(|it| it.code() == code) {
             return;
         }
         if !caller.must_retry(code).await {
-            let evidence =
-                format!("{errors:?} expected for version {version} of {request:?}, not {response}");
+            let evidence = format!(
+                "{errors:?} expected for version {version} of {request:?}, not {response:?}"
+            );
             return caller.violate(WRONG_RESPONSE, evidence);
         }
     }
