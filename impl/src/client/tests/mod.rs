@@ -4,10 +4,8 @@ mod batches;
 mod consumer;
 mod idempotent;
 mod producer;
-mod random;
 mod recovery;
 mod regressions;
-mod session;
 mod two_phase;
 
 use std::collections::BTreeMap;

@@ -1,5 +1,6 @@
 //! The production producers against a reference broker that loses and rejects requests, and an application that misuses them.
 
+mod arbitrary;
 mod idempotent;
 mod partitions;
 mod transactional;
@@ -11,4 +12,5 @@ pub(super) fn check(random: &mut Random) {
         transactional::check(random);
         idempotent::check(random);
     }
+    (0..50).for_each(|_| arbitrary::check(random));
 }

@@ -100,7 +100,7 @@ pub(super) fn check(random: &mut Random) {
     panic!("the producer retries for ever: {:?}", run.manager);
 }
 
-fn send_offsets() -> Call {
+pub(super) fn send_offsets() -> Call {
     let member = ConsumerGroupMetadata {
         group: GroupId::new("g"),
         generation: None,

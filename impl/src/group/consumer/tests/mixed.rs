@@ -7,7 +7,6 @@ use proptest::prelude::*;
 
 use super::migration::read_again;
 use super::multi_member::{Classic, MultiMember, of_a};
-use super::random::written;
 use super::*;
 use crate::error_code::ErrorCode;
 use crate::group::{Joined, MemberIdentity, OffsetToCommit, may_commit};
@@ -196,6 +195,7 @@ fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, transiti
                 },
                 _ => joining("late", "a"),
             };
+            let before = written(&setup.host.group);
             let from = setup.host.group.partition().log().end_offset();
             let now = Timestamp::from_millis(setup.host.now);
             let transition = setup
@@ -204,6 +204,7 @@ fn carry_out(setup: &mut MultiMember, clients: &mut Clients, act: &Act, transiti
                 .consumer_heartbeat(&beat, &begins_with, now);
             setup.record_responses(transition.map_or_else(|_| Vec::new(), |it| it.effects));
             setup.step(Input::AppendFailed { from });
+            assert_eq!(written(&setup.host.group), before);
         }
     }
 }
@@ -231,6 +232,24 @@ fn may_move(setup: &MultiMember, (id, generation): (&str, i32), partition: i32) 
         (None, Some(classic)) => may_commit(classic, &member).is_ok(),
         (None, None) => false,
     }
+}
+
+/// What the log determines of each group: all but timers and caches.
+fn written(group: &GroupCoordinator) -> Vec<(GroupId, ConsumerGroup)> {
+    let groups = group.consumers.iter().map(|(id, group)| {
+        let mut group = ConsumerGroup {
+            seen: None,
+            matched: OrdMap::new(),
+            ..group.clone()
+        };
+        let members: Vec<MemberId> = group.members.keys().cloned().collect();
+        for id in members {
+            let member = group.members.get_mut(&id).expect("a member");
+            (member.session_deadline, member.rebalance_deadline) = (None, None);
+        }
+        (id.clone(), group)
+    });
+    groups.collect()
 }
 
 fn check_owners(setup: &MultiMember, clients: &Clients) {

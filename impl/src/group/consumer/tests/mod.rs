@@ -7,7 +7,6 @@ mod migration;
 mod mixed;
 mod multi_member;
 mod offsets;
-mod random;
 mod records;
 
 use std::collections::BTreeSet;
