@@ -11,9 +11,7 @@ const NOW: Timestamp = Timestamp::from_millis(0);
 fn one_batch(disk: &SimDisk) -> Storage {
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
-    let (at, batch) = (at(0), records(0, &[10], 1));
-    storage.journal.append(Entry::Batch { at, batch });
-    write(&mut storage).unwrap();
+    storage.produce(at(0), records(0, &[10], 1));
     storage
 }
 
@@ -53,9 +51,7 @@ fn a_topic_deletion_stays_pending_until_a_checkpoint_succeeds() {
     let mut storage = one_batch(&disk);
     storage.background.checkpoint(NOW).unwrap();
     assert!(!storage.background.is_waiting());
-    let deleted = Metadata::TopicDeleted { id: TOPIC };
-    storage.journal.append(Entry::Metadata(deleted));
-    write(&mut storage).unwrap();
+    storage.change(Metadata::TopicDeleted { id: TOPIC });
     assert_eq!(storage.background.waiting_bytes(), 0);
     assert!(storage.background.is_waiting());
     disk.fail_at(disk.operations() + 1);

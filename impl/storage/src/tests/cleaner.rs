@@ -4,10 +4,10 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use fencepost::batch::{NewBatch, NewRecord, RecordBatch};
-use fencepost::types::{LeaderEpoch, Offset, Timestamp};
+use fencepost::batch::{NewRecord, RecordBatch};
+use fencepost::types::{Offset, Timestamp};
 
-use super::support::{COMPACTED, open, read_all, small, write};
+use super::support::{COMPACTED, open, plain, read_all, small, write};
 use crate::{
     Background, Config, Disk, DiskFile, Entry, Fsync, Journal, Lock, Metadata, PartitionId,
     SimDisk, Storage, Writer,
@@ -34,16 +34,7 @@ fn create(partitions: i32) -> Entry {
 fn record(offset: i64, key: String) -> RecordBatch {
     let value = Some(Bytes::from(vec![b'v'; 1000]));
     let record = NewRecord::new(Timestamp::from_millis(0), Some(Bytes::from(key)), value);
-    NewBatch {
-        base_offset: Offset::new(offset),
-        leader_epoch: Some(LeaderEpoch::new(1)),
-        producer: None,
-        is_transactional: false,
-        is_control: false,
-        records: vec![record],
-    }
-    .write()
-    .unwrap()
+    plain(offset, vec![record]).write().unwrap()
 }
 
 /// Logs of several segments, in which each key occurs five times.
@@ -107,9 +98,7 @@ fn compaction_resumes_once_the_corrupt_data_is_deleted() {
     disk.corrupt(&files[0], 100);
     storage.background.compact(LATE).unwrap_err();
     let (at, offset) = (at(0), Offset::new(1));
-    let deleted = Entry::Metadata(Metadata::LogStart { at, offset });
-    storage.journal.append(deleted);
-    write(&mut storage).unwrap();
+    storage.change(Metadata::LogStart { at, offset });
     storage.background.compact(LATE).unwrap();
     assert!(log_files(&disk, at).len() < files.len());
     drop(storage);
@@ -248,9 +237,7 @@ fn the_journal_does_not_grow_while_a_log_is_compacted() {
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create(2));
     for offset in 0..100 {
-        let (at, batch) = (at(0), record(offset, format!("key {offset}")));
-        storage.journal.append(Entry::Batch { at, batch });
-        write(&mut storage).unwrap();
+        storage.produce(at(0), record(offset, format!("key {offset}")));
     }
     storage.background.checkpoint(LATE).unwrap();
     *disk.clients.lock().unwrap() = Some(Clients {

@@ -9,7 +9,7 @@ use fencepost::types::{
     TransactionResult,
 };
 
-use super::support::{COMPACTED, open, read_all, records, small, write};
+use super::support::{COMPACTED, open, plain, read_all, records, small, write};
 use crate::compression::tests::with_payload;
 use crate::segments::KEY_OVERHEAD;
 use crate::{Config, Entry, Fsync, Metadata, Options, PartitionId, SimDisk, Storage};
@@ -22,16 +22,7 @@ const AT: PartitionId = PartitionId {
 fn record(offset: i64, key: &'static str, value: Option<&'static str>) -> RecordBatch {
     let key = Some(Bytes::from(key));
     let record = NewRecord::new(Timestamp::from_millis(0), key, value.map(Bytes::from));
-    NewBatch {
-        base_offset: Offset::new(offset),
-        leader_epoch: Some(LeaderEpoch::new(1)),
-        producer: None,
-        is_transactional: false,
-        is_control: false,
-        records: vec![record],
-    }
-    .write()
-    .unwrap()
+    plain(offset, vec![record]).write().unwrap()
 }
 
 const DAY: i64 = 86_400_000;
@@ -79,9 +70,7 @@ fn left_with(
         storage.background.cleaner.key_bytes = keys * (1 + KEY_OVERHEAD);
         if number > 0 {
             // Nothing is compacted where nothing is new.
-            let (at, batch) = (AT, records(end + number, &[1], 1));
-            storage.journal.append(Entry::Batch { at, batch });
-            write(&mut storage).unwrap();
+            storage.produce(AT, records(end + number, &[1], 1));
         }
         let late = Timestamp::from_millis((100 + 2 * number) * DAY);
         storage.background.compact(late).unwrap();
@@ -131,74 +120,8 @@ fn a_tombstone_is_never_removed_before_the_value_it_deletes() {
 }
 
 #[test]
-fn tombstones_are_retained_until_the_delete_horizon() {
-    let disk = SimDisk::new(1);
-    let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
-    let config = [
-        ("cleanup.policy", "compact"),
-        ("segment.bytes", "1"),
-        ("min.cleanable.dirty.ratio", "0"),
-        ("delete.retention.ms", "1000"),
-    ];
-    create(&mut storage, &config);
-    // A very old tombstone, compacted for the first time.
-    let mut new = vec![record(0, "a", Some("1")), record(1, "a", None)];
-    let mut end = 2;
-    let mut left_at = |now: i64| {
-        new.push(record(end, "b", Some("1")));
-        end += 1;
-        for batch in new.drain(..) {
-            storage.journal.append(Entry::Batch { at: AT, batch });
-        }
-        write(&mut storage).unwrap();
-        let now = Timestamp::from_millis(100 * DAY + now);
-        storage.background.compact(now).unwrap();
-        let read = storage.reader.read(AT, Offset::ZERO, Offset::new(2), 1000);
-        let read = read.unwrap();
-        let records = read.iter().flat_map(|it| it.records().unwrap());
-        let records = records.map(|it| it.map(|it| (it.offset.get(), it.timestamp.as_millis())));
-        records.collect::<Result<Vec<_>, _>>().unwrap()
-    };
-    assert_eq!(left_at(3), [(1, 0)]);
-    assert_eq!(left_at(1002), [(1, 0)]);
-    assert_eq!(left_at(1003), []);
-}
-
-#[test]
-fn min_compaction_lag_delays_compaction() {
-    let disk = SimDisk::new(1);
-    let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
-    let config = [
-        ("cleanup.policy", "compact"),
-        ("segment.bytes", "1"),
-        ("min.cleanable.dirty.ratio", "0"),
-        ("min.compaction.lag.ms", "1000"),
-    ];
-    create(&mut storage, &config);
-    for offset in 0..4 {
-        let batch = record(offset, "a", Some("1"));
-        storage.journal.append(Entry::Batch { at: AT, batch });
-    }
-    write(&mut storage).unwrap();
-    // All of them are of time 0, and the last segment is not closed.
-    for (now, first_left) in [(999, 0), (1000, 2)] {
-        let now = Timestamp::from_millis(now);
-        storage.background.compact(now).unwrap();
-        let read = storage.reader.read(AT, Offset::ZERO, Offset::new(4), 1000);
-        assert_eq!(read.unwrap()[0].base_offset().get(), first_left);
-    }
-}
-
-#[test]
 fn the_offset_map_can_fill_up_in_the_middle_of_a_batch() {
-    let mut second = NewBatch {
-        base_offset: Offset::new(1),
-        leader_epoch: Some(LeaderEpoch::new(1)),
-        producer: None,
-        is_transactional: false,
-        is_control: false,
-        records: Vec::new(),
-    };
+    let mut second = plain(1, Vec::new());
     for (key, value) in [("b", Some("1".into())), ("a", None)] {
         let time = Timestamp::from_millis(0);
         second

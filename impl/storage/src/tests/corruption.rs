@@ -11,9 +11,7 @@ fn three_batches(disk: &SimDisk, rests: bool) {
     storage.journal.append(create_topic(1));
     write(&mut storage).unwrap();
     for base in 0..3 {
-        let (at, batch) = (at(0), records(base, &[10], 1));
-        storage.journal.append(Entry::Batch { at, batch });
-        write(&mut storage).unwrap();
+        storage.produce(at(0), records(base, &[10], 1));
     }
     if rests {
         storage.writer.rest().unwrap();
@@ -67,9 +65,7 @@ fn the_loss_of_the_newest_journal_file_prevents_startup() {
         let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
         let first_of_term = journal(&disk);
         for base in 3.. {
-            let (at, batch) = (at(0), records(base, &[10], 1));
-            storage.journal.append(Entry::Batch { at, batch });
-            write(&mut storage).unwrap();
+            storage.produce(at(0), records(base, &[10], 1));
             if restarts || journal(&disk) != first_of_term {
                 break;
             }
@@ -108,9 +104,7 @@ fn truncating_a_corrupt_journal_reuses_no_producer_id_or_leader_epoch() {
         assert_eq!(recovered.metadata.next_producer_id, next);
         for _ in 0..2 {
             next += 1000;
-            let ids = Metadata::NextProducerId(next);
-            storage.journal.append(Entry::Metadata(ids));
-            write(&mut storage).unwrap();
+            storage.change(Metadata::NextProducerId(next));
         }
         drop(storage);
         disk.lose_power();
@@ -185,9 +179,7 @@ fn one_record(disk: &SimDisk, value: Vec<u8>) {
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
     write(&mut storage).unwrap();
-    let (at, batch) = (at(0), with_value(value));
-    storage.journal.append(Entry::Batch { at, batch });
-    write(&mut storage).unwrap();
+    storage.produce(at(0), with_value(value));
     drop(storage);
     disk.kill();
 }
@@ -200,9 +192,7 @@ fn a_record_that_looks_like_a_frame_is_not_replayed_as_one() {
     let (mut storage, _) = open(&other, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
     write(&mut storage).unwrap();
-    let next = Metadata::NextProducerId(666);
-    storage.journal.append(Entry::Metadata(next));
-    write(&mut storage).unwrap();
+    storage.change(Metadata::NextProducerId(666));
     let frame = bytes(&other, FIRST)[FRAME..2 * FRAME].to_vec();
     // The position of the record's value in the journal, to align the frame with a sector.
     let disk = SimDisk::new(1);
@@ -241,10 +231,7 @@ fn a_lost_empty_frame_hides_no_partially_checkpointed_entries() {
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     let now = Timestamp::from_millis(0);
     let second = "journal/0000000002-00000000000000000005.wal";
-    storage
-        .journal
-        .append(Entry::Metadata(Metadata::NextProducerId(1)));
-    write(&mut storage).unwrap();
+    storage.change(Metadata::NextProducerId(1));
     storage.background.checkpoint(now).unwrap();
     storage.writer.rest().unwrap();
     // Two batches that are already in segments are truncated, so the next startup first writes a checkpoint.

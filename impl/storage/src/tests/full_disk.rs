@@ -22,9 +22,7 @@ fn full(disk: &SimDisk) -> i64 {
     }
     assert!(end > 100);
     // The last batches are only in the journal, and exceed the reserve.
-    let (at, batch) = (at(0), records(end, &[40_000], 1));
-    storage.journal.append(Entry::Batch { at, batch });
-    write(&mut storage).unwrap();
+    storage.produce(at(0), records(end, &[40_000], 1));
     disk.set_capacity(disk.files().iter().map(|(_, length)| length).sum());
     let error = storage.background.checkpoint(NOW).unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
@@ -40,9 +38,7 @@ fn a_topic_can_be_deleted_on_a_full_disk() {
     let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     let stored = read_all(&storage, &recovered).unwrap();
     assert_eq!(stored[&at(0)].last().unwrap().next_offset().get(), end);
-    let deletion = Entry::Metadata(Metadata::TopicDeleted { id: TOPIC });
-    storage.journal.append(deletion);
-    write(&mut storage).unwrap();
+    storage.change(Metadata::TopicDeleted { id: TOPIC });
     storage.background.checkpoint(NOW).unwrap();
     assert!(!storage.background.is_low_on_space().unwrap());
     disk.lose_power();
@@ -56,10 +52,7 @@ fn records_can_be_deleted_on_a_full_disk() {
     let end = full(&disk);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     let (at, offset) = (at(0), Offset::new(end - 1));
-    storage
-        .journal
-        .append(Entry::Metadata(Metadata::LogStart { at, offset }));
-    write(&mut storage).unwrap();
+    storage.change(Metadata::LogStart { at, offset });
     storage.background.checkpoint(NOW).unwrap();
     assert!(!storage.background.is_low_on_space().unwrap());
     disk.lose_power();
@@ -72,9 +65,7 @@ fn filled(disk: &SimDisk, waiting: usize) {
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     storage.journal.append(create_topic(1));
     for (offset, size) in [(0, 1000), (1, waiting)] {
-        let (at, batch) = (at(0), records(offset, &[size], 1));
-        storage.journal.append(Entry::Batch { at, batch });
-        write(&mut storage).unwrap();
+        storage.produce(at(0), records(offset, &[size], 1));
         if offset == 0 {
             storage.background.checkpoint(NOW).unwrap();
         }
@@ -110,9 +101,7 @@ fn a_full_disk_allows_repeated_restarts_until_space_is_freed() {
             disk.kill();
         }
         let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
-        let deletion = Entry::Metadata(Metadata::TopicDeleted { id: TOPIC });
-        storage.journal.append(deletion);
-        write(&mut storage).unwrap();
+        storage.change(Metadata::TopicDeleted { id: TOPIC });
         storage.background.checkpoint(NOW).unwrap();
         assert_eq!(storage.background.waiting_bytes(), 0);
     }
@@ -127,9 +116,7 @@ fn low_space_is_detected_early_enough_to_write_a_checkpoint() {
     // No background task checks the free space.
     let mut offset = 0;
     while !storage.reader.is_low_on_space() {
-        let (at, batch) = (at(0), records(offset, &[1000], 1));
-        storage.journal.append(Entry::Batch { at, batch });
-        write(&mut storage).unwrap();
+        storage.produce(at(0), records(offset, &[1000], 1));
         offset += 1;
     }
     storage.background.checkpoint(NOW).unwrap();

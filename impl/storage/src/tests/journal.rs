@@ -1,162 +1,9 @@
-//! Acknowledged writes survive any crash, in order and without gaps.
+//! The journal after errors, on real files and with `fsync=never`. [`super::simulation`] crashes it at random points.
 
 use fencepost::types::Timestamp;
 
-use super::support::{Stored, at, create_topic, open, read_all, records, small, write};
-use std::collections::BTreeMap;
-
-use crate::{Entry, Fsync, Metadata, OpenError, PartitionId, Random, RealDisk, SimDisk, Storage};
-
-/// All appended entries, and how many of them must survive.
-#[derive(Default)]
-struct History {
-    /// Entries by position, from 1.
-    entries: Vec<Entry>,
-    acknowledged: usize,
-    ends: BTreeMap<PartitionId, i64>,
-}
-
-impl History {
-    fn append(&mut self, storage: &mut Storage, entry: Entry) {
-        if let Entry::Batch { at, batch } = &entry {
-            self.ends.insert(*at, batch.next_offset().get());
-        }
-        self.entries.push(entry.clone());
-        let position = storage.journal.append(entry);
-        assert_eq!(position.0, self.entries.len() as u64);
-    }
-
-    fn batches(&self) -> Stored {
-        let mut stored = Stored::new();
-        for entry in &self.entries {
-            if let Entry::Batch { at, batch } = entry {
-                stored.entry(*at).or_default().push(batch.clone());
-            }
-        }
-        stored
-    }
-
-    /// The recovered entries must be a prefix of the appended ones that includes every acknowledged entry.
-    fn check(&mut self, storage: &Storage, recovered: &crate::Recovered) {
-        let last = storage.journal.last().0 as usize;
-        assert!(
-            last >= self.acknowledged,
-            "{last} recovered, {} acknowledged",
-            self.acknowledged
-        );
-        assert!(last <= self.entries.len());
-        self.entries.truncate(last);
-        let batches = self.batches();
-        self.ends = batches
-            .iter()
-            .map(|(at, log)| (*at, log[log.len() - 1].next_offset().get()))
-            .collect();
-        assert_eq!(read_all(storage, recovered).unwrap(), batches);
-        self.acknowledged = last;
-    }
-}
-
-fn append_some(history: &mut History, storage: &mut Storage, epoch: i32, random: &mut Random) {
-    if history.entries.is_empty() {
-        history.append(storage, create_topic(3));
-    }
-    for _ in 0..random.below(4) {
-        if random.chance(10) {
-            let next = Metadata::NextProducerId(history.entries.len() as i64);
-            history.append(storage, Entry::Metadata(next));
-            continue;
-        }
-        let at = at(random.below(3) as i32);
-        let end = history.ends.get(&at).copied().unwrap_or(0);
-        let size = [1, 100, 100, 700, 700, 700, 3000, 9000][random.below(8) as usize];
-        let batch = records(end, &vec![size; 1 + random.below(3) as usize], epoch);
-        history.append(storage, Entry::Batch { at, batch });
-    }
-}
-
-/// Runs until the disk fails or the steps are done.
-fn run(disk: &SimDisk, history: &mut History, fsync: Fsync, random: &mut Random) {
-    let Ok((mut storage, recovered)) = open(disk, small(fsync)) else {
-        return;
-    };
-    history.check(&storage, &recovered);
-    let mut groups = Vec::new();
-    for _ in 0..random.below(12) {
-        append_some(history, &mut storage, recovered.leader_epoch.get(), random);
-        groups.extend(storage.journal.take_group());
-        if random.chance(40) {
-            continue;
-        }
-        let Ok(durable) = storage.writer.write(&groups) else {
-            return;
-        };
-        groups.clear();
-        history.acknowledged = durable.0 as usize;
-        if random.chance(30) && storage.writer.rest().is_err() {
-            return;
-        }
-    }
-}
-
-#[test]
-fn acknowledged_writes_survive_power_loss_at_any_point() {
-    let mut cuts = 0;
-    for seed in 0..2000 {
-        let mut random = Random::new(seed);
-        let disk = SimDisk::new(seed);
-        let mut history = History::default();
-        for _ in 0..4 {
-            disk.cut_power_at(disk.operations() + 1 + random.below(40));
-            run(&disk, &mut history, Fsync::Group, &mut random);
-            cuts += 1;
-            if random.chance(30) {
-                disk.kill();
-                run(&disk, &mut history, Fsync::Group, &mut random);
-            }
-            disk.lose_power();
-        }
-        let (storage, recovered) = open(&disk, small(Fsync::Group)).expect("a torn tail at most");
-        history.check(&storage, &recovered);
-    }
-    assert_eq!(cuts, 8000);
-}
-
-#[test]
-fn with_fsync_never_acknowledged_writes_survive_a_kill() {
-    for seed in 0..500 {
-        let mut random = Random::new(seed);
-        let disk = SimDisk::new(seed);
-        let mut history = History::default();
-        for _ in 0..4 {
-            run(&disk, &mut history, Fsync::Never, &mut random);
-            disk.kill();
-        }
-        let (storage, recovered) = open(&disk, small(Fsync::Never)).unwrap();
-        history.check(&storage, &recovered);
-    }
-}
-
-#[test]
-fn a_failed_fsync_stops_the_journal_and_the_recovered_state_is_durable() {
-    let mut failures = 0;
-    for seed in 0..500 {
-        let mut random = Random::new(seed);
-        let disk = SimDisk::new(seed);
-        let mut history = History::default();
-        disk.fail_at(5 + random.below(40));
-        run(&disk, &mut history, Fsync::Group, &mut random);
-        disk.kill();
-        // The restart sees data that is only in the page cache. From then on it must survive power loss.
-        if let Ok((storage, recovered)) = open(&disk, small(Fsync::Group)) {
-            history.check(&storage, &recovered);
-            failures += 1;
-        }
-        disk.lose_power();
-        let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
-        history.check(&storage, &recovered);
-    }
-    assert!(failures > 400, "{failures}");
-}
+use super::support::{at, create_topic, open, read_all, records, small, write};
+use crate::{Entry, Fsync, Metadata, OpenError, Random, RealDisk, SimDisk, Storage};
 
 #[test]
 fn after_an_error_the_writer_never_writes_again() {
@@ -199,24 +46,23 @@ fn an_empty_directory_is_small() {
 fn real_files_keep_what_was_written() {
     let dir = tempfile::tempdir().unwrap();
     let disk = RealDisk::new(dir.path()).unwrap();
-    let mut history = History::default();
-    let mut random = Random::new(1);
+    let mut written = Vec::new();
     for _ in 0..5 {
         let (mut storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
-        history.check(&storage, &recovered);
-        for _ in 0..20 {
-            append_some(
-                &mut history,
-                &mut storage,
-                recovered.leader_epoch.get(),
-                &mut random,
-            );
-            history.acknowledged = write(&mut storage).unwrap().0 as usize;
+        let found = read_all(&storage, &recovered).unwrap().remove(&at(0));
+        assert_eq!(found.unwrap_or_default(), written);
+        if written.is_empty() {
+            storage.journal.append(create_topic(1));
+        }
+        // The last is larger than a journal file.
+        for size in [1, 100, 700, 3000, 9000, 27_000].repeat(2) {
+            let batch = records(written.len() as i64, &[size], recovered.leader_epoch.get());
+            written.push(batch.clone());
+            storage.produce(at(0), batch);
         }
         let second = open(&disk, small(Fsync::Group)).unwrap_err();
         assert!(matches!(second, OpenError::Locked { .. }), "{second}");
     }
-    assert!(history.entries.len() > 50);
 }
 
 #[test]
@@ -227,9 +73,7 @@ fn recovery_rewrites_each_frame_that_was_not_fsynced_once() {
         storage.journal.append(create_topic(1));
         write(&mut storage).unwrap();
         for base in 0..frames {
-            let (at, batch) = (at(0), records(base, &[10], 1));
-            storage.journal.append(Entry::Batch { at, batch });
-            write(&mut storage).unwrap();
+            storage.produce(at(0), records(base, &[10], 1));
         }
         drop(storage);
         disk.kill();
@@ -244,9 +88,7 @@ fn recovery_rewrites_each_frame_that_was_not_fsynced_once() {
 /// Appends batches of 1,000 bytes, each written by itself.
 fn append_batches(storage: &mut Storage, offsets: std::ops::Range<i64>) {
     for base in offsets {
-        let (at, batch) = (at(0), records(base, &[1000], 1));
-        storage.journal.append(Entry::Batch { at, batch });
-        write(storage).unwrap();
+        storage.produce(at(0), records(base, &[1000], 1));
     }
 }
 

@@ -97,9 +97,7 @@ fn backpressure_applies_while_segment_writes_lag() {
     storage.journal.append(create_topic(1));
     let mut offset = 0;
     while !storage.reader.is_far_behind() {
-        let (at, batch) = (at(0), records(offset, &[1000], 1));
-        storage.journal.append(Entry::Batch { at, batch });
-        write(&mut storage).unwrap();
+        storage.produce(at(0), records(offset, &[1000], 1));
         offset += 1;
     }
     // Four journal files.

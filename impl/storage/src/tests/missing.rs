@@ -89,9 +89,7 @@ fn foreign_files_beside_the_logs_are_kept() {
             .contains(&format!("{}-0", at(0).topic))
     );
     let id = at(0).topic;
-    let deleted = Entry::Metadata(Metadata::TopicDeleted { id });
-    storage.journal.append(deleted);
-    write(&mut storage).unwrap();
+    storage.change(Metadata::TopicDeleted { id });
     storage.background.checkpoint(NOW).unwrap();
     let left = [
         "topics/mounted".to_owned(),
@@ -288,9 +286,7 @@ fn without_the_mount_marker_topics_deleted_in_the_journal_may_be_missing() {
     stored(&disk);
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     let id = at(0).topic;
-    let deleted = Entry::Metadata(Metadata::TopicDeleted { id });
-    storage.journal.append(deleted);
-    write(&mut storage).unwrap();
+    storage.change(Metadata::TopicDeleted { id });
     drop(storage);
     disk.kill();
     // On a full disk the files are removed before a checkpoint records the deletion.

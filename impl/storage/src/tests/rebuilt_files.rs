@@ -175,9 +175,7 @@ fn without_its_beginning(disk: &SimDisk) -> String {
     stored(disk);
     let (mut storage, _) = open(disk, small(Fsync::Group)).unwrap();
     let (at, offset) = (at(0), Offset::new(130));
-    let start = Entry::Metadata(Metadata::LogStart { at, offset });
-    storage.journal.append(start);
-    write(&mut storage).unwrap();
+    storage.change(Metadata::LogStart { at, offset });
     storage.background.checkpoint(NOW).unwrap();
     drop(storage);
     disk.kill();
@@ -216,9 +214,7 @@ fn the_corrupt_snapshot_of_an_empty_log_prevents_a_start_until_it_is_removed() {
     let disk = SimDisk::new(1);
     let offset = stored(&disk).partitions[&at(0)].log_end_offset;
     let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
-    let start = Metadata::LogStart { at: at(0), offset };
-    storage.journal.append(Entry::Metadata(start));
-    write(&mut storage).unwrap();
+    storage.change(Metadata::LogStart { at: at(0), offset });
     storage.background.checkpoint(NOW).unwrap();
     drop(storage);
     disk.kill();

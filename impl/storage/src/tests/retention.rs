@@ -34,10 +34,7 @@ fn stored(disk: &SimDisk, config: &[(&str, &str)]) -> Storage {
         storage.journal.append(Entry::Batch { at, batch });
     }
     write(&mut storage).unwrap();
-    storage
-        .background
-        .checkpoint(Timestamp::from_millis(0))
-        .unwrap();
+    storage.checkpoint(0);
     storage
 }
 
@@ -73,9 +70,7 @@ fn retention_obeys_a_config_that_no_checkpoint_has_applied_yet() {
         ("cleanup.policy", "compact", 0),
     ] {
         let (id, config) = (TOPIC, [(name.into(), value.into())].into());
-        let change = Metadata::TopicConfigured { id, config };
-        storage.journal.append(Entry::Metadata(change));
-        write(&mut storage).unwrap();
+        storage.change(Metadata::TopicConfigured { id, config });
         assert_eq!(
             storage.background.expired(now).len(),
             logs,
@@ -146,14 +141,8 @@ fn an_emptied_log_keeps_its_log_end_offset() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, &[]);
     let (at, offset) = (at(0), Offset::new(10));
-    storage
-        .journal
-        .append(Entry::Metadata(Metadata::LogStart { at, offset }));
-    write(&mut storage).unwrap();
-    storage
-        .background
-        .checkpoint(Timestamp::from_millis(0))
-        .unwrap();
+    storage.change(Metadata::LogStart { at, offset });
+    storage.checkpoint(0);
     let is_log = |(path, _): &(String, u64)| path.ends_with(".log");
     assert!(!disk.files().iter().any(is_log), "{:?}", disk.files());
     disk.lose_power();
@@ -167,10 +156,7 @@ fn an_emptied_log_keeps_its_log_end_offset() {
     };
     storage.journal.append(entry);
     write(&mut storage).unwrap();
-    storage
-        .background
-        .checkpoint(Timestamp::from_millis(0))
-        .unwrap();
+    storage.checkpoint(0);
     disk.lose_power();
     let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
     assert_eq!(read_all(&storage, &recovered).unwrap()[&at], [batch]);
@@ -181,16 +167,14 @@ fn timestamp_lookup_finds_the_first_matching_batch() {
     let disk = SimDisk::new(1);
     let mut storage = stored(&disk, &[]);
     // One more that is in no segment yet.
-    let (at, batch) = (at(0), records(10, &[1000], 1));
-    storage.journal.append(Entry::Batch { at, batch });
-    write(&mut storage).unwrap();
+    storage.produce(at(0), records(10, &[1000], 1));
     drop(storage);
     disk.kill();
     let (storage, _) = open(&disk, small(Fsync::Group)).unwrap();
     let find = |time| {
         storage
             .reader
-            .find_time(at, Timestamp::from_millis(time))
+            .find_time(at(0), Timestamp::from_millis(time))
             .unwrap()
     };
     for time in 0..=10 {
@@ -206,9 +190,7 @@ fn segments_whose_removal_a_crash_prevented_are_removed_without_another_write() 
     let mut storage = stored(&disk, &[]);
     let before = disk.files();
     let (at, offset) = (at(0), Offset::new(4));
-    let deletion = Entry::Metadata(Metadata::LogStart { at, offset });
-    storage.journal.append(deletion);
-    write(&mut storage).unwrap();
+    storage.change(Metadata::LogStart { at, offset });
     storage.background.checkpoint(now).unwrap();
     drop(storage);
     let exists = |path: &String| disk.files().iter().any(|it| it.0 == *path);

@@ -11,7 +11,7 @@ use fencepost::types::{
 use super::consumer::Consumer;
 use super::faults::{Fault, FaultyDisk};
 use super::reference_log::{ReferenceLogs, reference_logs};
-use super::support::{COMPACTED, TOPIC, at, create_topic, open, read_all, write};
+use super::support::{COMPACTED, TOPIC, at, create_topic, open, read_all};
 use crate::background::StepLimits;
 use crate::compression::tests::{CODECS, recompressed};
 use crate::segments::dir;
@@ -28,6 +28,8 @@ pub(super) struct Simulation {
     /// How much memory compaction may take for keys.
     key_bytes: usize,
     deletes_topic: bool,
+    /// The size of the largest record value.
+    largest_value: usize,
     entries: Vec<Entry>,
     acknowledged: usize,
     references: ReferenceLogs,
@@ -64,6 +66,7 @@ impl Simulation {
             // One key, two of the five that there are, or all.
             key_bytes: [1, 300, usize::MAX][seed as usize % 3],
             deletes_topic: false,
+            largest_value: 1500,
             entries: Vec::new(),
             acknowledged: 0,
             references: ReferenceLogs::new(),
@@ -154,7 +157,7 @@ impl Simulation {
             7 => Entry::Metadata(Metadata::NextProducerId(self.entries.len() as i64)),
             _ => {
                 let (producers, _) = reference.follow();
-                let batch = next_batch(random, &producers, end, epoch);
+                let batch = next_batch(random, &producers, end, epoch, self.largest_value);
                 Entry::Batch { at, batch }
             }
         }
@@ -192,7 +195,7 @@ impl Simulation {
                 return Ok(());
             }
             // A failure here is not fatal: the next round retries.
-            let done = self.work_behind(&mut storage, epoch);
+            let done = self.maintain(&mut storage, epoch);
             self.record_step(done);
             self.consume(&storage.reader);
             std::mem::replace(&mut self.misled, Ok(()))?;
@@ -217,7 +220,7 @@ impl Simulation {
             self.entries.push(entry.clone());
             self.references = reference_logs(&self.entries);
             self.consumer.iter_mut().for_each(|it| it.follow(&entry));
-            journal.append(entry);
+            assert_eq!(journal.append(entry).0, self.entries.len() as u64);
         }
         let groups: Vec<_> = journal.take_group().into_iter().collect();
         self.acknowledged = writer.write(&groups)?.0 as usize;
@@ -243,7 +246,7 @@ impl Simulation {
         self.trace.push(format!("{operation}: {what:?}"));
     }
 
-    fn work_behind(&mut self, storage: &mut Storage, epoch: i32) -> std::io::Result<&'static str> {
+    fn maintain(&mut self, storage: &mut Storage, epoch: i32) -> std::io::Result<&'static str> {
         let newest = self.references.values().map(|it| it.end).max();
         let now = Timestamp::from_millis(newest.unwrap_or(0) / 3);
         match self.random.below(100) {
@@ -377,6 +380,7 @@ fn next_batch(
     producers: &ProducerStates,
     end: i64,
     epoch: i32,
+    largest_value: usize,
 ) -> RecordBatch {
     let id = ProducerId::new(random.below(4) as i64);
     let state = producers.get(id);
@@ -391,7 +395,7 @@ fn next_batch(
         NewBatch::end_txn_marker(id, producer_epoch, marker, timestamp)
     } else {
         let sequence = state.and_then(|it| it.last_sequence());
-        let size = [1, 50, 300, 1500][random.below(4) as usize];
+        let size = [1, 50, 300, largest_value][random.below(4) as usize];
         let records = (0..=random.below(3)).map(|_| {
             // Half of a value is incompressible, so that compressed batches also span sectors.
             let mut value: Vec<u8> = (0..size / 2).map(|_| random.number() as u8).collect();
@@ -427,63 +431,62 @@ fn next_batch(
     }
 }
 
+/// Runs a scenario with each seed, and prints the trace of the first that fails.
+fn for_seeds(
+    seeds: u64,
+    fsync: Fsync,
+    mut scenario: impl FnMut(&mut Simulation) -> Result<(), String>,
+) {
+    for seed in 0..seeds {
+        let mut simulation = Simulation::new(seed, fsync);
+        if let Err(what) = scenario(&mut simulation) {
+            panic!("seed {seed}: {what}\n{}", simulation.trace.join("\n"));
+        }
+    }
+}
+
 #[test]
 fn acknowledged_writes_survive_any_crash() {
     let (mut left_behind, mut deferred) = (0, 0);
-    for seed in 0..1500 {
-        let mut life = Simulation::new(seed, Fsync::Group);
-        if let Err(what) = life.with_power_cuts() {
-            panic!("seed {seed}: {what}\n{}", life.trace.join("\n"));
-        }
-        left_behind += life.left_behind;
-        deferred += life.deferred;
-    }
+    for_seeds(1500, Fsync::Group, |simulation| {
+        simulation.with_power_cuts()?;
+        left_behind += simulation.left_behind;
+        deferred += simulation.deferred;
+        Ok(())
+    });
     assert!(deferred > 1000, "{deferred}");
     assert!(left_behind > 100, "{left_behind}");
 }
 
 #[test]
-fn a_topic_that_returns_under_its_old_id_has_only_its_new_records() {
-    for seed in 0..500 {
-        let mut life = Simulation::new(seed, Fsync::Group);
-        life.deletes_topic = true;
-        if let Err(what) = life.with_power_cuts() {
-            panic!("seed {seed}: {what}\n{}", life.trace.join("\n"));
+fn batches_larger_than_a_journal_file_survive_any_crash() {
+    for_seeds(200, Fsync::Group, |simulation| {
+        simulation.largest_value = 9000;
+        simulation.with_power_cuts()
+    });
+}
+
+#[test]
+fn with_fsync_never_acknowledged_writes_survive_a_kill() {
+    for_seeds(200, Fsync::Never, |simulation| {
+        for _ in 0..4 {
+            simulation.run(6)?;
+            simulation.disk.disk.kill();
         }
-    }
+        simulation.run(0)
+    });
+}
+
+#[test]
+fn a_topic_that_returns_under_its_old_id_has_only_its_new_records() {
+    for_seeds(500, Fsync::Group, |simulation| {
+        simulation.deletes_topic = true;
+        simulation.with_power_cuts()
+    });
 }
 
 /// Long enough for several compaction passes.
 #[test]
 fn consumers_miss_nothing_across_repeated_compactions() {
-    for seed in 0..100 {
-        let mut life = Simulation::new(seed, Fsync::Group);
-        if let Err(what) = life.run(80) {
-            panic!("seed {seed}: {what}\n{}", life.trace.join("\n"));
-        }
-    }
-}
-
-#[test]
-fn a_deleted_topic_leaves_nothing() {
-    let mut life = Simulation::new(1, Fsync::Group);
-    life.run(20).unwrap();
-    let disk = life.disk.disk.clone();
-    disk.kill();
-    disk.mend();
-    let (mut storage, _) = open(&life.disk, life.options).unwrap();
-    let now = Timestamp::from_millis(0);
-    storage.background.checkpoint(now).unwrap();
-    let dir = format!("topics/{TOPIC}");
-    let is_topics = |(path, _): &(String, u64)| path.starts_with(&dir);
-    assert!(disk.files().iter().any(is_topics));
-    let deleted = Entry::Metadata(Metadata::TopicDeleted { id: TOPIC });
-    storage.journal.append(deleted);
-    write(&mut storage).unwrap();
-    storage.background.checkpoint(now).unwrap();
-    assert!(!disk.files().iter().any(is_topics));
-    disk.lose_power();
-    let (_, recovered) = open(&life.disk, life.options).unwrap();
-    assert!(recovered.partitions.keys().all(|at| at.topic == COMPACTED));
-    assert_eq!(recovered.metadata.topics.len(), 1);
+    for_seeds(100, Fsync::Group, |simulation| simulation.run(80));
 }

@@ -38,39 +38,32 @@ pub(super) fn create_topic(partitions: i32) -> Entry {
     })
 }
 
+/// A batch without a producer.
+pub(super) fn plain(base_offset: i64, records: Vec<NewRecord>) -> NewBatch {
+    NewBatch {
+        base_offset: Offset::new(base_offset),
+        leader_epoch: Some(LeaderEpoch::new(1)),
+        producer: None,
+        is_transactional: false,
+        is_control: false,
+        records,
+    }
+}
+
 pub(super) fn records(base_offset: i64, sizes: &[usize], leader_epoch: i32) -> RecordBatch {
     let record = |size: &usize| {
         let value = Bytes::from(vec![b'a' + (base_offset % 26) as u8; *size]);
         NewRecord::new(Timestamp::from_millis(base_offset), None, Some(value))
     };
-    NewBatch {
-        base_offset: Offset::new(base_offset),
-        leader_epoch: Some(LeaderEpoch::new(leader_epoch)),
-        producer: None,
-        is_transactional: false,
-        is_control: false,
-        records: sizes.iter().map(record).collect(),
-    }
-    .write()
-    .unwrap()
+    let mut batch = plain(base_offset, sizes.iter().map(record).collect());
+    batch.leader_epoch = Some(LeaderEpoch::new(leader_epoch));
+    batch.write().unwrap()
 }
 
 /// One record.
 pub(super) fn with_value(value: Vec<u8>) -> RecordBatch {
-    NewBatch {
-        base_offset: Offset::ZERO,
-        leader_epoch: Some(LeaderEpoch::new(1)),
-        producer: None,
-        is_transactional: false,
-        is_control: false,
-        records: vec![NewRecord::new(
-            Timestamp::from_millis(0),
-            None,
-            Some(value.into()),
-        )],
-    }
-    .write()
-    .unwrap()
+    let record = NewRecord::new(Timestamp::from_millis(0), None, Some(value.into()));
+    plain(0, vec![record]).write().unwrap()
 }
 
 pub(super) type Stored = BTreeMap<PartitionId, Vec<RecordBatch>>;
@@ -104,4 +97,27 @@ pub(super) fn open(
 pub(super) fn write(storage: &mut Storage) -> std::io::Result<Position> {
     let groups: Vec<_> = storage.journal.take_group().into_iter().collect();
     storage.writer.write(&groups)
+}
+
+impl Storage {
+    /// Appends a batch, and writes it with everything before it.
+    #[track_caller]
+    pub(super) fn produce(&mut self, at: PartitionId, batch: RecordBatch) {
+        self.journal.append(Entry::Batch { at, batch });
+        write(self).unwrap();
+    }
+
+    /// The same for a metadata record.
+    #[track_caller]
+    pub(super) fn change(&mut self, change: Metadata) {
+        self.journal.append(Entry::Metadata(change));
+        write(self).unwrap();
+    }
+
+    #[track_caller]
+    pub(super) fn checkpoint(&mut self, millis: i64) {
+        self.background
+            .checkpoint(Timestamp::from_millis(millis))
+            .unwrap();
+    }
 }

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use fencepost::batch::{Compression, NewBatch, NewRecord, RecordBatch};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
-use super::support::{TOPIC, at, small, write};
+use super::support::{TOPIC, at, small};
 use crate::compression::tests::recompressed;
-use crate::{Config, Entry, Fsync, Metadata, SimDisk, Storage};
+use crate::{Config, Fsync, Metadata, SimDisk, Storage};
 
 pub(super) fn config(pairs: &[(&str, &str)]) -> Config {
     pairs
@@ -67,8 +67,7 @@ impl Topic {
     }
 
     pub(super) fn change(&mut self, change: Metadata) {
-        self.storage.journal.append(Entry::Metadata(change));
-        write(&mut self.storage).unwrap();
+        self.storage.change(change);
     }
 
     pub(super) fn configure(&mut self, pairs: &[(&str, &str)]) {
@@ -83,17 +82,11 @@ impl Topic {
             .placed_at(self.end, Some(LeaderEpoch::new(1)))
             .unwrap();
         self.end = batch.next_offset();
-        self.storage
-            .journal
-            .append(Entry::Batch { at: at(0), batch });
-        write(&mut self.storage).unwrap();
+        self.storage.produce(at(0), batch);
     }
 
     pub(super) fn checkpoint(&mut self, now: i64) {
-        self.storage
-            .background
-            .checkpoint(Timestamp::from_millis(now))
-            .unwrap();
+        self.storage.checkpoint(now);
     }
 
     /// Returns the remaining records.

@@ -1,7 +1,6 @@
 //! The topic configs for rolling, indexing, compaction and flushing take effect.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use fencepost::types::{Offset, Timestamp};
 
@@ -130,48 +129,15 @@ fn a_full_index_rolls_the_segment() {
 }
 
 #[test]
-fn flush_messages_fsyncs_before_the_acknowledgement() {
-    let fsyncs = |topic: &mut Topic| {
-        ["a=1 a=2", "a=3", "a=4"].map(|records| {
-            let before = topic.storage.writer.flushes();
-            topic.append(batch(0, records));
-            topic.storage.writer.flushes() - before
-        })
-    };
+fn a_static_flush_messages_applies_until_the_topic_overrides_it() {
     let mut topic = Topic::new(Fsync::Never, &[]);
-    assert_eq!(fsyncs(&mut topic), [0, 0, 0]);
-    topic.storage.writer.flush().unwrap();
     topic.defaults = config(&[("flush.messages", "1")]);
     topic.restart();
-    assert_eq!(fsyncs(&mut topic), [1, 1, 1]);
-    topic.configure(&[("flush.messages", "3")]);
-    assert_eq!(fsyncs(&mut topic), [0, 1, 0]);
-    topic.configure(&[("flush.messages", "100"), ("flush.ms", "0")]);
-    assert_eq!(fsyncs(&mut topic), [1, 1, 1]);
-    topic.restart();
-    assert_eq!(topic.batches().len(), 12);
-}
-
-#[test]
-fn flush_ms_counts_from_the_oldest_unflushed_batch() {
-    let mut topic = Topic::new(Fsync::Never, &[("flush.ms", "100")]);
-    let before = topic.storage.writer.flushes();
-    for (now, appends, fsyncs) in [
-        (500, true, 0),
-        (599, true, 0),
-        (600, false, 1),
-        (900, true, 1),
-        (1000, false, 2),
-    ] {
-        if appends {
-            topic.append(batch(0, "a=1"));
-        }
-        topic
-            .storage
-            .writer
-            .flush_if_due(Duration::from_millis(now))
-            .unwrap();
-        assert_eq!(topic.storage.writer.flushes() - before, fsyncs, "at {now}");
+    for (own, fsyncs) in [(&[][..], 1), (&[("flush.messages", "2")], 0)] {
+        topic.configure(own);
+        let before = topic.storage.writer.flushes();
+        topic.append(batch(0, "a=1"));
+        assert_eq!(topic.storage.writer.flushes() - before, fsyncs);
     }
 }
 
@@ -306,10 +272,7 @@ fn preallocate_reserves_the_active_segment_and_trims_a_closed_one() {
             batch: records(offset, &[10], 1),
         });
         write(&mut storage).unwrap();
-        storage
-            .background
-            .checkpoint(Timestamp::from_millis(0))
-            .unwrap();
+        storage.checkpoint(0);
     }
     let reserved_mib = [0, 2].map(|base| {
         let path = format!("{}/{base:020}.log", segments::dir(at(0)));

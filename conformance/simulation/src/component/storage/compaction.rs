@@ -119,24 +119,20 @@ fn check_contents(random: &mut Random) {
 }
 
 fn check_lags(random: &mut Random) {
-    let minimum = (
-        [COMPACT, ANY_RATIO, ("min.compaction.lag.ms", "100")],
-        2000,
-        110,
-        2,
-    );
-    // Even the active segment is compacted, whatever the ratio.
-    let maximum = (
-        [
+    // Three records with one key are written at 10 ms.
+    let is_minimum = pick(random, &[true, false]);
+    let configs = match is_minimum {
+        true => [COMPACT, ANY_RATIO, ("min.compaction.lag.ms", "100")],
+        false => [
             COMPACT,
             ("min.cleanable.dirty.ratio", "1"),
             ("max.compaction.lag.ms", "100"),
         ],
-        10,
-        111,
-        1,
-    );
-    let (configs, bytes, due, left) = pick(random, &[minimum, maximum]);
+    };
+    // The maximum lag must be exceeded. It then compacts even the active segment, whatever the ratio.
+    let bytes = if is_minimum { 2000 } else { 10 };
+    let due = if is_minimum { 110 } else { 111 };
+    let left = if is_minimum { 2 } else { 1 };
     let fixture = &mut Fixture::new(random, Fsync::Group, &configs);
     (0..3).for_each(|_| append(fixture, 10, bytes));
     fixture.checkpoint(10);

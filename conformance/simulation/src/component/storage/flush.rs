@@ -9,8 +9,34 @@ use fencepost_storage::{
 use super::fixture::{Fixture, HEALTHY, TOPIC};
 use crate::swarm::pick;
 
-const KEYS: [&str; 2] = ["flush.messages", "flush.ms"];
 const UNLIMITED: i64 = i64::MAX;
+
+/// `flush.messages` and `flush.ms`, of the topic or as the cluster's defaults.
+#[derive(Clone, Copy, Debug, Default)]
+struct Limits {
+    messages: Option<i64>,
+    interval_ms: Option<i64>,
+}
+
+impl Limits {
+    fn random(random: &mut Random) -> Self {
+        let mut maybe = |values: &[i64]| random.chance(60).then(|| pick(random, values));
+        Self {
+            messages: maybe(&[1, 5, UNLIMITED]),
+            interval_ms: maybe(&[0, 3, UNLIMITED]),
+        }
+    }
+
+    fn config(self, prefix: &str) -> Config {
+        let pairs = [
+            ("flush.messages", self.messages),
+            ("flush.ms", self.interval_ms),
+        ];
+        let pair =
+            |(key, value): (_, Option<i64>)| Some((format!("{prefix}{key}"), value?.to_string()));
+        pairs.into_iter().filter_map(pair).collect()
+    }
+}
 
 pub(in crate::component) fn check(random: &mut Random) {
     let fixture = &mut Fixture::new(random, Fsync::Never, &[]);
@@ -23,30 +49,33 @@ pub(in crate::component) fn check(random: &mut Random) {
         partitions: 1,
         config: Config::new(),
     });
-    let (mut layers, mut now, mut durable) = ([[None; 2]; 2], 0, 0);
+    let mut topic = Limits::default();
+    let mut cluster = Limits::default();
+    let mut now = 0;
+    let mut durable = 0;
     for _ in 0..5 {
-        let layer = random.below(2) as usize;
-        layers[layer] = [[1, 5, UNLIMITED], [0, 3, UNLIMITED]]
-            .map(|it| random.chance(60).then(|| pick(random, &it)));
-        let (id, prefix) = [(TOPIC, ""), (METADATA_TOPIC_ID, DYNAMIC_DEFAULT_PREFIX)][layer];
-        let config = KEYS
-            .iter()
-            .zip(layers[layer])
-            .filter_map(|(key, value)| Some((format!("{prefix}{key}"), value?.to_string())));
-        fixture.change(Metadata::TopicConfigured {
-            id,
-            config: config.collect(),
-        });
+        let (limits, id, prefix) = match random.below(2) {
+            0 => (&mut topic, TOPIC, ""),
+            _ => (&mut cluster, METADATA_TOPIC_ID, DYNAMIC_DEFAULT_PREFIX),
+        };
+        *limits = Limits::random(random);
+        let config = limits.config(prefix);
+        fixture.change(Metadata::TopicConfigured { id, config });
         durable = fixture.entries.len();
         if random.chance(20) {
             fixture.restart();
         }
-        let [messages, interval] =
-            [0, 1].map(|it| layers[0][it].or(layers[1][it]).unwrap_or(UNLIMITED));
+        let messages = topic.messages.or(cluster.messages).unwrap_or(UNLIMITED);
+        let interval = topic
+            .interval_ms
+            .or(cluster.interval_ms)
+            .unwrap_or(UNLIMITED);
+        // The records of each partition since the last fsync, and the time of the first.
         let (mut unflushed, mut oldest) = ([0; 2], None);
         for _ in 0..12 {
             let (index, flushes) = (random.below(3) as usize, fixture.storage.writer.flushes());
             let mut is_due = false;
+            // In one step of three, only time passes.
             if let Some(count) = unflushed.get_mut(index) {
                 let log = fixture.log(index as i32);
                 fixture.append(log.next_batch(random));
@@ -63,7 +92,7 @@ pub(in crate::component) fn check(random: &mut Random) {
                 assert_eq!(
                     writer.flushes() - flushes,
                     u64::from(is_due),
-                    "{unflushed:?} under {layers:?}"
+                    "{unflushed:?} under {topic:?} and {cluster:?}"
                 );
             }
             is_due |= oldest.is_some_and(|it| now - it >= interval);
@@ -74,7 +103,7 @@ pub(in crate::component) fn check(random: &mut Random) {
             assert_eq!(
                 writer.flushes() - flushes,
                 u64::from(is_due),
-                "{oldest:?} at {now} under {layers:?}"
+                "{oldest:?} at {now} under {topic:?} and {cluster:?}"
             );
             if is_due {
                 (unflushed, oldest, durable) = ([0; 2], None, fixture.entries.len());

@@ -75,6 +75,9 @@ pub(in crate::component) fn check(random: &mut Random) {
         Vec::from_iter(files(&fixture.disk, "topics/").keys()),
         ["topics/mounted"]
     );
+    fixture.disk.lose_power();
+    let recovered = fixture.restart();
+    assert!(recovered.partitions.is_empty() && recovered.metadata.topics.is_empty());
 }
 
 /// Writes several groups at once.
