@@ -139,7 +139,7 @@ fn every_fault_has_a_case_and_every_kind_of_fault_in_the_cores_has_a_fault() {
         let cases = FAULTS.iter().filter(|(it, ..)| it == fault).count();
         let of_offsets = OFFSETS_FAULTS.iter().filter(|(it, _)| it == fault).count();
         assert_eq!(cases + of_offsets, 1, "{fault:?}");
-        assert!(!fault.says().is_empty());
+        assert!(!fault.description().is_empty());
     }
     let kinds: BTreeSet<&str> = Fault::CORES.iter().map(|fault| fault.kind()).collect();
     assert!(kinds.len() >= 14, "{kinds:?}");
@@ -182,10 +182,10 @@ fn a_recovery_that_reads_its_bytes_wrongly_is_found_by_a_crash() {
     assert!(found.contains("unexpected effect of log"), "{found}");
 }
 
-/// Seed A7: why AddOffsets calls AddPartitions, what happens when marker writes fail after EndTxn, and what the coordinator
+/// Why AddOffsets calls AddPartitions, what happens when marker writes fail after EndTxn, and what the coordinator
 /// epoch is for. The run diverges if any of these mechanisms is removed, and agrees with all of them in place.
 #[test]
-fn a7_the_documents_three_questions_are_answered_by_runs() {
+fn add_offsets_marker_retries_and_the_coordinator_epoch_are_each_needed() {
     for fault in [
         OffsetsAddNothing,
         LostMarkerForgotten,

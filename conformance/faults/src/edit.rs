@@ -28,10 +28,10 @@ impl Function {
 ///
 /// # Errors
 /// If the edit's lines do not occur exactly once in the file, or are outside any function.
-pub(crate) fn place(lines: &[&str], edit: &Edit) -> Result<(Function, Range<usize>), String> {
+pub(crate) fn locate(lines: &[&str], edit: &Edit) -> Result<(Function, Range<usize>), String> {
     let shown = || format!("impl/{}:\n{}", edit.file, edit.before.join("\n"));
     let found: Vec<usize> = (0..lines.len())
-        .filter(|at| stands_at(&lines[*at..], &edit.before))
+        .filter(|at| starts_with(&lines[*at..], &edit.before))
         .collect();
     let [start] = found[..] else {
         let times = found.len();
@@ -47,7 +47,7 @@ pub(crate) fn place(lines: &[&str], edit: &Edit) -> Result<(Function, Range<usiz
         .ok_or_else(|| format!("in no function: {}", shown()))
 }
 
-fn stands_at(lines: &[&str], before: &[String]) -> bool {
+fn starts_with(lines: &[&str], before: &[String]) -> bool {
     lines.len() >= before.len() && before.iter().zip(lines).all(|(a, b)| a == b.trim())
 }
 
@@ -114,14 +114,14 @@ impl Core {
 }
 ";
 
-    fn placed(before: &[&str]) -> Result<(Function, Range<usize>), String> {
+    fn located(before: &[&str]) -> Result<(Function, Range<usize>), String> {
         let lines: Vec<&str> = SOURCE.lines().collect();
         let edit = Edit {
             file: "src/core.rs".to_owned(),
             before: before.iter().map(|it| (*it).to_owned()).collect(),
             after: Vec::new(),
         };
-        place(&lines, &edit)
+        locate(&lines, &edit)
     }
 
     #[test]
@@ -131,13 +131,13 @@ impl Core {
             opens: 13,
             closes: 19,
         };
-        assert_eq!(placed(&["2"]), Ok((second, 15..16)));
+        assert_eq!(located(&["2"]), Ok((second, 15..16)));
     }
 
     #[test]
-    fn lines_that_are_gone_or_stand_twice_are_named_with_their_file() {
+    fn missing_or_repeated_lines_are_named_with_their_file() {
         for (before, times) in [("3", 0), ("1", 2)] {
-            let error = placed(&[before]).expect_err("it does not stand there once");
+            let error = located(&[before]).expect_err("it is not unique");
             let wanted =
                 format!("found {times} times instead of once in impl/src/core.rs:\n{before}");
             assert_eq!(error, wanted);
@@ -146,7 +146,7 @@ impl Core {
 
     #[test]
     fn a_constant_has_no_switch() {
-        let error = placed(&["const LIMIT: u8 = 1;"]).expect_err("it is in no function");
+        let error = located(&["const LIMIT: u8 = 1;"]).expect_err("it is in no function");
         assert!(
             error.starts_with("in no function: impl/src/core.rs"),
             "{error}"

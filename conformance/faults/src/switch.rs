@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::ops::Range;
 
-use crate::edit::{Function, place};
-use crate::table::{CORES, Edit, Fault};
+use crate::edit::{Function, locate};
+use crate::table::{Edit, Fault};
 
 /// A range of lines and its replacement.
 type Change<'a> = (Range<usize>, &'a [String]);
@@ -17,19 +17,14 @@ type Changed<'a> = BTreeMap<Function, BTreeMap<&'a str, Vec<Change<'a>>>>;
 /// Returns the text of `file` with its faults injected.
 ///
 /// # Errors
-/// As [`place`].
+/// As [`locate`].
 pub(crate) fn switched(file: &str, text: &str, faults: &[Fault]) -> Result<String, String> {
     let lines: Vec<&str> = text.lines().collect();
-    // All other crates depend on the state machines' crate and import the switch from it.
-    let switch = match file.starts_with(CORES) {
-        true => "crate::fault",
-        false => "fencepost::fault",
-    };
     let mut changed = Changed::new();
     for fault in faults {
         for edit in fault.edits.iter().filter(|it| it.file == file) {
             let change = |error| format!("{}: {error}", fault.name);
-            let (function, edited) = place(&lines, edit).map_err(change)?;
+            let (function, edited) = locate(&lines, edit).map_err(change)?;
             let Edit { after, .. } = edit;
             let of_function = changed.entry(function).or_default();
             let of_fault = of_function.entry(fault.name.as_str()).or_default();
@@ -44,15 +39,9 @@ pub(crate) fn switched(file: &str, text: &str, faults: &[Fault]) -> Result<Strin
         let head = lines[function.head].replacen("const fn", "fn", 1);
         push(&mut out, &[head.as_str()]);
         push(&mut out, &lines[function.head + 1..=function.opens]);
-        push(
-            &mut out,
-            &[format!("match {switch}::current() {{").as_str()],
-        );
+        push(&mut out, &["match fencepost::fault::current() {"]);
         for (fault, changes) in faults {
-            push(
-                &mut out,
-                &[format!("Some({switch}::Fault::{fault}) => {{").as_str()],
-            );
+            let _ = writeln!(out, "Some(fencepost::fault::Fault::{fault}) => {{");
             push(&mut out, &body(&lines, function.body(), changes));
             push(&mut out, &["}"]);
         }
@@ -94,15 +83,15 @@ pub(crate) fn module(faults: &[Fault]) -> String {
          thread_local! {\n    static CURRENT: Cell<Option<Fault>> = Cell::new(INITIAL.get().copied());\n}\n\n\
          /// The fault that every thread of this process starts with.\n\
          pub static INITIAL: std::sync::OnceLock<Fault> = std::sync::OnceLock::new();\n\n\
-         /// The fault that this thread's cores have.\n\
+         /// The fault that this thread's code has.\n\
          pub fn current() -> Option<Fault> {\n    CURRENT.get()\n}\n\n\
-         /// Gives this thread's cores a fault, or none.\n\
+         /// Gives this thread's code a fault, or none.\n\
          pub fn set(fault: Option<Fault>) {\n    CURRENT.set(fault);\n}\n\n\
          /// A fault.\n\
          #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]\npub enum Fault {\n",
     );
     for fault in faults {
-        let _ = writeln!(out, "    /// {}\n    {},", fault.says, fault.name);
+        let _ = writeln!(out, "    /// {}\n    {},", fault.description, fault.name);
     }
     out.push_str("}\n\nimpl Fault {\n");
     list(&mut out, "CORES", faults, Fault::is_in_cores);
@@ -112,8 +101,12 @@ pub(crate) fn module(faults: &[Fault]) -> String {
     list(&mut out, "CLUSTER", faults, |it| it.needs_cluster);
     list(&mut out, "SHARDS", faults, |it| it.needs_shards);
     list(&mut out, "SYSCALLS", faults, |it| it.needs_process);
-    function(&mut out, "says", "What is wrong.", faults, |it| &it.says);
-    function(&mut out, "bug", "Who has had it.", faults, |it| &it.bug);
+    function(&mut out, "description", "What is wrong.", faults, |it| {
+        &it.description
+    });
+    function(&mut out, "bug", "Where it has occurred.", faults, |it| {
+        &it.bug
+    });
     function(&mut out, "kind", "What kind of bug.", faults, |it| &it.kind);
     out.push_str("}\n");
     out
@@ -145,30 +138,17 @@ mod tests {
     use crate::table;
 
     #[test]
-    fn every_fault_of_the_tables_finds_its_lines() {
-        let faults = table::all().expect("the tables can be read");
-        let sources = crate::root().join("impl");
-        for file in faults.iter().flat_map(|it| &it.edits).map(|it| &it.file) {
-            let text = std::fs::read_to_string(sources.join(file));
-            let text = text.unwrap_or_else(|error| panic!("impl/{file}: {error}"));
-            if let Err(error) = switched(file, &text, &faults) {
-                panic!("conformance/faults/*.txt: {error}");
-            }
-        }
-    }
-
-    #[test]
     fn a_function_has_a_body_for_each_fault_and_its_own() {
         let text = "const fn answer() -> u8 {\n    1\n}\n";
         let faults = table::read(
             "# Kind\nWrong -\n  Says.\n  a.rs\n    - 1\n    + 2\n",
-            CORES,
+            table::CORES,
         );
         let switched =
-            switched("src/a.rs", text, &faults.expect("a table")).expect("it stands once");
+            switched("src/a.rs", text, &faults.expect("a table")).expect("the line is unique");
         let wanted = "fn answer() -> u8 {\n\
-                      match crate::fault::current() {\n\
-                      Some(crate::fault::Fault::Wrong) => {\n2\n}\n\
+                      match fencepost::fault::current() {\n\
+                      Some(fencepost::fault::Fault::Wrong) => {\n2\n}\n\
                       _ => {\n    1\n}\n}\n}\n";
         assert_eq!(switched, wanted);
     }

@@ -4,7 +4,7 @@
 //! ```text
 //! # A KIND OF FAULT
 //!
-//! NAME WHERE IT WAS MET
+//! NAME WHERE IT HAS OCCURRED
 //!   What is wrong.
 //!   FILE BELOW impl/src, in the other lists below impl
 //!     - lines as they are
@@ -55,7 +55,7 @@ pub(crate) struct Fault {
     /// Where the bug has occurred, such as a KAFKA issue.
     pub bug: String,
     /// A description of the bug.
-    pub says: String,
+    pub description: String,
     /// The edits that inject it.
     pub edits: Vec<Edit>,
     /// Whether the system-call checks must detect it, rather than lockstep or the simulator.
@@ -121,8 +121,8 @@ fn take(faults: &mut Vec<Fault>, (kind, below): (&str, &str), line: &str) -> boo
     let Some(fault) = faults.last_mut() else {
         return false;
     };
-    if indentation == 2 && fault.says.is_empty() {
-        fault.says = text.to_owned();
+    if indentation == 2 && fault.description.is_empty() {
+        fault.description = text.to_owned();
         return true;
     }
     if indentation == 2 {
@@ -151,13 +151,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_fault_is_whole_and_stands_once() {
+    fn every_fault_is_complete_and_has_a_unique_name() {
         let faults = all().expect("the tables can be read");
         let (cores, node): (Vec<_>, Vec<_>) = faults.iter().partition(|it| it.is_in_cores());
         assert!(cores.len() >= 52 && node.len() >= 25, "{}", faults.len());
         for fault in &faults {
             assert!(
-                !fault.kind.is_empty() && !fault.says.is_empty(),
+                !fault.kind.is_empty() && !fault.description.is_empty(),
                 "{fault:?}"
             );
             assert!(!fault.edits.is_empty(), "{fault:?}");
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_a_place_is_named() {
+    fn a_misplaced_line_is_named() {
         let lonely = read("# Kind\n\n    - x\n", CORES);
         assert_eq!(
             lonely,

@@ -22,13 +22,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Parser;
+use fencepost_faults::Result;
 
 use copy::Repository;
 use process::Program;
 use report::{Outcome, Report};
 use search::Search;
-
-type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 /// Measure how many random mutants of the implementation `conform`, `simulate` and the wire suite kill.
 #[derive(Parser)]
