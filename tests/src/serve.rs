@@ -6,7 +6,7 @@ use std::thread::sleep;
 
 pub use fencepost_conformance::suite::Serve;
 
-use crate::crashes::{Trouble, Troubled};
+use crate::crashes::{Fault, FaultTarget};
 use crate::port::free_address;
 use crate::program::program;
 
@@ -20,29 +20,29 @@ pub fn restartable(arguments: &[&str]) -> Serve {
     Serve::start_at(program(), arguments, data, free_address()).expect("the broker starts")
 }
 
-impl Troubled for Serve {
+impl FaultTarget for Serve {
     fn address(&self) -> SocketAddr {
         self.address()
     }
 
-    fn meet(&mut self, trouble: Trouble) -> Result<(), String> {
-        let mut meets = || -> io::Result<()> {
-            match trouble {
-                Trouble::Kill => {
+    fn inject(&mut self, fault: Fault) -> Result<(), String> {
+        let mut inject = || -> io::Result<()> {
+            match fault {
+                Fault::Kill => {
                     self.kill()?;
                     self.restart()
                 }
-                Trouble::Pause(time) => {
+                Fault::Pause(time) => {
                     self.pause()?;
                     sleep(time);
                     self.resume()
                 }
-                Trouble::ClockStep(millis) => {
+                Fault::ClockStep(millis) => {
                     self.kill()?;
                     self.restart_with(&["--set", &format!("clock.offset.ms={millis}")])
                 }
             }
         };
-        meets().map_err(|problem| problem.to_string())
+        inject().map_err(|problem| problem.to_string())
     }
 }

@@ -181,7 +181,7 @@ fn a_record_count_that_does_not_match_the_bytes_is_rejected_before_use() {
 }
 
 #[test]
-fn b67_an_empty_control_batch_has_no_control_record() {
+fn an_empty_control_batch_has_no_control_record() {
     // KAFKA-8335: compaction may leave a control batch without its record.
     let bytes = patched(&hex(COMMIT_MARKER), 57, &0_i32.to_be_bytes(), true);
     let batch = RecordBatch::parse(bytes).unwrap();
@@ -226,7 +226,7 @@ fn log_of_three() -> (Bytes, Vec<usize>) {
 }
 
 #[test]
-fn b2_a_truncated_log_is_valid_up_to_the_last_complete_batch() {
+fn a_truncated_log_is_valid_up_to_the_last_complete_batch() {
     let (log, ends) = log_of_three();
     for cut in 0..=log.len() {
         let scan = scan(log.slice(..cut));
@@ -243,7 +243,7 @@ fn b2_a_truncated_log_is_valid_up_to_the_last_complete_batch() {
 }
 
 #[test]
-fn b2_a_bit_flip_is_corruption_in_the_middle_and_a_torn_tail_in_the_last_batch() {
+fn a_bit_flip_is_corruption_in_the_middle_and_a_torn_tail_in_the_last_batch() {
     let (log, ends) = log_of_three();
     for at in ends[0]..log.len() {
         // The base offset and leader epoch lie outside the checksum; offsets are checked by their order.

@@ -326,7 +326,7 @@ mod tests {
     /// One letter a class: `.` success, `r` retry, `f` find and retry, `a` abortable, `b` abortable with a bump,
     /// `o` out of order, `X` fatal. Columns in the order of `Api::ALL`.
     #[test]
-    fn b74_error_classification_by_api() {
+    fn error_classification_by_api() {
         let table = [
             ("UnknownServerError", "XXaXXXa"),
             ("None", "......."),

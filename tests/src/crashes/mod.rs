@@ -15,7 +15,7 @@ pub use unmarked::Transaction;
 
 /// A fault of a single broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum Fault {
     /// SIGKILL and a restart.
     Kill,
     /// SIGSTOP, and SIGCONT after this time.
@@ -24,7 +24,7 @@ pub enum Trouble {
     ClockStep(i64),
 }
 
-impl Trouble {
+impl Fault {
     /// Its name in a history.
     const fn name(self) -> &'static str {
         match self {
@@ -36,7 +36,7 @@ impl Trouble {
 }
 
 /// A broker that keeps its address and its data through faults.
-pub trait Troubled {
+pub trait FaultTarget {
     /// The client address.
     fn address(&self) -> SocketAddr;
 
@@ -44,7 +44,7 @@ pub trait Troubled {
     ///
     /// # Errors
     /// If the broker does not recover.
-    fn meet(&mut self, trouble: Trouble) -> Result<(), String>;
+    fn inject(&mut self, fault: Fault) -> Result<(), String>;
 }
 
 /// Injects each fault once every producer has ended `transactions` more, then checks the history.
@@ -55,15 +55,15 @@ pub trait Troubled {
 /// # Panics
 /// If a client or the broker fails, or a producer stalls for a minute.
 pub fn run(
-    broker: &mut dyn Troubled,
-    troubles: &[Trouble],
+    broker: &mut dyn FaultTarget,
+    faults: &[Fault],
     transactions: usize,
 ) -> Result<Report, Missing> {
     let mut load = Load::start(&broker.address().to_string())?;
-    for trouble in troubles {
+    for fault in faults {
         load.await_transactions(transactions);
-        load.record_fault(trouble.name());
-        broker.meet(*trouble).expect("the broker recovers");
+        load.record_fault(fault.name());
+        broker.inject(*fault).expect("the broker recovers");
     }
     load.await_transactions(transactions);
     load.finish(|| broker.address())

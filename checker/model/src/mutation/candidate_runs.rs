@@ -7,13 +7,13 @@ use crate::run;
 use crate::select::Run;
 use fencepost_search::Digest;
 use fencepost_spec::coordinator::{EndTxnCell, EndTxnRow};
-use fencepost_spec::coverage::{Cell, CellState};
+use fencepost_spec::coverage::{Cell, CellRequest, CellState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::mutants::{MUTANTS, Mutant};
 use fencepost_spec::precedence::Precedence;
 use fencepost_spec::rules::{Rules, Setting};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, find};
-use fencepost_spec::types::TransactionVersion;
+use fencepost_spec::types::{TransactionResult, TransactionVersion};
 use std::collections::{BTreeSet, HashSet};
 
 /// Scenarios that cover what the default set does not: cells of the EndTxn tables, group members whose transaction has timed out
@@ -108,16 +108,8 @@ impl CandidateRuns {
     /// Runs in which a catalogued mutant changes the same rule come first.
     fn of_rule(&self, setting: &Setting) -> Vec<&CandidateRun> {
         let wanted = cell(setting);
-        let decides = |seen: &BTreeSet<Cell>| {
-            let Some((request, state, response)) = &wanted else {
-                return true;
-            };
-            let is_it = |it: &Cell| {
-                let of_request = format!("{:?}", it.request).starts_with(request);
-                of_request && it.state == *state && it.answer == *response
-            };
-            seen.iter().any(is_it)
-        };
+        let decides =
+            |seen: &BTreeSet<Cell>| wanted.as_ref().is_none_or(|cell| seen.contains(cell));
         let near = near(setting);
         let matters = |candidate: &&CandidateRun| match candidate.digest {
             Some(_) => decides(&candidate.cells),
@@ -159,7 +151,7 @@ fn near(value: &Setting) -> BTreeSet<&'static str> {
 }
 
 /// The cell that a value changes: its prefix in reports, the state, and Kafka's response.
-fn cell(value: &Setting) -> Option<(String, CellState, ErrorCode)> {
+fn cell(value: &Setting) -> Option<Cell> {
     let mut rules = Rules::kafka(TransactionVersion::Tv2);
     value.apply(&mut rules);
     let (cell, _): (EndTxnCell, EndTxnRow) = rules.end_txn.cell?;
@@ -167,6 +159,15 @@ fn cell(value: &Setting) -> Option<(String, CellState, ErrorCode)> {
         EndTxnRow::Begin | EndTxnRow::BeginEmpty | EndTxnRow::AlreadyDone => ErrorCode::None,
         EndTxnRow::Refuse(error) => error,
     };
-    let request = format!("EndTxn{:?}{:?}", cell.version, cell.result);
-    Some((request, CellState::Settled(cell.state), response))
+    let request = match (cell.version, cell.result) {
+        (TransactionVersion::Tv1, TransactionResult::Commit) => CellRequest::EndTxnTv1Commit,
+        (TransactionVersion::Tv1, TransactionResult::Abort) => CellRequest::EndTxnTv1Abort,
+        (TransactionVersion::Tv2, TransactionResult::Commit) => CellRequest::EndTxnTv2Commit,
+        (TransactionVersion::Tv2, TransactionResult::Abort) => CellRequest::EndTxnTv2Abort,
+    };
+    Some(Cell {
+        request,
+        state: CellState::Settled(cell.state),
+        answer: response,
+    })
 }

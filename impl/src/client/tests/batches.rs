@@ -7,7 +7,7 @@ use crate::error_code::ErrorCode::{
 use TransactionVersion::V1;
 
 #[test]
-fn b82_retries_keep_their_order_and_sequence_numbers() {
+fn retries_keep_their_order_and_sequence_numbers() {
     let mut client = Client::started(V1);
     client.sequences();
     for batch in 2..9 {

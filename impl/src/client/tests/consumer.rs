@@ -89,7 +89,7 @@ fn aborted_transactions_may_be_unsorted_and_exceed_the_fetched_range() {
 }
 
 #[test]
-fn b92_the_position_advances_past_filtered_records() {
+fn the_position_advances_past_filtered_records() {
     let batches = [data(0, 1, true), marker(1, 1, TransactionResult::Abort)];
     let consumed = read_committed(Offset::ZERO, &batches, &[aborted(1, 0, 1)]).unwrap();
     assert_eq!(

@@ -152,7 +152,7 @@ fn errors_name_their_reason() {
 }
 
 #[test]
-fn b75_a_pending_call_can_be_repeated() {
+fn a_pending_call_can_be_repeated() {
     // KAFKA-13412: the caller stopped waiting; the result is still delivered, once.
     let mut client = Client::started(V1);
     client.commit().unwrap();

@@ -76,7 +76,7 @@ fn tv2_recovery_needs_no_request_of_its_own() {
 }
 
 #[test]
-fn b50_upgrading_to_tv2_ends_the_open_transaction_in_tv1_and_bumps_the_epoch() {
+fn upgrading_to_tv2_ends_the_open_transaction_in_tv1_and_bumps_the_epoch() {
     for end in [Commit, Abort] {
         let mut client = Client::started(V1);
         client.step(Input::Features(V2)).unwrap();

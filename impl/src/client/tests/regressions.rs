@@ -7,7 +7,7 @@ use crate::error_code::ErrorCode::{
 use TransactionVersion::{V1, V2};
 
 #[test]
-fn b22_an_expired_transactional_id_is_not_reinitialized() {
+fn an_expired_transactional_id_is_not_reinitialized() {
     let mut client = Client::started(V1);
     client.commit().unwrap();
     client.code(InvalidProducerIdMapping);
@@ -17,7 +17,7 @@ fn b22_an_expired_transactional_id_is_not_reinitialized() {
 }
 
 #[test]
-fn b41_a_batch_with_an_unknown_outcome_keeps_its_sequence_and_epoch() {
+fn a_batch_with_an_unknown_outcome_keeps_its_sequence_and_epoch() {
     // b2 is written but its response is lost, and b3 fails permanently. No sequence is reassigned, and the epoch is
     // bumped only after all batches complete.
     let mut client = Client::started(V1);
@@ -37,7 +37,7 @@ fn b41_a_batch_with_an_unknown_outcome_keeps_its_sequence_and_epoch() {
 }
 
 #[test]
-fn b41_an_epoch_bump_resets_the_sequence_of_every_partition() {
+fn an_epoch_bump_resets_the_sequence_of_every_partition() {
     let mut client = Client::started(V1);
     client.send(1, 2).unwrap();
     client.lines(&[(1, ErrorCode::None)]);
@@ -55,7 +55,7 @@ fn b41_an_epoch_bump_resets_the_sequence_of_every_partition() {
 }
 
 #[test]
-fn b41_an_expired_batch_always_forces_an_epoch_bump() {
+fn an_expired_batch_always_forces_an_epoch_bump() {
     // Before the end, during a commit, and during an abort.
     type Before = fn(&mut Client);
     let moments: [Before; 3] = [|_| {}, |it| it.commit().unwrap(), |it| it.abort().unwrap()];
@@ -79,7 +79,7 @@ fn b41_an_expired_batch_always_forces_an_epoch_bump() {
 }
 
 #[test]
-fn b42_sequences_continue_across_transactions_in_one_epoch() {
+fn sequences_continue_across_transactions_in_one_epoch() {
     let mut client = Client::started(V1);
     for batch in 2..5 {
         client.commit().unwrap();
@@ -96,7 +96,7 @@ fn b42_sequences_continue_across_transactions_in_one_epoch() {
 }
 
 #[test]
-fn b44_a_transaction_with_a_failed_send_is_never_committed() {
+fn a_transaction_with_a_failed_send_is_never_committed() {
     for version in [V1, V2] {
         // The send fails before the commit is called, and while it is in progress.
         let mut early = Client::started(version);
@@ -127,7 +127,7 @@ fn b44_a_transaction_with_a_failed_send_is_never_committed() {
 }
 
 #[test]
-fn b45_end_txn_waits_for_produce_and_add_partitions() {
+fn end_txn_waits_for_produce_and_add_partitions() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -142,7 +142,7 @@ fn b45_end_txn_waits_for_produce_and_add_partitions() {
 }
 
 #[test]
-fn b45_an_abort_sends_end_txn_if_add_partitions_is_in_flight() {
+fn an_abort_sends_end_txn_if_add_partitions_is_in_flight() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -153,7 +153,7 @@ fn b45_an_abort_sends_end_txn_if_add_partitions_is_in_flight() {
 }
 
 #[test]
-fn b45_an_abort_drops_unsent_add_partitions() {
+fn an_abort_drops_unsent_add_partitions() {
     let mut client = Client::ready(V1);
     client.begin();
     client.send(0, 1).unwrap();
@@ -164,7 +164,7 @@ fn b45_an_abort_drops_unsent_add_partitions() {
 }
 
 #[test]
-fn b46_a_rejected_end_txn_is_not_reported_as_success() {
+fn a_rejected_end_txn_is_not_reported_as_success() {
     for version in [V1, V2] {
         let mut client = Client::started(version);
         client.commit().unwrap();
@@ -181,7 +181,7 @@ fn b46_a_rejected_end_txn_is_not_reported_as_success() {
 }
 
 #[test]
-fn b54_an_empty_transaction_sends_no_end_txn() {
+fn an_empty_transaction_sends_no_end_txn() {
     for version in [V1, V2] {
         for end in [Call::CommitTransaction, Call::AbortTransaction] {
             let mut client = Client::ready(version);
@@ -195,7 +195,7 @@ fn b54_an_empty_transaction_sends_no_end_txn() {
 }
 
 #[test]
-fn b77_the_epoch_comes_from_the_last_init_producer_id_response() {
+fn the_epoch_comes_from_the_last_init_producer_id_response() {
     // The first response was lost with its connection; the coordinator has bumped the epoch twice.
     let mut client = Client::new(V1);
     client.call(Call::InitTransactions).unwrap();

@@ -251,7 +251,7 @@ fn failover_recognizes_a_retry_after_epoch_overflow() {
     );
 }
 
-/// A7: the purpose of the coordinator epoch, on the coordinator's side. A zombie coordinator keeps sending; its appends
+/// The purpose of the coordinator epoch, on the coordinator's side. A zombie coordinator keeps sending; its appends
 /// are rejected, and responses meant for its successor do not change its state.
 #[test]
 fn a_zombie_coordinator_completes_no_transaction() {
@@ -344,7 +344,7 @@ fn a_load_for_a_stale_coordinator_epoch_is_dropped() {
 
 #[test]
 fn every_prefix_of_the_log_leads_to_the_decided_outcome() {
-    // B3, on the coordinator's side: for any durable prefix of the log, the next coordinator completes the decided
+    // For any durable prefix of the log, the next coordinator completes the decided
     // transactions and leaves the others open.
     let mut fixture = Fixture::ongoing(TV2);
     fixture.end(end(5, claim(P, 0), COMMIT)).expect("prepared");

@@ -2,6 +2,7 @@
 
 mod add_partitions_to_txn;
 mod describe;
+mod durability;
 mod end_txn_tv1;
 mod end_txn_tv2;
 mod fencing;
@@ -10,7 +11,6 @@ mod kept_transaction;
 mod load;
 mod markers;
 mod random;
-mod seeds;
 mod state_transitions;
 mod sweeps;
 mod tables;

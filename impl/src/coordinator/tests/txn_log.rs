@@ -54,8 +54,17 @@ fn a_failed_append_changes_nothing_and_frees_the_id() {
         assert_ne!(fixture.coordinator.owner(&id()).cloned(), before);
         fixture.append(TIMED_OUT);
         assert_eq!(fixture.coordinator.owner(&id()).cloned(), before);
-        let responses = format!("{:?}", fixture.responses);
-        assert!(responses.contains("CoordinatorNotAvailable"), "{responses}");
+        let error = match &fixture.responses[..] {
+            [
+                Response::InitProducerId(Err(error))
+                | Response::AddPartitionsToTxn(Err(error))
+                | Response::AddOffsetsToTxn(Err(error))
+                | Response::EndTxn(Err(error)),
+            ] => *error,
+            [Response::AddPartitionsToTxn(Ok(results))] => results[0].1,
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(error, ErrorCode::CoordinatorNotAvailable);
         fixture.call(request);
     }
 }

@@ -144,7 +144,7 @@ proptest! {
 }
 
 #[test]
-fn b69_a_tombstone_without_an_earlier_record_is_replayed() {
+fn a_tombstone_without_an_earlier_record_is_replayed() {
     let batch = |base: i64, value: Option<Bytes>| {
         let record = NewRecord::new(
             Timestamp::from_millis(0),

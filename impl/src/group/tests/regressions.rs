@@ -10,7 +10,7 @@ use crate::types::TransactionResult::{Abort, Commit};
 const WEEK: i64 = 7 * 24 * 60 * 60 * 1000;
 
 #[test]
-fn b23_a_marker_takes_effect_before_its_response() {
+fn a_marker_takes_effect_before_its_response() {
     // The producer's next transaction commits offsets before the marker's response is sent.
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 10)]);
@@ -32,7 +32,7 @@ fn b23_a_marker_takes_effect_before_its_response() {
 }
 
 #[test]
-fn b24_a_verification_from_before_the_marker_adds_no_pending_offsets() {
+fn a_verification_from_before_the_marker_adds_no_pending_offsets() {
     let mut host = Host::new();
     let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 10)]);
     host.mark(1, 0, Abort).unwrap();
@@ -44,7 +44,7 @@ fn b24_a_verification_from_before_the_marker_adds_no_pending_offsets() {
 }
 
 #[test]
-fn b24_a_commit_outside_any_transaction_adds_no_pending_offsets() {
+fn a_commit_outside_any_transaction_adds_no_pending_offsets() {
     let mut host = Host::new();
     let (request, _) = host.send_staged(1, 0, MemberIdentity::anonymous(), &[(0, 10)]);
     let response = host.complete_verification(request, Err(TransactionAbortable));
@@ -53,7 +53,7 @@ fn b24_a_commit_outside_any_transaction_adds_no_pending_offsets() {
 }
 
 #[test]
-fn b24_a_zombie_epoch_adds_no_pending_offsets() {
+fn a_zombie_epoch_adds_no_pending_offsets() {
     let mut host = Host::new();
     host.mark(1, 5, Abort).unwrap();
     let late = host.stage_as(1, 4, MemberIdentity::anonymous(), &[(0, 10)]);
@@ -61,7 +61,7 @@ fn b24_a_zombie_epoch_adds_no_pending_offsets() {
 }
 
 #[test]
-fn b24_the_generation_is_checked_after_verification() {
+fn the_generation_is_checked_after_verification() {
     // Valid when it was sent, but a rebalance happened during verification.
     let mut host = Host::stable();
     let (request, _) = host.send_staged(1, 0, member(Some(1), "a", None), &[(0, 10)]);
@@ -74,7 +74,7 @@ fn b24_the_generation_is_checked_after_verification() {
 }
 
 #[test]
-fn b25_require_stable_returns_unstable_offset_commit_for_a_pending_offset() {
+fn require_stable_returns_unstable_offset_commit_for_a_pending_offset() {
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 10)]);
     assert_eq!(host.fetch(0, true), Err(UnstableOffsetCommit));
@@ -83,7 +83,7 @@ fn b25_require_stable_returns_unstable_offset_commit_for_a_pending_offset() {
 }
 
 #[test]
-fn b26_a_member_that_lost_its_partitions_cannot_commit_offsets() {
+fn a_member_that_lost_its_partitions_cannot_commit_offsets() {
     let mut host = Host::stable();
     host.join("", "b");
     host.now = 60_000;
@@ -98,7 +98,7 @@ fn b26_a_member_that_lost_its_partitions_cannot_commit_offsets() {
 }
 
 #[test]
-fn b28_a_marker_applies_in_every_group_state() {
+fn a_marker_applies_in_every_group_state() {
     type Bring = fn(&mut Host);
     let phases: [(GroupPhase, Bring); 4] = [
         (GroupPhase::Stable, |_| {}),
@@ -124,7 +124,7 @@ fn b28_a_marker_applies_in_every_group_state() {
 }
 
 #[test]
-fn b55_the_last_pending_offset_wins_and_nothing_leaks_into_the_next_transaction() {
+fn the_last_pending_offset_wins_and_nothing_leaks_into_the_next_transaction() {
     let mut host = Host::new();
     host.stage(1, 0, &[(0, 10), (1, 10)]);
     host.stage(1, 0, &[(0, 11)]);
@@ -136,7 +136,7 @@ fn b55_the_last_pending_offset_wins_and_nothing_leaks_into_the_next_transaction(
 }
 
 #[test]
-fn b68_a_pending_offset_prevents_expiry_of_its_key_and_group() {
+fn a_pending_offset_prevents_expiry_of_its_key_and_group() {
     let mut host = Host::new();
     host.commit(&[(0, 1), (1, 1)]);
     host.stage(1, 0, &[(0, 10)]);
@@ -148,7 +148,7 @@ fn b68_a_pending_offset_prevents_expiry_of_its_key_and_group() {
 }
 
 #[test]
-fn b68_old_offsets_expire_and_the_group_expires_with_the_last_one() {
+fn old_offsets_expire_and_the_group_expires_with_the_last_one() {
     let mut host = Host::stable();
     host.commit_as(member(Some(1), "a", None), &[(0, 1)])
         .unwrap();
@@ -182,7 +182,7 @@ fn b68_old_offsets_expire_and_the_group_expires_with_the_last_one() {
 }
 
 #[test]
-fn b70_a_leadership_change_with_a_known_epoch_is_ignored() {
+fn a_leadership_change_with_a_known_epoch_is_ignored() {
     let mut host = Host::stable();
     let before = host.group.clone();
     let leader_epoch = LeaderEpoch::new(1);
@@ -193,7 +193,7 @@ fn b70_a_leadership_change_with_a_known_epoch_is_ignored() {
 }
 
 #[test]
-fn b57_a_replica_that_stays_leader_does_not_reload_its_log() {
+fn a_replica_that_stays_leader_does_not_reload_its_log() {
     let mut host = Host::stable();
     host.join("", "b");
     let leader_epoch = LeaderEpoch::new(2);

@@ -70,7 +70,7 @@ fn markers_validate_the_coordinator_epoch() {
 }
 
 #[test]
-fn b91_a_marker_ends_the_transaction_and_clears_its_state() {
+fn a_marker_ends_the_transaction_and_clears_its_state() {
     // Nothing of an aborted transaction is left behind.
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
@@ -100,7 +100,7 @@ fn a_marker_without_an_open_transaction_is_appended_and_only_fences() {
 }
 
 #[test]
-fn b29_a_marker_is_acknowledged_after_replication() {
+fn a_marker_is_acknowledged_after_replication() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();

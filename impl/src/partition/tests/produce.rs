@@ -96,7 +96,7 @@ fn a_follower_returns_not_leader_or_follower() {
 }
 
 #[test]
-fn b14_acks_determines_when_the_response_is_sent() {
+fn acks_determines_when_the_response_is_sent() {
     let send = |acks| {
         let mut leader = Leader::tv1();
         let effects = leader.step(Input::Produce(Produce {
@@ -194,7 +194,7 @@ fn a_duplicate_verification_response_is_ignored() {
 }
 
 #[test]
-fn b72_a_duplicate_batch_returns_its_original_offsets() {
+fn a_duplicate_batch_returns_its_original_offsets() {
     let mut leader = Leader::unverified();
     for sequence in 0..5 {
         assert_eq!(

@@ -98,7 +98,7 @@ fn losing_leadership_fails_all_waiting_requests() {
 }
 
 #[test]
-fn b70_a_leadership_change_with_a_known_epoch_is_ignored() {
+fn a_leadership_change_with_a_known_epoch_is_ignored() {
     let mut leader = Leader::tv1();
     leader.send(Data::txn(1, 0, 0));
     let before = leader.partition.clone();
@@ -246,7 +246,7 @@ fn an_invalid_snapshot_is_rejected() {
 }
 
 #[test]
-fn b35_a_snapshot_keeps_producers_without_data() {
+fn a_snapshot_keeps_producers_without_data() {
     let mut leader = Leader::tv2();
     leader.mark(Marker::tv2(1, 4, Abort).by(2)).unwrap();
     leader.produce(Data::txn(2, 0, 0)).unwrap();
@@ -259,7 +259,7 @@ fn b35_a_snapshot_keeps_producers_without_data() {
 }
 
 #[test]
-fn b35_a_snapshot_beyond_the_log_or_the_high_watermark_is_not_used() {
+fn a_snapshot_beyond_the_log_or_the_high_watermark_is_not_used() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.step(Input::Replicated {

@@ -16,7 +16,7 @@ fn requests_verification(effects: &[Effect]) -> bool {
 }
 
 #[test]
-fn b02_a_late_produce_after_the_abort_opens_no_transaction() {
+fn a_late_produce_after_the_abort_opens_no_transaction() {
     // P registers p0 and its Produce is held; it gives up, the abort marker lands; then the Produce arrives.
     let mut leader = Leader::tv1();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -29,7 +29,7 @@ fn b02_a_late_produce_after_the_abort_opens_no_transaction() {
 }
 
 #[test]
-fn b03_a_marker_invalidates_an_earlier_verification() {
+fn a_marker_invalidates_an_earlier_verification() {
     let mut leader = Leader::tv1();
     let (request, _) = leader.send(Data::txn(1, 0, 0));
     // "Ongoing, and this partition is in": but before the append the transaction is aborted here.
@@ -43,7 +43,7 @@ fn b03_a_marker_invalidates_an_earlier_verification() {
 }
 
 #[test]
-fn b03_a_second_verification_does_not_revalidate_the_first() {
+fn a_second_verification_does_not_revalidate_the_first() {
     let mut leader = Leader::tv1();
     let (first, _) = leader.send(Data::txn(1, 0, 0));
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -59,7 +59,7 @@ fn b03_a_second_verification_does_not_revalidate_the_first() {
 }
 
 #[test]
-fn b04_an_open_transaction_of_an_older_epoch_does_not_skip_verification() {
+fn an_open_transaction_of_an_older_epoch_does_not_skip_verification() {
     // T1's marker is in flight when T2's first batch arrives with the next epoch. The batch must be verified, and the
     // coordinator reports that T1 is still completing.
     let mut leader = Leader::tv2();
@@ -76,7 +76,7 @@ fn b04_an_open_transaction_of_an_older_epoch_does_not_skip_verification() {
 }
 
 #[test]
-fn b04_the_previous_marker_does_not_clear_the_verification_of_the_next_transaction() {
+fn the_previous_marker_does_not_clear_the_verification_of_the_next_transaction() {
     // T2's first batch waits for the coordinator while T1's marker, which carries T2's epoch, lands (KAFKA-18654).
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
@@ -105,7 +105,7 @@ fn with_verification_disabled_tv2_still_adds_the_partition() {
 }
 
 #[test]
-fn b05_a_repeated_tv2_marker_does_not_end_the_next_transaction() {
+fn a_repeated_tv2_marker_does_not_end_the_next_transaction() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
@@ -120,7 +120,7 @@ fn b05_a_repeated_tv2_marker_does_not_end_the_next_transaction() {
 }
 
 #[test]
-fn b06_a_repeated_marker_is_accepted_without_an_open_transaction() {
+fn a_repeated_marker_is_accepted_without_an_open_transaction() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Abort)).unwrap();
@@ -130,7 +130,7 @@ fn b06_a_repeated_marker_is_accepted_without_an_open_transaction() {
 }
 
 #[test]
-fn b31_a_marker_for_an_expired_producer_is_accepted() {
+fn a_marker_for_an_expired_producer_is_accepted() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Commit)).unwrap();
@@ -141,7 +141,7 @@ fn b31_a_marker_for_an_expired_producer_is_accepted() {
 }
 
 #[test]
-fn b32_a_deposed_coordinator_gets_transaction_coordinator_fenced() {
+fn a_deposed_coordinator_gets_transaction_coordinator_fenced() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv1(1, 0, Commit).by(2)).unwrap();
@@ -155,10 +155,10 @@ fn b32_a_deposed_coordinator_gets_transaction_coordinator_fenced() {
     assert_eq!(leader.committed_values(), ["1/0/0"]);
 }
 
-/// A7: the purpose of the coordinator epoch. The partition has seen epoch 2, so it rejects any marker of epoch 1; only
+/// The purpose of the coordinator epoch. The partition has seen epoch 2, so it rejects any marker of epoch 1; only
 /// epoch 2 decides the transaction.
 #[test]
-fn a7_the_coordinator_epoch_stops_a_zombie_coordinator() {
+fn the_coordinator_epoch_stops_a_zombie_coordinator() {
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv2(1, 1, Abort).by(2)).unwrap();
@@ -175,7 +175,7 @@ fn a7_the_coordinator_epoch_stops_a_zombie_coordinator() {
 }
 
 #[test]
-fn b36_a_fetch_keeps_its_upper_bound_when_the_high_watermark_advances() {
+fn a_fetch_keeps_its_upper_bound_when_the_high_watermark_advances() {
     // KAFKA-9807: the high watermark moves between the bound and the read.
     let mut leader = Leader::unverified();
     leader.produce(Data::plain(1, 0, 0)).unwrap();
@@ -191,7 +191,7 @@ fn b36_a_fetch_keeps_its_upper_bound_when_the_high_watermark_advances() {
 }
 
 #[test]
-fn b37_an_abort_during_a_fetch_exposes_no_aborted_records() {
+fn an_abort_during_a_fetch_exposes_no_aborted_records() {
     let mut leader = Leader::unverified();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     leader.mark(Marker::tv1(1, 0, Abort)).unwrap();
@@ -212,7 +212,7 @@ fn b37_an_abort_during_a_fetch_exposes_no_aborted_records() {
 }
 
 #[test]
-fn b40_a_later_batch_does_not_overtake_one_awaiting_verification() {
+fn a_later_batch_does_not_overtake_one_awaiting_verification() {
     for mut leader in [Leader::tv1(), Leader::tv2()] {
         let (first, _) = leader.send(Data::txn(1, 0, 0));
         let (second, _) = leader.send(Data::txn(1, 0, 1));
@@ -226,7 +226,7 @@ fn b40_a_later_batch_does_not_overtake_one_awaiting_verification() {
 }
 
 #[test]
-fn b47_a_non_transactional_batch_is_rejected_in_an_open_transaction() {
+fn a_non_transactional_batch_is_rejected_in_an_open_transaction() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
     assert_eq!(leader.produce(Data::plain(1, 0, 1)), Err(InvalidTxnState));
@@ -236,7 +236,7 @@ fn b47_a_non_transactional_batch_is_rejected_in_an_open_transaction() {
 }
 
 #[test]
-fn b52_a_marker_defers_producer_expiry() {
+fn a_marker_defers_producer_expiry() {
     let mut leader = Leader::tv1();
     leader.produce(Data::txn(1, 3, 0)).unwrap();
     leader.now = 86_400_000;
@@ -249,7 +249,7 @@ fn b52_a_marker_defers_producer_expiry() {
 }
 
 #[test]
-fn b33_a_late_marker_of_an_older_epoch_returns_invalid_producer_epoch() {
+fn a_late_marker_of_an_older_epoch_returns_invalid_producer_epoch() {
     // The marker that ends the older transaction also bumps the epoch; its duplicate arrives after the new data.
     let mut leader = Leader::tv2();
     leader.produce(Data::txn(1, 0, 0)).unwrap();
@@ -269,7 +269,7 @@ fn b33_a_late_marker_of_an_older_epoch_returns_invalid_producer_epoch() {
 }
 
 #[test]
-fn b66_sequences_wrap_over_the_window_and_the_snapshot() {
+fn sequences_wrap_over_the_window_and_the_snapshot() {
     let mut leader = Leader::unverified();
     leader
         .produce(Data::plain(1, 0, i32::MAX - 1).of(4))

@@ -79,7 +79,7 @@ impl Log {
     }
 
     /// Whether any consumer read a record past this offset.
-    pub(super) fn goes_on_behind(&self, key: &Key, offset: i64) -> bool {
+    pub(super) fn continues_after(&self, key: &Key, offset: i64) -> bool {
         let last = self.seen.get(key).and_then(BTreeMap::last_key_value);
         last.is_some_and(|(last, _)| *last > offset)
     }

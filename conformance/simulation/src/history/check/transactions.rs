@@ -126,7 +126,7 @@ impl<'a> Transactions<'a> {
                     continue;
                 };
                 let (key, value) = (&sent.key, sent.value);
-                let (property, how) = if log.goes_on_behind(key, offset) {
+                let (property, how) = if log.continues_after(key, offset) {
                     (Property::LostWrite, "consumers skipped it")
                 } else {
                     (Property::UnseenMessage, "no consumer reached it")

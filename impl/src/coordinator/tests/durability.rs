@@ -1,4 +1,4 @@
-//! Durability of the transaction log: replay (B1), torn and corrupt tails (B2), crash points (B3) and markers (A7).
+//! Durability of the transaction log: replay, torn and corrupt tails, crash points and markers.
 //!
 //! The journal is kept as the bytes that a broker would write: one checksummed batch for each append.
 
@@ -80,7 +80,7 @@ fn history() -> Vec<LogRecord> {
 }
 
 #[test]
-fn b1_the_last_record_of_each_id_wins_and_a_tombstone_removes_it() {
+fn the_last_record_of_each_id_wins_and_a_tombstone_removes_it() {
     let (records, end) = read(&journal(&history()));
     assert_eq!(end, ScanEnd::Clean);
     assert_eq!(records, history());
@@ -92,7 +92,7 @@ fn b1_the_last_record_of_each_id_wins_and_a_tombstone_removes_it() {
 }
 
 #[test]
-fn b1_no_changed_byte_of_a_record_passes_its_checksum() {
+fn no_changed_byte_of_a_record_passes_its_checksum() {
     let bytes = journal(&history()[..1]);
     // The base offset and the leader epoch precede the checksummed range; offset ordering validates the first.
     for at in (8..12).chain(16..bytes.len()) {
@@ -107,7 +107,7 @@ fn b1_no_changed_byte_of_a_record_passes_its_checksum() {
 }
 
 #[test]
-fn b2_a_torn_tail_is_truncated_at_the_last_complete_record() {
+fn a_torn_tail_is_truncated_at_the_last_complete_record() {
     let history = history();
     let bytes = journal(&history);
     let ends: Vec<usize> = (0..=history.len())
@@ -127,7 +127,7 @@ fn b2_a_torn_tail_is_truncated_at_the_last_complete_record() {
 }
 
 #[test]
-fn b2_corruption_in_the_middle_is_reported_and_never_loaded_as_state() {
+fn corruption_in_the_middle_is_reported_and_never_loaded_as_state() {
     let history = history();
     let bytes = journal(&history);
     let ends: Vec<usize> = (0..=history.len())
@@ -271,23 +271,23 @@ fn check(fixture: &mut Fixture, decided: bool, result: TransactionResult, at: (u
 }
 
 #[test]
-fn b3_a_commit_ends_as_decided_after_a_crash_at_any_point() {
+fn a_commit_ends_as_decided_after_a_crash_at_any_point() {
     for level in [TV1, TV2] {
         every_cut_ends_in_the_decided_outcome(level, COMMIT);
     }
 }
 
 #[test]
-fn b3_an_abort_ends_as_decided_after_a_crash_at_any_point() {
+fn an_abort_ends_as_decided_after_a_crash_at_any_point() {
     for level in [TV1, TV2] {
         every_cut_ends_in_the_decided_outcome(level, ABORT);
     }
 }
 
-/// A7: AddOffsetsToTxn adds the group's partition of `__consumer_offsets` as AddPartitionsToTxn would, because the
+/// AddOffsetsToTxn adds the group's partition of `__consumer_offsets` as AddPartitionsToTxn would, because the
 /// marker has to reach it: it commits or aborts pending offsets like any other data.
 #[test]
-fn a7_add_offsets_calls_add_partitions_so_that_the_marker_reaches_the_offsets() {
+fn add_offsets_calls_add_partitions_so_that_the_marker_reaches_the_offsets() {
     let mut fixture = Fixture::ongoing(TV1);
     assert_eq!(fixture.add_offsets(add_offsets(claim(P, 0))), Ok(()));
     // The group ID hashes to partition 46 of 50.
@@ -305,10 +305,10 @@ fn a7_add_offsets_calls_add_partitions_so_that_the_marker_reaches_the_offsets() 
     );
 }
 
-/// A7: if every marker write fails after EndTxn, the decision stands. It was acknowledged, no new transaction may
+/// If every marker write fails after EndTxn, the decision stands. It was acknowledged, no new transaction may
 /// begin, and this coordinator or the next resends the markers until they are written.
 #[test]
-fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later() {
+fn when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later() {
     let mut fixture = Fixture::ongoing(TV2);
     assert_eq!(
         fixture.end(end(5, claim(P, 0), COMMIT)),
@@ -331,11 +331,11 @@ fn a7_when_every_marker_write_fails_the_decision_stands_and_is_carried_out_later
     assert_eq!(next.brief(), (CompleteCommit, P, 1));
 }
 
-/// A7: the purpose of the coordinator epoch. A marker carries it, so a data partition that has seen a newer one rejects
+/// The purpose of the coordinator epoch. A marker carries it, so a data partition that has seen a newer one rejects
 /// a deposed coordinator's markers (see the partition's `a7_the_coordinator_epoch_stops_a_zombie_coordinator`), and the
 /// deposed coordinator abandons the transaction.
 #[test]
-fn a7_a_coordinator_whose_marker_is_fenced_abandons_the_transaction() {
+fn a_coordinator_whose_marker_is_fenced_abandons_the_transaction() {
     let mut fixture = Fixture::ongoing(TV2);
     fixture.end(end(5, claim(P, 0), COMMIT)).expect("prepared");
     assert_eq!(fixture.markers[0].0.coordinator_epoch, epoch(3));
