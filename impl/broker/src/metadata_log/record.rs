@@ -189,7 +189,7 @@ mod tests {
 
     /// Stored bytes, and what they mean in every later release.
     #[rustfmt::skip]
-    fn samples() -> [(&'static [u8], &'static [u8], Record); 9] {
+    fn samples() -> [(&'static [u8], &'static [u8], Record); 10] {
         let acl = Acl {
             principal: "U:a".into(), resource_type: ResourceType::Group, name: "g".into(), pattern_type: PatternType::Prefixed,
             host: "*".into(), operation: Operation::Describe, permission: Permission::Deny,
