@@ -81,6 +81,7 @@ impl TransactionManager {
 
     fn initialized(&mut self, identity: ProducerIdAndEpoch, effects: &mut Vec<Effect>) {
         self.adopt(identity);
+        self.epoch_bump_required = false;
         // A new epoch may start in either protocol.
         self.version = self.features;
         self.next_version = self.features;

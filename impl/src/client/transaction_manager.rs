@@ -197,6 +197,8 @@ impl TransactionManager {
 
     /// Enters AbortableError, unless an abort is in progress.
     pub(super) fn abortable(&mut self, cause: Cause) {
+        // An epoch bump that fails is still owed. Otherwise the next batch could reuse the sequence of one that was written.
+        self.epoch_bump_required |= self.state == State::Initializing && self.producer.is_some();
         match self.state {
             State::AbortingTransaction | State::FatalError => {}
             State::Uninitialized

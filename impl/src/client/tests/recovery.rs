@@ -174,6 +174,21 @@ fn init_producer_id_can_be_retried_after_an_authorization_error() {
 }
 
 #[test]
+fn an_epoch_bump_that_fails_is_repeated_by_the_next_abort() {
+    let mut client = Client::started(V1);
+    client.send(0, 2).unwrap();
+    client.expired(0, 2);
+    client.abort().unwrap();
+    client.code(ErrorCode::None);
+    client.code(TransactionAbortable);
+    client.sent.clear();
+    client.abort().unwrap();
+    assert_eq!(client.apis(), [Api::InitProducerId]);
+    client.identity(7, 1);
+    assert!(client.state() == State::Ready && !client.manager.epoch_bump_required());
+}
+
+#[test]
 fn transaction_abortable_on_abort_is_fatal() {
     for (end, expected) in [(Commit, State::AbortableError), (Abort, State::FatalError)] {
         let mut client = Client::started(V2);
