@@ -7,18 +7,44 @@ use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, World};
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
-pub const ASSUMPTIONS: [&str; 6] = [
+pub const ASSUMPTIONS: [&str; 14] = [
     "A transaction completes only after each of its partitions has replicated the marker or was deleted. \
      Kafka 4.4.0 needs fix F1 for this (markers.drop_leaderless=off, KAFKA-20734).",
-    "No replica becomes the leader without a replicated marker that its records need. This excludes unclean elections, \
-     and Kafka 4.4.0 needs fix F5 for it (storage.compact_after_replicas=on).",
+    "No replica becomes the leader without a replicated record, or a replicated marker that its records need. This excludes \
+     unclean elections, and Kafka 4.4.0 needs fix F5 for it (storage.compact_after_replicas=on).",
     "A partition keeps a producer's epoch for as long as a verification that it fenced can still arrive \
      (producer.id.expiration.ms, delete.retention.ms).",
-    "Each record of the transaction log is computed from the previous one, and is never lost once replicated. \
-     A producer ID is allocated only once.",
+    "Each record of the transaction log is computed from the previous one, and is never lost once replicated.",
+    "A coordinator acts on a record that it loads only once that record is below the high watermark. \
+     Kafka 4.4.0 does not wait for this (KAFKA-21349).",
+    "A producer ID is allocated only once.",
     "Every producer uses transaction version 2 and only what the coordinator returned to it. \
      None sends InitProducerId with a producer ID and epoch, as TV1 clients do.",
     "No operator writes markers (KIP-664).",
+    "A producer commits or prepares only after every send of the transaction has succeeded with acks=all, and sends no more.",
+    "An instance that takes over a transaction commits it only if it was prepared (KIP-939).",
+    "A transaction reads its input from an offset that it fetched with require_stable (KIP-447).",
+    "An offset commit carries the generation in which that offset was fetched, and the group rejects any other generation.",
+    "In one generation, only members with one transactional ID fetch the offset of an input partition.",
+    "Only transactions change the committed offset: it neither expires nor is reset or committed outside one.",
+];
+
+/// The name of each assumption, for `fencepost prove --without`.
+pub const NAMES: [&str; ASSUMPTIONS.len()] = [
+    "markers",
+    "clean-elections",
+    "producer-state",
+    "transaction-log",
+    "replicated-loads",
+    "producer-ids",
+    "clients",
+    "operators",
+    "flush",
+    "takeover",
+    "stable-offsets",
+    "generation",
+    "one-owner",
+    "offset-retention",
 ];
 
 /// The rules to prove: Kafka's under transaction version 2, with the assumed fixes and then the mutant's edit.

@@ -68,6 +68,9 @@ impl Model<'_> {
         if self.is_true(is_active(), when)? {
             text += &format!(", for {}", self.describe(txn(), when)?);
         }
+        if self.is_true(is_committing(), when)? {
+            text += ", to commit";
+        }
         Ok(text)
     }
 
@@ -102,6 +105,8 @@ impl Model<'_> {
             Sort::Txn => format!("txn{}", self.number(&term, when)?),
             Sort::Instance => format!("instance{}", self.number(&term, when)?),
             Sort::Partition => format!("p{}", self.number(&term, when)?),
+            Sort::Record => format!("record{}", self.number(&term, when)?),
+            Sort::Offset => format!("offset{}", self.number(&term, when)?),
             Sort::ProducerId => char::from(b'A' + self.number(&term, when)?).to_string(),
             Sort::Bool | Sort::Phase | Sort::Time => self.name(&term, when)?,
         })

@@ -37,6 +37,8 @@ pub(crate) struct Action {
     pub(crate) parameters: Vec<Variable>,
     /// The action may be taken with any arguments that satisfy these.
     pub(crate) guards: Vec<Term>,
+    /// The guards that rest on an assumption, with its name.
+    pub(crate) assumed: Vec<(&'static str, Term)>,
     /// Theorems about the step, which must follow from the guards and the invariant.
     pub(crate) assertions: Vec<Formula>,
     /// At most one for each symbol.
@@ -54,6 +56,7 @@ impl Action {
             description,
             parameters: parameters.iter().map(variable).collect(),
             guards: Vec::new(),
+            assumed: Vec::new(),
             assertions: Vec::new(),
             assignments: Vec::new(),
         }
@@ -63,6 +66,12 @@ impl Action {
         assert_eq!(guard.sort(), Sort::Bool, "{guard}");
         self.guards.push(guard);
         self
+    }
+
+    /// A guard that holds only under the assumption of this name.
+    pub(crate) fn assume(mut self, assumption: &'static str, guard: Term) -> Self {
+        self.assumed.push((assumption, guard.clone()));
+        self.require(guard)
     }
 
     pub(crate) fn assert(mut self, theorem: Formula) -> Self {

@@ -4,10 +4,10 @@ use super::action::{Action, Assignment, Formula};
 use super::term::{Operator, Sort, Symbol, Term, Variable};
 
 /// A value of any sort. 0 is false, epoch 0, and the unused element of an uninterpreted sort.
-pub(crate) type Value = i32;
+pub type Value = i32;
 
-/// The value of [`Sort::IdAndEpoch`] with these components.
-pub(crate) fn pair(producer_id: u8, epoch: i16) -> Value {
+/// A producer ID and epoch as one value.
+pub fn pair(producer_id: u8, epoch: i16) -> Value {
     (Value::from(producer_id) << 16) | Value::from(epoch as u16)
 }
 
@@ -20,7 +20,7 @@ fn producer_id_of(pair: Value) -> Value {
 pub(crate) struct Fact {
     pub(crate) symbol: u8,
     /// Padded with zeros.
-    pub(crate) arguments: [Value; 3],
+    pub(crate) arguments: [Value; 4],
     pub(crate) value: Value,
 }
 
@@ -121,7 +121,8 @@ impl Structure {
 /// and theorems are trivially true of all others, which belong to no relation.
 struct Scope<'a> {
     state: &'a Structure,
-    domains: [Vec<Value>; Sort::UNINTERPRETED.len()],
+    /// By sort. Bool follows the uninterpreted ones.
+    domains: [Vec<Value>; Sort::UNINTERPRETED.len() + 1],
 }
 
 impl<'a> Scope<'a> {
@@ -130,6 +131,7 @@ impl<'a> Scope<'a> {
             state,
             domains: std::array::from_fn(|_| vec![0]),
         };
+        scope.include(Sort::Bool, 1);
         for fact in &state.facts {
             let symbol = state.symbols[usize::from(fact.symbol)];
             scope.include(symbol.sort, fact.value);
@@ -197,8 +199,8 @@ impl<'a> Scope<'a> {
         }
     }
 
-    fn arguments(&self, terms: &[Term], bindings: &Bindings) -> Result<[Value; 3], Variable> {
-        let mut values = [0; 3];
+    fn arguments(&self, terms: &[Term], bindings: &Bindings) -> Result<[Value; 4], Variable> {
+        let mut values = [0; 4];
         for (value, term) in values.iter_mut().zip(terms) {
             *value = self.value(term, bindings)?;
         }

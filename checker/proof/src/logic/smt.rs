@@ -139,7 +139,7 @@ fn definition(
     assignment: Option<&Assignment>,
     parameters: &[Variable],
 ) -> String {
-    let names = ["x!0", "x!1", "x!2"];
+    let names = ["x!0", "x!1", "x!2", "x!3"];
     let formals = names.into_iter().zip(symbol.arguments);
     let mut formals = Vec::from_iter(formals.map(|(name, &sort)| Variable { name, sort }));
     let mut conditions = vec!["true".to_owned()];

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::{BitAnd, BitOr, Not};
 
-/// The values of [`Sort::Phase`]: Kafka's transaction states without the result, and `Absent` for an unknown transactional ID.
+/// The values of [`Sort::Phase`]: Kafka's transaction states without the outcome, and `Absent` for an unknown transactional ID.
 pub(crate) const PHASES: [&str; 5] = ["Absent", "Empty", "Ongoing", "Prepare", "Complete"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -12,6 +12,10 @@ pub(crate) enum Sort {
     Instance,
     Txn,
     Partition,
+    /// A record or a transactional offset commit. Its retries are the same element.
+    Record,
+    /// A position in the consumer group's input.
+    Offset,
     ProducerId,
     /// A producer ID and epoch. Two are equal if their components are.
     IdAndEpoch,
@@ -25,10 +29,12 @@ pub(crate) enum Sort {
 }
 
 impl Sort {
-    pub(crate) const UNINTERPRETED: [Self; 5] = [
+    pub(crate) const UNINTERPRETED: [Self; 7] = [
         Self::Instance,
         Self::Txn,
         Self::Partition,
+        Self::Record,
+        Self::Offset,
         Self::ProducerId,
         Self::IdAndEpoch,
     ];

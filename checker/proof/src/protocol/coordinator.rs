@@ -1,6 +1,4 @@
 //! The transaction coordinator. An action is the moment at which its record is replicated.
-//!
-//! Commit and abort are not distinguished: the theorems hold whichever the markers carry.
 
 use super::state::*;
 use super::theorems;
@@ -17,7 +15,7 @@ pub(super) fn actions(rules: &Rules) -> Vec<Action> {
         fence(rules),
         time_out(rules),
         complete(),
-        retry_end_txn(),
+        retry_end_txn(rules),
         expire(),
         allocate_elsewhere(),
     ]
@@ -50,6 +48,7 @@ fn init_keep() -> Action {
         .require(succeeds_latest(X, true))
         .set(has_next(), TRUE)
         .set(next(), X)
+        .set(kept(X, txn()), TRUE)
 }
 
 fn add_partition() -> Action {
@@ -64,6 +63,7 @@ fn add_partition() -> Action {
         .set(verified(P, stored()), TRUE)
 }
 
+/// An empty transaction may commit, as on Kafka's trunk (KAFKA-21181). Kafka 4.4.0 takes a subset of these steps.
 fn end_txn(rules: &Rules) -> Action {
     let description = "EndTxn prepares a commit or an abort";
     let ended = ite(is_idle(), T, txn());
@@ -73,13 +73,14 @@ fn end_txn(rules: &Rules) -> Action {
     } else {
         M
     };
-    let action = Action::new("end_txn", &[T, M, X], description)
+    let action = Action::new("end_txn", &[T, M, X, C], description)
         .require(is_idle() | phase().is(ONGOING))
         .require(begun(T) & held(T).is(latest()))
+        .require(C.implies(commit_requested(held(T))))
         .assert(theorems::s5_decision(ended.clone()))
         .set(txn(), ended)
-        .set(end_response(T, response), TRUE);
-    prepare(action, bumps, true)
+        .set(end_response(T, response, C), TRUE);
+    prepare(action, C, bumps, true)
 }
 
 fn fence(rules: &Rules) -> Action {
@@ -96,25 +97,32 @@ fn time_out(rules: &Rules) -> Action {
 
 fn complete() -> Action {
     let description = "the coordinator completes the transaction";
+    let has_markers = member(ANY_P).implies(acked(ANY_P) | deleted(ANY_P));
     Action::new("complete", &[], description)
         .require(phase().is(PREPARE))
-        .require(member(ANY_P).implies(acked(ANY_P) | deleted(ANY_P)))
+        .assume("markers", has_markers)
         .set(phase(), COMPLETE)
+        .set(commits(), FALSE)
         .set(stored(), latest())
         .set(has_next(), FALSE)
         .set(next(), unused(Sort::IdAndEpoch))
         .set(member(ANY_P), FALSE)
         .set(acked(ANY_P), FALSE)
         .set(txn(), unused(Sort::Txn))
-        .set(cached_complete(latest(), prev_pid()), TRUE)
+        .set(cached_complete(latest(), prev_pid(), commits()), TRUE)
 }
 
-fn retry_end_txn() -> Action {
+fn retry_end_txn(rules: &Rules) -> Action {
     let description = "a coordinator, possibly deposed, takes an EndTxn for a retry";
-    Action::new("retry_end_txn", &[T, X, PID], description)
-        .require(cached_complete(X, PID))
+    let is_cached = if rules.end_txn.retry_needs_same_verb {
+        cached_complete(X, PID, C)
+    } else {
+        cached_complete(X, PID, C) | cached_complete(X, PID, !C)
+    };
+    Action::new("retry_end_txn", &[T, X, PID, C], description)
+        .require(is_cached)
         .require(begun(T) & is_retry(held(T), X, PID))
-        .set(end_response(T, X), TRUE)
+        .set(end_response(T, X, C), TRUE)
 }
 
 fn expire() -> Action {
@@ -128,7 +136,7 @@ fn expire() -> Action {
 fn allocate_elsewhere() -> Action {
     let description = "a producer ID goes to another producer, or to an append that fails";
     Action::new("allocate_elsewhere", &[PID], description)
-        .require(!taken(PID))
+        .assume("producer-ids", !taken(PID))
         .set(taken(PID), TRUE)
         .set(foreign(PID), TRUE)
 }
@@ -137,12 +145,15 @@ fn allocate_elsewhere() -> Action {
 fn abort(action: Action, rules: &Rules, bumps: bool) -> Action {
     let bumps = usize::from(bumps) + usize::from(!rules.init.fence_single_bump);
     let action = action.require(phase().is(ONGOING));
-    prepare(action, bumps, rules.init.fence_rotates)
+    prepare(action, FALSE, bumps, rules.init.fence_rotates)
 }
 
 /// The Prepare record. Markers carry `m`. If the client cannot continue with `m`, NextProducerId is `x`.
-fn prepare(action: Action, bumps: usize, rotates: bool) -> Action {
+fn prepare(action: Action, outcome: Term, bumps: usize, rotates: bool) -> Action {
     let marker_epoch = (0..bumps).fold(stored().epoch(), |epoch, _| epoch.plus_one());
+    let request = || marker(ANY_P, M, txn(), outcome.clone());
+    let decision = || decided(ANY_X, outcome.clone());
+    let is_ending = ANY_X.is(stored()) | ANY_X.is(latest());
     let action = action
         .require(same_pid(M, stored()) & M.epoch().is(marker_epoch))
         .require(needs_next(rotates).implies(succeeds_latest(X, rotates)))
@@ -151,10 +162,9 @@ fn prepare(action: Action, bumps: usize, rotates: bool) -> Action {
         .set(prev_pid(), latest().pid())
         .set(has_next(), needs_next(rotates))
         .set(next(), ite(needs_next(rotates), X, next()))
-        .set(
-            marker(ANY_P, M, txn()),
-            marker(ANY_P, M, txn()) | member(ANY_P),
-        );
+        .set(commits(), outcome.clone())
+        .set(decision(), decision() | is_ending)
+        .set(request(), request() | member(ANY_P));
     let issued = latest_after_prepare(rotates);
     issue(action, issued, owner(latest()), origin(latest()))
 }

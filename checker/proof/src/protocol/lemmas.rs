@@ -1,10 +1,12 @@
 //! The lemmas that make the theorems inductive.
 //!
 //! The log issues each producer ID and epoch once, to one instance, which gives S8 and S14. A partition accepts records only
-//! of the transaction in the log, and only until its marker is replicated, which gives S4 and S5.
+//! of the transaction in the log, and only until its marker is replicated, which gives S4 and S5. Each producer ID and epoch
+//! gets one outcome, and a commit follows the replication of every record, which gives S1, S2 and S3. A transaction that can
+//! still commit has read the committed offset, which gives EO.
 
 use super::state::*;
-use crate::logic::{Formula, Term, all, any};
+use crate::logic::{FALSE, Formula, TRUE, Term, all, any};
 
 pub(super) fn all_lemmas() -> Vec<Formula> {
     [
@@ -13,8 +15,33 @@ pub(super) fn all_lemmas() -> Vec<Formula> {
         responses(),
         instances(),
         partitions(),
+        outcomes(),
+        records(),
+        input(),
+        // Last, because a failure is easier to read in a more specific lemma.
+        vec![log_record()],
     ]
     .concat()
+}
+
+/// The only lemma that mentions nothing but the log's record. Production code is run from every record that satisfies it.
+pub(super) fn log_record() -> Formula {
+    let is_usable = |x: Term| FIRST_EPOCH.at_most(x.clone().epoch()) & x.epoch().at_most(EXHAUSTED);
+    Formula::new(
+        "log_record",
+        "The record's epochs are in range, and only a transaction has partitions and a NextProducerId.",
+        all([
+            (has_next() | member(ANY_P)).implies(is_active()),
+            commits().implies(phase().is(PREPARE)),
+            (!phase().is(ABSENT)).implies(is_usable(latest())),
+            phase()
+                .is(ONGOING)
+                .implies(is_usable(stored()) & prev_pid().is(stored().pid())),
+            phase()
+                .is(PREPARE)
+                .implies(FIRST_EPOCH.below(stored().epoch())),
+        ]),
+    )
 }
 
 fn transaction() -> Vec<Formula> {
@@ -22,9 +49,8 @@ fn transaction() -> Vec<Formula> {
     vec![
         Formula::new(
             "idle",
-            "Outside a transaction the record has no partitions and no NextProducerId, and only Prepare awaits markers.",
-            (has_next() | member(ANY_P)).implies(is_active())
-                & acked(ANY_P).implies(phase().is(PREPARE)),
+            "Only Prepare awaits markers.",
+            acked(ANY_P).implies(phase().is(PREPARE)),
         ),
         Formula::new(
             "ongoing",
@@ -35,10 +61,12 @@ fn transaction() -> Vec<Formula> {
         ),
         Formula::new(
             "prepared",
-            "A Prepare record has its transaction's epoch plus one.",
-            phase()
-                .is(PREPARE)
-                .implies(begun(txn()) & is_bump(held(txn()), stored())),
+            "A Prepare record has its transaction's epoch plus one, and its outcome.",
+            phase().is(PREPARE).implies(all([
+                begun(txn()),
+                is_bump(held(txn()), stored()),
+                decided(held(txn()), commits()),
+            ])),
         ),
         Formula::new(
             "only_takeovers",
@@ -107,9 +135,9 @@ fn issuing() -> Vec<Formula> {
 }
 
 fn responses() -> Vec<Formula> {
-    let retries_lead_to = |x: Term, prev: Term| {
+    let retries_lead_to = |x: Term, prev: Term, outcome: Term| {
         (FIRST_EPOCH.at_most(ANY_Y.epoch()) & is_retry(ANY_Y, x.clone(), prev))
-            .implies(descends(ANY_Y, x))
+            .implies(descends(ANY_Y, x) & decided(ANY_Y, outcome))
     };
     vec![
         Formula::new(
@@ -123,20 +151,24 @@ fn responses() -> Vec<Formula> {
         ),
         Formula::new(
             "end_response",
-            "EndTxn returns a later producer ID and epoch of the same instance.",
-            end_response(ANY_T, ANY_X).implies(begun(ANY_T) & descends(held(ANY_T), ANY_X)),
+            "EndTxn returns a later producer ID and epoch of the same instance, and succeeds only with the decided outcome.",
+            end_response(ANY_T, ANY_X, ANY_C).implies(all([
+                begun(ANY_T),
+                descends(held(ANY_T), ANY_X),
+                decided(held(ANY_T), ANY_C),
+            ])),
         ),
         Formula::new(
             "retry_of_cached",
-            "Only the instance that owns a Complete record's producer ID and epoch passes for a retry.",
-            cached_complete(ANY_X, ANY_PID).implies(retries_lead_to(ANY_X, ANY_PID)),
+            "Only the instance that owns a Complete record's producer ID and epoch passes for a retry, with its outcome.",
+            cached_complete(ANY_X, ANY_PID, ANY_C).implies(retries_lead_to(ANY_X, ANY_PID, ANY_C)),
         ),
         Formula::new(
             "retry_of_prepared",
             "The same will hold when the prepared transaction completes.",
             phase()
                 .is(PREPARE)
-                .implies(retries_lead_to(latest(), prev_pid())),
+                .implies(retries_lead_to(latest(), prev_pid(), commits())),
         ),
     ]
 }
@@ -175,33 +207,151 @@ fn instances() -> Vec<Formula> {
 }
 
 fn partitions() -> Vec<Formula> {
-    let awaits_marker = || all([is_active(), member(ANY_P), !acked(ANY_P)]);
     vec![
         Formula::new(
             "marker_epoch",
-            "A marker has its transaction's epoch plus one, and that transaction is not later than the log's.",
-            (marker(ANY_P, ANY_X, ANY_T) | written(ANY_P, ANY_X, ANY_T)).implies(all([
-                begun(ANY_T),
-                is_bump(held(ANY_T), ANY_X),
-                (is_active() & same_pid(held(ANY_T), held(txn())))
-                    .implies(held(ANY_T).epoch().at_most(held(txn()).epoch())),
-            ])),
+            "A marker has its transaction's outcome and epoch plus one, and that transaction is not later than the log's.",
+            (marker(ANY_P, ANY_X, ANY_T, ANY_C) | written(ANY_P, ANY_X, ANY_T, ANY_C)).implies(
+                all([
+                    begun(ANY_T),
+                    is_bump(held(ANY_T), ANY_X),
+                    decided(held(ANY_T), ANY_C),
+                    (is_active() & same_pid(held(ANY_T), held(txn())))
+                        .implies(held(ANY_T).epoch().at_most(held(txn()).epoch())),
+                ]),
+            ),
         ),
         Formula::new(
             "stale_verification",
             "A verification is for the log's transaction, or a replicated marker has fenced it.",
             verified(ANY_P, ANY_X).implies(any([
-                awaits_marker() & ANY_X.is(held(txn())),
-                ANY_X.epoch().below(min_epoch(ANY_P, ANY_X.pid())),
+                awaits_marker(ANY_P) & ANY_X.is(held(txn())),
+                is_fenced(ANY_P, ANY_X),
                 deleted(ANY_P),
             ])),
         ),
         Formula::new(
             "open_is_known",
             "Only the log's transaction is open on a partition, and the coordinator still owes it a marker.",
-            open(ANY_P, ANY_T).implies(all([awaits_marker(), ANY_T.is(txn()), !deleted(ANY_P)])),
+            open(ANY_R).implies(all([
+                sent(ANY_R) & txn_of(ANY_R).is(txn()),
+                awaits_marker(partition_of(ANY_R)),
+                !deleted(partition_of(ANY_R)),
+            ])),
+        ),
+        Formula::new(
+            "log_order",
+            "A marker follows exactly the open records of its own transaction.",
+            followed(ANY_R, ANY_X).implies(open(ANY_R) & is_bump(writer(ANY_R), ANY_X))
+                & (open(ANY_R) & written(partition_of(ANY_R), ANY_X, txn_of(ANY_R), ANY_C))
+                    .implies(followed(ANY_R, ANY_X)),
         ),
     ]
+}
+
+fn outcomes() -> Vec<Formula> {
+    vec![
+        Formula::new(
+            "one_outcome",
+            "A producer ID and epoch get one outcome, and are never current afterwards.",
+            decided(ANY_X, ANY_C).implies(all([
+                is_issued(ANY_X),
+                !decided(ANY_X, !ANY_C),
+                !is_current(ANY_X),
+            ])),
+        ),
+        Formula::new(
+            "takeover",
+            "A takeover shares its outcome with the transaction that it kept.",
+            is_takeover(next()).implies(kept(next(), txn()))
+                & kept(ANY_X, ANY_T).implies(all([
+                    is_issued(ANY_X) & begun(ANY_T),
+                    decided(ANY_X, ANY_C).implies(decided(held(ANY_T), ANY_C)),
+                    is_current(ANY_X).implies(all([
+                        is_takeover(ANY_X),
+                        ANY_T.is(txn()),
+                        !ANY_X.is(stored()),
+                    ])),
+                ])),
+        ),
+        Formula::new(
+            "commit_is_wanted",
+            "An acknowledged commit was decided, a decided one was requested, and a requested one was flushed.",
+            all([
+                acknowledged(ANY_T).implies(begun(ANY_T) & decided(held(ANY_T), TRUE)),
+                decided(ANY_X, TRUE).implies(wanted(ANY_X)),
+                commit_requested(ANY_X).implies(all([
+                    is_issued(ANY_X),
+                    wanted(ANY_X),
+                    is_takeover(ANY_X).implies(wanted(stored())),
+                ])),
+                wanted(ANY_X).implies(flushed(ANY_X)),
+            ]),
+        ),
+    ]
+}
+
+fn records() -> Vec<Formula> {
+    let (p, x) = (|| partition_of(ANY_R), || writer(ANY_R));
+    let has_ended = || committed(ANY_R) | aborted(ANY_R);
+    vec![
+        Formula::new(
+            "flushed_is_durable",
+            "Every record of a flushed transaction is replicated.",
+            sent(ANY_R).implies(
+                begun(txn_of(ANY_R)) & flushed(x()).implies(durable(ANY_R) | deleted(p())),
+            ),
+        ),
+        Formula::new(
+            "durable_stays",
+            "A replicated record is open, or has ended with its transaction's outcome.",
+            all([
+                durable(ANY_R).implies(open(ANY_R) | has_ended()),
+                committed(ANY_R).implies(sent(ANY_R) & decided(x(), TRUE)),
+                aborted(ANY_R).implies(sent(ANY_R) & decided(x(), FALSE)),
+            ]),
+        ),
+        Formula::new(
+            "ended_stays_ended",
+            "Once a marker has ended a record, its transaction cannot write to that partition again.",
+            has_ended().implies(
+                !(is_open_in(ANY_Q, p()) & txn_of(ANY_Q).is(txn_of(ANY_R)))
+                    & verified(p(), x()).implies(is_fenced(p(), x())),
+            ),
+        ),
+    ]
+}
+
+fn input() -> Vec<Formula> {
+    let will_move = || is_committing() & is_pending_offset(ANY_R);
+    let may_commit = phase().is(ONGOING) | is_committing();
+    vec![
+        Formula::new(
+            "position_is_current",
+            "A transaction that can still commit an offset has fetched the committed one, and no other is about to replace it.",
+            position(ANY_T, ANY_O).implies(all([
+                begun(ANY_T),
+                is_current(held(ANY_T)).implies(ANY_O.is(group_offset()) & !will_move()),
+                (ANY_T.is(txn()) & will_move()).implies(ANY_O.is(group_offset())),
+            ])),
+        ),
+        Formula::new(
+            "pending_is_current",
+            "A pending offset that can still be committed starts at the committed one.",
+            (may_commit & is_pending_offset(ANY_R)).implies(input_start(txn()).is(group_offset())),
+        ),
+        Formula::new(
+            "one_member",
+            "While this transactional ID has a position or a pending offset, no other has.",
+            (other_position() | other_pending())
+                .implies(!position(ANY_T, ANY_O) & !is_pending_offset(ANY_R)),
+        ),
+    ]
+}
+
+/// The transaction that holds `x` can still be decided.
+fn is_current(x: Term) -> Term {
+    (!phase().is(ABSENT) & x.clone().is(latest())) | (phase().is(ONGOING) & x.is(stored()))
 }
 
 /// `new` was issued after `old`, for the same instance and without an InitProducerId between them.

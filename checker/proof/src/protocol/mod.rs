@@ -1,9 +1,11 @@
-//! Transaction version 2 for any number of instances, transactions and partitions.
+//! Transaction version 2 for any number of instances, transactions, records and partitions.
 //!
-//! Read `state`, then `theorems`, then the actions of `coordinator`, `producer` and `partition`. The `lemmas` need no review:
-//! the solver checks them. As in the model, a condition on `rules` is a switch for injecting a bug.
+//! Read `state`, then `theorems`, then the actions of `coordinator`, `producer`, `partition` and `group`. The `lemmas`
+//! need no review: the solver checks them. As in the model, a condition on `rules` is a switch for injecting a bug.
 
 mod coordinator;
+mod faults;
+mod group;
 mod lemmas;
 mod partition;
 mod producer;
@@ -50,25 +52,58 @@ impl From<&Formula> for Statement {
 impl Protocol {
     /// The protocol under `rules`. It reads only some of them; a change to another can only affect refinement.
     pub fn new(rules: &Rules) -> Self {
-        let lossy = SYMBOLS.iter().filter(|it| it.kind == Kind::Lossy);
-        let actions = [
+        let mut actions = [
             coordinator::actions(rules),
             producer::actions(),
             partition::actions(rules),
-            lossy.map(|symbol| loss(symbol)).collect(),
-        ];
+            group::actions(),
+        ]
+        .concat();
+        for symbol in SYMBOLS.iter().filter(|it| it.kind == Kind::Lossy) {
+            // A loss that has a guard or further effects is written out.
+            if actions.iter().all(|it| it.name != loss_name(symbol)) {
+                actions.push(loss(symbol));
+            }
+        }
         Self {
-            actions: actions.concat(),
+            actions,
             theorems: theorems::of_states(),
             lemmas: lemmas::all_lemmas(),
         }
     }
 
-    /// Every clause of S4, S5, S8 and S14, in that order.
+    /// Drops the guards that rest on `assumption`, and adds the actions that it rules out.
+    pub(crate) fn without(mut self, assumption: &str) -> Self {
+        for action in &mut self.actions {
+            for (_, guard) in action
+                .assumed
+                .iter()
+                .filter(|(name, _)| *name == assumption)
+            {
+                action.guards.retain(|it| it != guard);
+            }
+        }
+        let faults = faults::actions().into_iter();
+        self.actions
+            .extend(faults.filter_map(|(name, action)| (name == assumption).then_some(action)));
+        self
+    }
+
+    /// Only the actions' guards and effects, and the lemma about the log's record: what applies to a state without a history.
+    pub fn without_history(mut self) -> Self {
+        self.actions
+            .iter_mut()
+            .for_each(|action| action.assertions.clear());
+        self.theorems.clear();
+        self.lemmas = vec![lemmas::log_record()];
+        self
+    }
+
+    /// Every clause of the theorems, in the order of their IDs.
     pub fn theorems(&self) -> Vec<Statement> {
         let assertions = self.actions.iter().flat_map(|it| &it.assertions);
         let mut all = Vec::from_iter(assertions.chain(&self.theorems).map(Statement::from));
-        all.sort_by_key(|it| (it.name.len(), it.name));
+        all.sort_by_key(|it| (!it.name.starts_with('S'), it.name.len(), it.name));
         all
     }
 
@@ -89,7 +124,7 @@ impl Protocol {
 
 /// Leads from any state to the initial one, in which the log, the network and the partitions are empty.
 pub(crate) fn initialization() -> Action {
-    let variables = [ANY_I, ANY_T, ANY_P, ANY_X, ANY_PID];
+    let variables = [ANY_I, ANY_T, ANY_P, ANY_X, ANY_PID, ANY_R, ANY_O, ANY_C];
     let symbols = SYMBOLS.iter().filter(|it| it.kind != Kind::Constant);
     let action = Action::new("initialize", &[], "the initial state");
     symbols.fold(action, |action, symbol| {
@@ -104,8 +139,8 @@ pub(crate) fn loss_name(symbol: &Symbol) -> String {
 }
 
 fn loss(symbol: &'static Symbol) -> Action {
-    let parameters = arguments(symbol, &[I, T, P, X, PID]);
-    let description = "a message, a cached record or an unreplicated record is gone";
+    let parameters = arguments(symbol, &[I, T, P, X, PID, R, O, C]);
+    let description = "a message, a cached record or a member's position is gone";
     Action::new(&loss_name(symbol), &parameters, description)
         .set(Term::read(symbol, parameters), FALSE)
 }

@@ -1,6 +1,7 @@
 //! The abstract state of one transactional ID, and the vocabulary of the formulas about it.
 //!
-//! Other transactional IDs and idempotent producers share only the supply of producer IDs with it.
+//! Other transactional IDs and idempotent producers share only the supply of producer IDs and the consumer group with it.
+//! An argument `c` is an outcome: true for commit, false for abort.
 
 use crate::logic::{Kind, Sort, Symbol, Term, all, any, ite};
 
@@ -33,6 +34,8 @@ state! {
 
     /// Its transaction state.
     State phase() -> Phase as PHASE;
+    /// The state is PrepareCommit.
+    State commits() -> Bool as COMMITS;
     /// ProducerId and ProducerEpoch.
     State stored() -> IdAndEpoch as STORED;
     /// PrevProducerId.
@@ -54,26 +57,51 @@ state! {
     /// A successful InitProducerId response.
     Lossy init_response(i: Instance, x: IdAndEpoch) -> Bool as INIT_RESPONSE;
     /// A successful EndTxn response, with the producer ID and epoch for the next transaction.
-    Lossy end_response(t: Txn, x: IdAndEpoch) -> Bool as END_RESPONSE;
+    Lossy end_response(t: Txn, x: IdAndEpoch, c: Bool) -> Bool as END_RESPONSE;
     /// A successful AddPartitionsToTxn response to the partition's leader.
     Lossy verified(p: Partition, x: IdAndEpoch) -> Bool as VERIFIED;
     /// A WriteTxnMarkers request for transaction `t`.
-    Lossy marker(p: Partition, m: IdAndEpoch, t: Txn) -> Bool as MARKER;
+    Lossy marker(p: Partition, m: IdAndEpoch, t: Txn, c: Bool) -> Bool as MARKER;
     /// A cached Complete record with this PrevProducerId, from which retries of EndTxn are served.
-    Lossy cached_complete(x: IdAndEpoch, prev: ProducerId) -> Bool as CACHED_COMPLETE;
+    Lossy cached_complete(x: IdAndEpoch, prev: ProducerId, c: Bool) -> Bool as CACHED_COMPLETE;
     /// The partition has replicated the marker of the transaction in Prepare.
     Lossy acked(p: Partition) -> Bool as ACKED;
 
     // Partitions, including `__consumer_offsets`. A failover truncates unreplicated records, which is a loss.
 
-    /// The log has a record of `t` that no replicated marker follows.
-    Lossy open(p: Partition, t: Txn) -> Bool as OPEN;
+    /// The log has the record, and no replicated marker has ended it.
+    Lossy open(r: Record) -> Bool as OPEN;
+    /// The record is replicated. Compaction may have removed it since, if it was aborted.
+    State durable(r: Record) -> Bool as DURABLE;
+    /// The order of the log: an unreplicated marker `m` follows the open record, and has its producer ID.
+    State followed(r: Record, m: IdAndEpoch) -> Bool as FOLLOWED;
+    /// A replicated commit marker has ended the record.
+    State committed(r: Record) -> Bool as COMMITTED;
+    /// A replicated abort marker has ended the record, so the index of aborted transactions covers it.
+    State aborted(r: Record) -> Bool as ABORTED;
     /// The log has this marker, not yet replicated.
-    Lossy written(p: Partition, m: IdAndEpoch, t: Txn) -> Bool as WRITTEN;
+    Lossy written(p: Partition, m: IdAndEpoch, t: Txn, c: Bool) -> Bool as WRITTEN;
     /// The epoch of the last replicated marker. The leader and its successors reject batches below it.
     State min_epoch(p: Partition, pid: ProducerId) -> Epoch as MIN_EPOCH;
     /// The topic was deleted.
     State deleted(p: Partition) -> Bool as DELETED;
+    /// A read_committed consumer passes the record, and delivers it if `c`.
+    Lossy consumed(r: Record, c: Bool) -> Bool as CONSUMED;
+
+    // One input partition of a consumer group. A rebalance is the loss of every position.
+
+    /// The partition of `__consumer_offsets` that stores its offset.
+    Constant offsets() -> Partition as OFFSETS;
+    /// The committed offset.
+    State group_offset() -> Offset as GROUP_OFFSET;
+    /// The transaction has fetched `o` as a member of the current generation.
+    Lossy position(t: Txn, o: Offset) -> Bool as POSITION;
+    /// The offset in the transaction's last offset commit.
+    State input_end(t: Txn) -> Offset as INPUT_END;
+    /// A member with another transactional ID has fetched the offset in the current generation.
+    Lossy other_position() -> Bool as OTHER_POSITION;
+    /// Such a member has a pending offset.
+    Lossy other_pending() -> Bool as OTHER_PENDING;
 
     // Producer instances. Any request of a transaction that has begun may arrive at any time, any number of times.
 
@@ -90,6 +118,21 @@ state! {
     /// The producer ID and epoch in the transaction's requests.
     State held(t: Txn) -> IdAndEpoch as HELD;
 
+    // Applications.
+
+    /// The application has sent the record. Its retries may arrive at any time.
+    State sent(r: Record) -> Bool as SENT;
+    /// The transaction that sent the record.
+    State txn_of(r: Record) -> Txn as TXN_OF;
+    /// The partition that the record was sent to.
+    State partition_of(r: Record) -> Partition as PARTITION_OF;
+    /// The transaction that holds `x` has called commitTransaction or prepareTransaction, and all its sends have succeeded.
+    State flushed(x: IdAndEpoch) -> Bool as FLUSHED;
+    /// It has sent EndTxn to commit. An EndTxn to abort may arrive regardless.
+    State commit_requested(x: IdAndEpoch) -> Bool as COMMIT_REQUESTED;
+    /// Its commitTransaction has returned successfully.
+    State acknowledged(t: Txn) -> Bool as ACKNOWLEDGED;
+
     // History.
 
     /// How many producer IDs and epochs the log has issued.
@@ -104,6 +147,14 @@ state! {
     History started_at(i: Instance) -> Time as STARTED_AT;
     /// The producer ID went to another transactional ID or an idempotent producer, or was wasted.
     History foreign(pid: ProducerId) -> Bool as FOREIGN;
+    /// A Prepare record gave this outcome to the transaction that holds `x`.
+    History decided(x: IdAndEpoch, c: Bool) -> Bool as DECIDED;
+    /// InitProducerId issued `x` to take over `t` (KIP-939).
+    History kept(x: IdAndEpoch, t: Txn) -> Bool as KEPT;
+    /// The holder of `x`, or an instance that took its transaction over, has requested a commit.
+    History wanted(x: IdAndEpoch) -> Bool as WANTED;
+    /// The offset from which the transaction read the input that its last offset commit covers.
+    History input_start(t: Txn) -> Offset as INPUT_START;
 }
 
 // The parameters of actions.
@@ -115,6 +166,11 @@ pub(crate) const X: Term = Term::variable("x", Sort::IdAndEpoch);
 pub(crate) const M: Term = Term::variable("m", Sort::IdAndEpoch);
 pub(crate) const PID: Term = Term::variable("id", Sort::ProducerId);
 pub(crate) const E: Term = Term::variable("e", Sort::Epoch);
+pub(crate) const R: Term = Term::variable("r", Sort::Record);
+pub(crate) const Q: Term = Term::variable("q", Sort::Record);
+pub(crate) const O: Term = Term::variable("o", Sort::Offset);
+pub(crate) const END: Term = Term::variable("end", Sort::Offset);
+pub(crate) const C: Term = Term::variable("commit", Sort::Bool);
 
 // Universally quantified variables.
 pub(crate) const ANY_I: Term = Term::variable("I", Sort::Instance);
@@ -124,6 +180,10 @@ pub(crate) const ANY_P: Term = Term::variable("P", Sort::Partition);
 pub(crate) const ANY_X: Term = Term::variable("X", Sort::IdAndEpoch);
 pub(crate) const ANY_Y: Term = Term::variable("Y", Sort::IdAndEpoch);
 pub(crate) const ANY_PID: Term = Term::variable("ID", Sort::ProducerId);
+pub(crate) const ANY_R: Term = Term::variable("R", Sort::Record);
+pub(crate) const ANY_Q: Term = Term::variable("Q", Sort::Record);
+pub(crate) const ANY_O: Term = Term::variable("O", Sort::Offset);
+pub(crate) const ANY_C: Term = Term::variable("COMMIT", Sort::Bool);
 
 pub(crate) const ABSENT: Term = Term::Literal(Sort::Phase, 0);
 pub(crate) const EMPTY: Term = Term::Literal(Sort::Phase, 1);
@@ -149,6 +209,43 @@ pub(crate) fn is_idle() -> Term {
 /// A transaction is in progress.
 pub(crate) fn is_active() -> Term {
     phase().is(ONGOING) | phase().is(PREPARE)
+}
+
+pub(crate) fn is_committing() -> Term {
+    phase().is(PREPARE) & commits()
+}
+
+/// The coordinator still owes the partition a marker.
+pub(crate) fn awaits_marker(p: Term) -> Term {
+    all([is_active(), member(p.clone()), !acked(p)])
+}
+
+/// `x` was issued to end the ongoing transaction of an older instance.
+pub(crate) fn is_takeover(x: Term) -> Term {
+    all([phase().is(ONGOING), has_next(), x.is(next())])
+}
+
+/// The producer ID and epoch that the record carries.
+pub(crate) fn writer(r: Term) -> Term {
+    held(txn_of(r))
+}
+
+pub(crate) fn is_open_in(r: Term, p: Term) -> Term {
+    open(r.clone()) & partition_of(r).is(p)
+}
+
+pub(crate) fn is_pending_offset(r: Term) -> Term {
+    is_open_in(r, offsets())
+}
+
+/// The replication of marker `m` on partition `p` ends the record.
+pub(crate) fn is_ended(r: Term) -> Term {
+    followed(r.clone(), M) & partition_of(r).is(P)
+}
+
+/// A replicated marker has raised the partition's epoch above `x`.
+pub(crate) fn is_fenced(p: Term, x: Term) -> Term {
+    x.clone().epoch().below(min_epoch(p, x.pid()))
 }
 
 /// The producer ID and epoch that the log issued last.

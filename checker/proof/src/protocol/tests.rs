@@ -27,7 +27,7 @@ fn history_influences_only_history() {
 }
 
 #[test]
-fn only_uninterpreted_sorts_are_quantified() {
+fn only_bool_and_uninterpreted_sorts_are_quantified() {
     let protocol = protocol();
     let invariant = protocol.invariant().map(|it| it.body.free_variables(&[]));
     let guards = protocol.actions.iter().flat_map(|action| {
@@ -35,7 +35,11 @@ fn only_uninterpreted_sorts_are_quantified() {
         guards.map(|it| it.free_variables(&action.parameters))
     });
     for variable in invariant.chain(guards).flatten() {
-        assert!(Sort::UNINTERPRETED.contains(&variable.sort), "{variable:?}");
+        let is_uninterpreted = Sort::UNINTERPRETED.contains(&variable.sort);
+        assert!(
+            is_uninterpreted || variable.sort == Sort::Bool,
+            "{variable:?}"
+        );
         // A parameter of another action would be quantified by accident.
         assert_eq!(variable.name, variable.name.to_uppercase());
     }
@@ -44,7 +48,8 @@ fn only_uninterpreted_sorts_are_quantified() {
 #[test]
 fn functions_are_stratified() {
     let mut edges = BTreeSet::from([(Sort::IdAndEpoch, Sort::ProducerId)]);
-    for symbol in SYMBOLS {
+    // Bool has two elements, so a relation creates no new ones.
+    for symbol in SYMBOLS.iter().filter(|it| it.sort != Sort::Bool) {
         edges.extend(symbol.arguments.iter().map(|it| (*it, symbol.sort)));
     }
     while !edges.is_empty() {
@@ -64,8 +69,17 @@ fn no_symbol_has_two_arguments_of_one_sort() {
 }
 
 #[test]
-fn the_theorems_are_the_four_properties() {
+fn the_theorems_are_the_properties_and_exactly_once_offsets() {
     let mut names = Vec::from_iter(protocol().theorems().iter().map(|it| it.name));
     names.dedup();
+    assert_eq!(names.pop(), Some("EO"));
     assert_eq!(names, crate::refinement::PROPERTIES.map(|it| it.name()));
+}
+
+#[test]
+fn every_assumption_that_the_protocol_names_is_listed() {
+    let guards = protocol().actions.into_iter().flat_map(|it| it.assumed);
+    let ruled_out = faults::actions().into_iter().map(|(name, _)| name);
+    let named = BTreeSet::from_iter(guards.map(|(name, _)| name).chain(ruled_out));
+    assert_eq!(named, BTreeSet::from(assumptions::NAMES));
 }

@@ -1,4 +1,5 @@
-//! An execution of the abstract protocol that follows the model. Only the evaluator changes its state.
+//! An execution of the abstract protocol that follows the model or production code. After its start, only the evaluator
+//! changes its state.
 
 use super::values::text;
 use super::witness::Step;
@@ -46,7 +47,9 @@ impl From<&Formula> for Mismatch {
     }
 }
 
-pub(super) struct Execution<'a> {
+/// The current state of an execution.
+#[derive(Clone, Debug)]
+pub struct Execution<'a> {
     pub(super) protocol: &'a Protocol,
     pub(super) state: Structure,
     /// The indices of the actions taken.
@@ -72,11 +75,18 @@ pub(super) fn initial(facts: &[Fact]) -> Structure {
             ));
         }
     }
+    let [next, txn] = [NEXT, TXN].map(|it| state.get(it, &[]));
+    state.set(Fact::new(KEPT, &[next, txn], state.get(HAS_NEXT, &[])));
     state
 }
 
 fn of<'a>(facts: &'a [Fact], symbol: &'a Symbol) -> impl Iterator<Item = &'a Fact> {
     facts.iter().filter(|it| it.symbol == symbol.index)
+}
+
+fn symbol_named(name: &str) -> &'static Symbol {
+    let found = SYMBOLS.iter().find(|it| it.name == name);
+    found.expect("callers name symbols of the protocol")
 }
 
 fn symbol_of(fact: &Fact) -> &'static Symbol {
@@ -100,29 +110,103 @@ fn call(name: &str, sorts: impl Iterator<Item = Sort>, arguments: &[Value]) -> S
     format!("{name}({})", arguments.join(", "))
 }
 
-impl Execution<'_> {
+impl<'a> Execution<'a> {
+    /// Starts in the initial state.
+    pub fn new(protocol: &'a Protocol) -> Self {
+        Self {
+            protocol,
+            state: Structure::new(SYMBOLS),
+            taken: Vec::new(),
+        }
+    }
+
+    /// The value of a symbol of the state.
+    pub fn get(&self, symbol: &str, arguments: &[Value]) -> Value {
+        self.state.get(symbol_named(symbol), arguments)
+    }
+
+    /// Changes the state without an action, to describe the start of a step or its request.
+    pub fn set(&mut self, symbol: &str, arguments: &[Value], value: Value) {
+        self.state
+            .set(Fact::new(symbol_named(symbol), arguments, value));
+    }
+
+    /// Takes an action.
+    pub fn step(&mut self, action: &'static str, arguments: &[Value]) -> Result<(), Mismatch> {
+        self.take(&Step::new(action, arguments))
+    }
+
+    /// Whether `protocol` has this action, and its guards hold in the current state.
+    pub(crate) fn is_allowed_by(
+        &self,
+        protocol: &Protocol,
+        action: &str,
+        arguments: &[Value],
+    ) -> bool {
+        let action = protocol.actions.iter().find(|it| it.name == action);
+        action.is_some_and(|it| {
+            !matches!(
+                self.state.clone().take(it, arguments),
+                Err(Rejected::Guard(_))
+            )
+        })
+    }
+
+    /// Succeeds if the state satisfies the theorems about states.
+    pub(crate) fn check_theorems(&self) -> Result<(), Mismatch> {
+        self.state
+            .first_false(&self.protocol.theorems)
+            .map_or(Ok(()), |it| Err(it.into()))
+    }
+
+    /// Whether the state satisfies the lemmas.
+    pub fn satisfies_lemmas(&self) -> bool {
+        self.state.first_false(&self.protocol.lemmas).is_none()
+    }
+
+    /// Succeeds if a symbol of the state has this value.
+    pub fn expect(&self, symbol: &str, arguments: &[Value], value: Value) -> Result<(), Mismatch> {
+        let (symbol, expected) = (symbol_named(symbol), self.get(symbol, arguments));
+        if value == expected {
+            return Ok(());
+        }
+        Err(Mismatch::State {
+            term: call(symbol.name, symbol.arguments.iter().copied(), arguments),
+            model: text(symbol.sort, value),
+            expected: text(symbol.sort, expected),
+        })
+    }
+
     /// Takes `appends`, and then whatever else leads to `target`.
     pub(super) fn follow(&mut self, appends: &[Step], target: &[Fact]) -> Result<(), Mismatch> {
         appends.iter().try_for_each(|step| self.take(step))?;
-        for fact in self.missing(target, DELETED) {
-            self.take(&Step::new("delete_topic", arguments_of(&fact)))?;
+        for (symbol, action) in [
+            (DELETED, "delete_topic"),
+            (TAKEN, "allocate_elsewhere"),
+            (DURABLE, "replicate_record"),
+            (CONSUMED, "consume"),
+            (OTHER_POSITION, "other_fetch"),
+            (OTHER_PENDING, "other_append"),
+        ] {
+            for fact in self.missing(target, symbol) {
+                self.step(action, arguments_of(&fact))?;
+            }
         }
-        for fact in self.missing(target, TAKEN) {
-            self.take(&Step::new("allocate_elsewhere", arguments_of(&fact)))?;
+        let offset = value_in(target, GROUP_OFFSET, &[]);
+        if self.state.get(GROUP_OFFSET, &[]) != offset {
+            self.step("other_commit", &[offset])?;
         }
         for fact in self.missing(target, END_RESPONSE) {
-            self.retry_end_txn(fact.arguments[0], fact.arguments[1]);
+            self.retry_end_txn(fact.arguments[0], fact.arguments[1], fact.arguments[2]);
         }
-        for fact in self.missing(target, BEGUN) {
-            self.begin(fact.arguments[0], target)?;
-        }
+        self.applications(target)?;
         for fact in self.surplus(target) {
             if symbol_of(&fact).kind == Kind::Lossy {
                 self.take(&Step::new(loss_name(symbol_of(&fact)), arguments_of(&fact)))?;
             }
         }
         for fact in [self.surplus(target), self.missing(target, MIN_EPOCH)].concat() {
-            let [p, id, _] = fact.arguments;
+            let [p, id, ..] = fact.arguments;
             let epoch = value_in(target, MIN_EPOCH, &[p, id]);
             if symbol_of(&fact) == MIN_EPOCH && self.state.get(MIN_EPOCH, &[p, id]) != epoch {
                 self.take(&Step::new("reset_producer_state", &[p, id, epoch]))?;
@@ -153,12 +237,38 @@ impl Execution<'_> {
         }
     }
 
+    fn applications(&mut self, target: &[Fact]) -> Result<(), Mismatch> {
+        for fact in self.missing(target, BEGUN) {
+            self.begin(fact.arguments[0], target)?;
+        }
+        for fact in self.missing(target, POSITION) {
+            self.step("fetch_offset", &fact.arguments[..1])?;
+        }
+        for fact in self.missing(target, SENT) {
+            let [txn, p] =
+                [TXN_OF, PARTITION_OF].map(|it| value_in(target, it, arguments_of(&fact)));
+            self.step("send", &[fact.arguments[0], txn, p])?;
+        }
+        for (symbol, action) in [(FLUSHED, "flush"), (COMMIT_REQUESTED, "request_commit")] {
+            for fact in self.missing(target, symbol) {
+                let holder = of(target, HELD).find(|it| it.value == fact.arguments[0]);
+                self.step(action, &[holder.map_or(0, |it| it.arguments[0])])?;
+            }
+        }
+        Ok(())
+    }
+
     /// Produces the response from some cached record. If none allows it, the caller finds it missing.
-    fn retry_end_txn(&mut self, txn: Value, response: Value) {
+    fn retry_end_txn(&mut self, txn: Value, response: Value, commits: Value) {
         let records = Vec::from_iter(of(self.state.facts(), CACHED_COMPLETE).copied());
         for record in records {
-            let step = Step::new("retry_end_txn", &[txn, response, record.arguments[1]]);
-            if self.state.get(END_RESPONSE, &[txn, response]) != 0 || self.take(&step).is_ok() {
+            let step = Step::new(
+                "retry_end_txn",
+                &[txn, response, record.arguments[1], commits],
+            );
+            if self.state.get(END_RESPONSE, &[txn, response, commits]) != 0
+                || self.take(&step).is_ok()
+            {
                 return;
             }
         }
@@ -170,8 +280,9 @@ impl Execution<'_> {
             return self.take(&Step::new("start", &[instance, txn, held]));
         }
         // Some scenarios deliver a response in the step that sends it.
-        self.retry_end_txn(txn - 1, held);
-        self.take(&Step::new("begin_next", &[txn - 1, txn, held]))
+        let commits = value_in(target, ACKNOWLEDGED, &[txn - 1]);
+        self.retry_end_txn(txn - 1, held, commits);
+        self.take(&Step::new("begin_next", &[txn - 1, txn, held, commits]))
     }
 
     fn missing(&self, target: &[Fact], symbol: &Symbol) -> Vec<Fact> {
@@ -198,10 +309,6 @@ impl Execution<'_> {
             return Ok(());
         };
         let (symbol, arguments) = (symbol_of(&fact), arguments_of(&fact));
-        Err(Mismatch::State {
-            term: call(symbol.name, symbol.arguments.iter().copied(), arguments),
-            model: text(symbol.sort, value_in(target, symbol, arguments)),
-            expected: text(symbol.sort, self.state.get(symbol, arguments)),
-        })
+        self.expect(symbol.name, arguments, value_in(target, symbol, arguments))
     }
 }

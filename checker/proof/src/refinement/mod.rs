@@ -5,13 +5,15 @@
 
 mod execution;
 mod mapping;
+mod production;
 mod simulation;
 #[cfg(test)]
 mod tests;
-mod values;
+pub(crate) mod values;
 mod witness;
 
-pub use execution::Mismatch;
+pub use execution::{Execution, Mismatch};
+pub use production::{Production, StepFailure};
 
 use crate::assumptions;
 use crate::protocol::Protocol;
@@ -25,8 +27,8 @@ use serde::Serialize;
 use simulation::{ImageId, Simulation};
 use std::collections::{BTreeSet, HashMap, VecDeque};
 
-/// The properties that the theorems state.
-pub const PROPERTIES: [Id; 4] = [Id::S4, Id::S5, Id::S8, Id::S14];
+/// The properties that the theorems state in full.
+pub const PROPERTIES: [Id; 7] = [Id::S1, Id::S2, Id::S3, Id::S4, Id::S5, Id::S8, Id::S14];
 
 /// A mutant can make a scenario infinite. The largest has a million states without one.
 const MAX_STATES: usize = 5_000_000;

@@ -89,11 +89,9 @@ impl<'a> Simulation<'a> {
         };
         let target = known.map_or(&self.facts, |it| &self.images[it as usize].0);
         execution.follow(&self.steps, target)?;
-        self.taken.extend(execution.taken);
+        self.taken.extend(&execution.taken);
         if known.is_none() {
-            if let Some(theorem) = execution.state.first_false(&self.protocol.theorems) {
-                return Err(theorem.into());
-            }
+            execution.check_theorems()?;
             self.ids.insert(Fingerprint::of(&self.facts), to);
             self.images.push((self.facts.clone(), execution.state));
         }

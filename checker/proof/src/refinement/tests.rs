@@ -2,7 +2,7 @@
 
 use super::*;
 use fencepost_search::Random;
-use fencepost_spec::mutants::{self, Expect, MUTANTS};
+use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::{self, RuleSet};
 
@@ -31,6 +31,7 @@ fn reachable_states_take_every_action_and_satisfy_every_lemma() {
         "expired-id",
         "failed-fence",
         "offsets-only",
+        "rebalance",
         "rotation",
         "storage",
         "timer-once",
@@ -56,6 +57,7 @@ fn reachable_states_take_every_action_and_satisfy_every_lemma() {
 #[test]
 fn each_theorem_is_violated_where_the_model_violates_the_property() {
     for (mutant, scenario, property) in [
+        ("M01c", "timer", "S1"),
         ("M33", "smoke", "S4"),
         ("M07", "zombie", "S5"),
         ("M19a", "exhaustion", "S8"),
@@ -71,25 +73,51 @@ fn each_theorem_is_violated_where_the_model_violates_the_property() {
     }
 }
 
-/// The mapping must expose the bug by itself, without the model's verdict.
+/// Whether the catalogue expects the mutant to violate something in `scenario` that the theorems rule out.
+fn violates_a_theorem(mutant: &Mutant, scenario: &str, has_group: bool) -> bool {
+    let plans = mutant
+        .plans
+        .iter()
+        .filter(|it| (it.rules, it.scenario) == (RuleSet::Tv2, scenario));
+    let mut violated = Vec::from_iter(plans.filter_map(|plan| match plan.expect {
+        Expect::Killed(id) => Some(id),
+        _ => None,
+    }));
+    // The model's S1 also has a liveness clause, which a transaction that never completes violates.
+    if violated.contains(&Id::L2) {
+        violated.retain(|id| *id != Id::S1);
+    }
+    // With a group, S6 is violated by skipped or repeated input.
+    violated
+        .iter()
+        .any(|id| PROPERTIES.contains(id) || (*id == Id::S6 && has_group))
+}
+
+/// Runs every mutant in each of its scenarios, whatever the catalogue expects there. The mapping must expose a bug by itself:
+/// `Mismatch::Property` means that only the model's verdict did.
 #[test]
 fn no_mutant_that_violates_a_theorem_refines_the_correct_protocol() {
-    let protocol = correct();
-    let mut checked = Vec::new();
+    let (protocol, mut missed) = (correct(), Vec::new());
     for mutant in MUTANTS {
-        for plan in mutant.plans.iter().filter(|it| it.rules == RuleSet::Tv2) {
-            if matches!(plan.expect, Expect::Killed(id) if PROPERTIES.contains(&id)) {
-                let found = mismatch(&protocol, &world(plan.scenario, Some(mutant.id)));
-                let is_rejected =
-                    matches!(found, Some(Mismatch::Guard { .. } | Mismatch::State { .. }));
-                assert!(is_rejected, "{}: {found:?}", mutant.id);
-                checked.push(mutant.id);
+        for name in BTreeSet::from_iter(mutant.plans.iter().map(|it| it.scenario)) {
+            let mut tried = world(name, Some(mutant.id));
+            let must_fail = violates_a_theorem(mutant, name, tried.scenario.offsets);
+            // The theorems are about transactions, so a bug of the idempotent producer is tried with a transactional one.
+            if tried.scenario.ids == 0 {
+                tried = world("pipeline", Some(mutant.id));
+            } else if assumptions::scenarios().all(|it| it.name != name) && !must_fail {
+                continue;
+            }
+            let limit = if must_fail { MAX_STATES } else { 3_000 };
+            let (result, _) = search(&protocol, &tried, TransactionalId(0), limit);
+            match result.failure.map(|it| it.mismatch) {
+                Some(Mismatch::Guard { .. } | Mismatch::State { .. }) => {}
+                None if !must_fail => {}
+                found => missed.push(format!("{} in {name}: {found:?}", mutant.id)),
             }
         }
     }
-    for id in ["M07", "M14d", "M19b", "M22", "M33"] {
-        assert!(checked.contains(&id), "{id}");
-    }
+    assert!(missed.is_empty(), "{missed:#?}");
 }
 
 #[test]
@@ -126,10 +154,11 @@ fn a_search_that_reaches_its_limit_is_incomplete() {
 }
 
 /// One random path to a terminal state. Faults are drawn rarely, so that they also occur late.
-fn walk(protocol: &Protocol, world: &World, random: &mut Random) -> Result<(), String> {
+fn walk(protocol: &Protocol, world: &World, random: &mut Random) -> Result<(), (Mismatch, String)> {
     let mut state = world.initial();
     let mapping = Mapping::new(world, TransactionalId(0));
-    let mut simulation = Simulation::new(protocol, mapping, &state).expect("a valid start");
+    let mut simulation = Simulation::new(protocol, mapping, &state)
+        .map_err(|mismatch| (mismatch, format!("the start of {}", world.scenario.name)))?;
     let (mut image, mut trace) = (0, Vec::new());
     let rarity = 2 << (random.number() % 5);
     while trace.len() < 200 {
@@ -148,11 +177,12 @@ fn walk(protocol: &Protocol, world: &World, random: &mut Random) -> Result<(), S
         let checked = followed.and_then(|it| agrees_with_the_theorems(world, &next).map(|()| it));
         image = checked.map_err(|mismatch| {
             let lines = Vec::from_iter(trace.iter().map(|it| Line::from(it).to_string()));
-            format!(
+            let text = format!(
                 "{}: {mismatch:?} after\n{}",
                 world.scenario.name,
                 lines.join("\n")
-            )
+            );
+            (mismatch, text)
         })?;
         state = next;
     }
@@ -167,7 +197,7 @@ fn walk_fault_combinations(size: usize, walks: usize, seed: u64) {
     for entry in entries {
         let world = assumptions::world(entry, None);
         for _ in 0..walks {
-            if let Err(failure) = walk(&protocol, &world, &mut random) {
+            if let Err((_, failure)) = walk(&protocol, &world, &mut random) {
                 panic!("seed {seed}, {failure}");
             }
         }
@@ -182,6 +212,28 @@ fn random_paths_with_every_pair_of_faults_refine_the_protocol() {
 #[test]
 #[ignore = "nightly"]
 fn random_paths_with_every_triple_of_faults_refine_the_protocol() {
-    let seed = std::env::var("FENCEPOST_SEED").map_or(0, |it| it.parse().expect("a number"));
-    walk_fault_combinations(3, 10, seed);
+    walk_fault_combinations(3, 10, nightly_seed());
+}
+
+/// A walk follows one transactional ID, while the model's verdict covers all.
+#[test]
+#[ignore = "nightly"]
+fn no_mutant_violates_a_property_unnoticed_on_random_paths_of_any_scenario() {
+    let (protocol, mut random) = (correct(), Random::from_seed(nightly_seed()));
+    for mutant in MUTANTS {
+        let worlds = assumptions::scenarios().map(|it| assumptions::world(it, Some(mutant)));
+        for world in worlds.filter(|it| it.scenario.ids == 1) {
+            for _ in 0..3 {
+                if let Err((Mismatch::Property { .. }, failure)) =
+                    walk(&protocol, &world, &mut random)
+                {
+                    panic!("seed {}, {} in {failure}", nightly_seed(), mutant.id);
+                }
+            }
+        }
+    }
+}
+
+fn nightly_seed() -> u64 {
+    std::env::var("FENCEPOST_SEED").map_or(0, |it| it.parse().expect("a number"))
 }

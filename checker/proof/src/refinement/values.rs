@@ -1,12 +1,16 @@
-//! The model's instances, transactions and producer IDs as values of the abstract sorts.
+//! The model's instances, transactions, records and producer IDs as values of the abstract sorts.
 
 use crate::logic::{PHASES, Sort, Value, pair};
-use fencepost_spec::client::{Outcome, Producer};
+use fencepost_spec::client::{Item, Outcome, Producer};
+use fencepost_spec::partition::Record;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{Seed, State, World};
 
 /// An instance's transactions are numbered below this. No script has as many.
 const TXNS: Value = 16;
+
+/// A transaction's records are numbered below this.
+const RECORDS: Value = 256;
 
 pub(super) fn of_instance(index: ProducerIndex) -> Value {
     Value::from(index.0) + 1
@@ -31,6 +35,61 @@ pub(super) fn of_ghost(world: &World, state: &State, ghost: Ghost) -> Value {
     nth_txn(index, usize::from(txn) + usize::from(took_over))
 }
 
+pub(super) fn of_result(result: TransactionResult) -> Value {
+    (result == TransactionResult::Commit).into()
+}
+
+/// The record that item `item` of a transaction's script sends.
+pub(super) fn nth_record(txn: Value, item: usize) -> Value {
+    txn * RECORDS + item as Value
+}
+
+/// The items of an instance's script that send a record or an offset, each with its partition. Offset commits after the first
+/// repeat it.
+pub(super) fn sends(
+    world: &World,
+    index: ProducerIndex,
+) -> impl Iterator<Item = (usize, PartitionIndex)> {
+    let items = match world.scenario.seed {
+        // The transaction of the initial state has one record, whatever the script.
+        Seed::TakenOver { .. } if index.0 == 0 => &[Item::Send(PartitionIndex(0))],
+        _ => &world.scenario.workloads[usize::from(index.0)].items[..],
+    };
+    items
+        .iter()
+        .enumerate()
+        .filter_map(|(at, item)| match item {
+            Item::Send(partition) => Some((at, *partition)),
+            Item::CommitOffset if !items[..at].contains(item) => {
+                Some((at, PartitionIndex(world.scenario.partitions)))
+            }
+            Item::CommitOffset | Item::FetchOffset => None,
+        })
+}
+
+/// The send that a record of the log stems from, or 0 for a record that its script does not explain.
+pub(super) fn of_record(
+    world: &World,
+    state: &State,
+    partition: PartitionIndex,
+    record: &Record,
+) -> Value {
+    let Some((index, _)) = record.ghost.ghost_reveal(world.scenario.ghost_key) else {
+        return 0;
+    };
+    let mut items = sends(world, index).filter_map(|(item, to)| (to == partition).then_some(item));
+    let is_offset = partition.0 == world.scenario.partitions;
+    // The records of one input have equal payloads.
+    let item = if is_offset || world.scenario.workloads[usize::from(index.0)].inputs > 0 {
+        items.nth(record.sequence.0 as usize)
+    } else {
+        items.find(|item| item + 1 == usize::from(record.payload.0))
+    };
+    item.map_or(0, |item| {
+        nth_record(of_ghost(world, state, record.ghost), item)
+    })
+}
+
 /// Every producer ID and epoch that an instance has held, oldest first.
 pub(super) fn held_by(world: &World, producer: &Producer) -> impl Iterator<Item = Identity> {
     let seeded = match world.scenario.seed {
@@ -50,16 +109,34 @@ pub(super) fn current_txn(world: &World, producer: &Producer) -> Value {
     nth_txn(producer.index, count.saturating_sub(1))
 }
 
-/// A value as traces write it. `P#1` is the transaction that instance P begins with its second producer ID and epoch.
-pub(super) fn text(sort: Sort, value: Value) -> String {
+/// A value as traces write it. `P#1` is the transaction that instance P begins with its second producer ID and epoch,
+/// and `P#1.0` is the record that the first item of its script sends.
+pub(crate) fn text(sort: Sort, value: Value) -> String {
     match sort {
-        Sort::Instance | Sort::Txn | Sort::IdAndEpoch if value == 0 => "unused".to_owned(),
+        Sort::Instance | Sort::Txn | Sort::Record | Sort::IdAndEpoch if value == 0 => {
+            "unused".to_owned()
+        }
         Sort::Instance => ProducerIndex(value as u8 - 1).to_string(),
         Sort::Txn => format!("{}#{}", text(Sort::Instance, value / TXNS), value % TXNS),
+        Sort::Record => format!("{}.{}", text(Sort::Txn, value / RECORDS), value % RECORDS),
         Sort::Partition => format!("p{value}"),
         Sort::IdAndEpoch => format!("{}/{}", value >> 16, value as i16),
         Sort::Bool => (value != 0).to_string(),
         Sort::Phase => PHASES[value as usize].to_owned(),
-        Sort::ProducerId | Sort::Epoch | Sort::Time => value.to_string(),
+        Sort::Offset | Sort::ProducerId | Sort::Epoch | Sort::Time => value.to_string(),
+    }
+}
+
+/// The inverse of [`text`], for the sorts of parameters.
+pub(crate) fn parse(sort: Sort, word: &str) -> Option<Value> {
+    let numbered = |separator, of, limit| {
+        let (whole, part) = word.split_once(separator)?;
+        Some(parse(of, whole)? * limit + part.parse::<Value>().ok()?)
+    };
+    match sort {
+        Sort::Txn => numbered('#', Sort::Instance, TXNS),
+        Sort::Record => numbered('.', Sort::Txn, RECORDS),
+        Sort::IdAndEpoch => numbered('/', Sort::ProducerId, pair(1, 0)),
+        _ => (0..4).find(|value| text(sort, *value) == word),
     }
 }

@@ -1,13 +1,14 @@
 //! The abstract actions that correspond to the appends of a transition.
 //!
-//! Every record that a partition appends and every offset that the group commits has an action here, even if the abstract
-//! state does not change, so that its assertion applies. Otherwise these are only guesses, which the evaluator verifies.
+//! Every record that a partition appends and every marker that takes effect has an action here, even if the abstract state
+//! does not change, so that its assertions apply. Otherwise these are only guesses, which the evaluator verifies.
 
 use super::mapping::{Mapping, is_marker};
-use super::values::{current_txn, held_by, nth_txn, of_ghost, of_identity, of_instance};
+use super::values::{current_txn, held_by, nth_txn, of_ghost, of_identity, of_instance, of_record};
 use crate::logic::Value;
-use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata};
+use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use fencepost_spec::partition::{Partition, Record, RecordKind};
+use fencepost_spec::types::TransactionResult;
 use fencepost_spec::world::State;
 use std::borrow::Cow;
 
@@ -34,7 +35,6 @@ pub(super) fn appends(of: &Mapping<'_>, before: &State, after: &State, steps: &m
     if *record != before.log.committed[of.index()] {
         steps.extend(log_step(of, before, record.as_ref()));
     }
-    steps.extend(committed_offsets(of, before, after));
     for (old, new) in before.partitions.iter().zip(&after.partitions) {
         let was_replicated = of.replicated_end(before, old);
         let is_replicated = of.replicated_end(after, new);
@@ -46,7 +46,15 @@ pub(super) fn appends(of: &Mapping<'_>, before: &State, after: &State, steps: &m
                 steps.push(append_step(of, after, old, record));
             }
             if is_marker(record) && (was_replicated..is_replicated).contains(&record.offset) {
-                steps.push(marker_step("replicate_marker", of, after, new, record));
+                let mut step = marker_step("replicate_marker", of, after, new, record);
+                let last = new.log.iter().rfind(|it| {
+                    it.offset < record.offset
+                        && it.kind == RecordKind::Data
+                        && it.identity.producer_id == record.identity.producer_id
+                });
+                step.arguments
+                    .push(last.map_or(0, |it| of_record(of.world, after, new.index, it)));
+                steps.push(step);
             }
         }
     }
@@ -84,7 +92,8 @@ fn log_step(of: &Mapping<'_>, before: &State, new: Option<&TransactionMetadata>)
             let txn = nth.map_or(current_txn(of.world, sender), |it| {
                 nth_txn(sender.index, it)
             });
-            Step::new("end_txn", &[txn, stored, next])
+            let commits = new.state == TransactionState::PrepareCommit;
+            Step::new("end_txn", &[txn, stored, next, commits.into()])
         }
         Then::Fence { .. } => Step::new("fence", &[stored, next]),
         Then::Timeout => Step::new("time_out", &[stored, next]),
@@ -104,8 +113,10 @@ fn append_step(of: &Mapping<'_>, state: &State, old: &Partition, record: &Record
     let open = first_open
         .filter(|it| it.kind == RecordKind::Data)
         .unwrap_or(record);
-    let [txn, open] = [record, open].map(|it| of_ghost(of.world, state, it.ghost));
-    Step::new("append", &[old.index.0.into(), txn, open])
+    let [appended, open] = [record, open].map(|it| of_record(of.world, state, old.index, it));
+    // A member commits the offset after the one that it has read.
+    let end = Value::from(record.payload.0);
+    Step::new("append", &[appended, open, end - 1, end])
 }
 
 fn marker_step(
@@ -116,23 +127,9 @@ fn marker_step(
     marker: &Record,
 ) -> Step {
     let (p, txn) = (partition.index.0, of_ghost(of.world, state, marker.ghost));
-    Step::new(action, &[p.into(), of_identity(marker.identity), txn])
-}
-
-/// The offsets that the group commits as it applies its oldest marker.
-fn committed_offsets(of: &Mapping<'_>, before: &State, after: &State) -> Vec<Step> {
-    let (Some(old), Some(new)) = (&before.group, &after.group) else {
-        return Vec::new();
-    };
-    let Some(marker) = old.unapplied.first() else {
-        return Vec::new();
-    };
-    let committed = new.ghost_published.iter().copied();
-    let committed = committed.filter(|it| !old.ghost_published.contains(it) && of.has_txn(*it));
-    let step = |ghost| {
-        let [txn, committed] = [marker.ghost, ghost].map(|it| of_ghost(of.world, after, it));
-        let (p, m) = (marker.partition.0.into(), of_identity(marker.identity));
-        Step::new("commit_offset", &[p, m, txn, committed])
-    };
-    committed.map(step).collect()
+    let commits = marker.kind == RecordKind::Marker(TransactionResult::Commit);
+    Step::new(
+        action,
+        &[p.into(), of_identity(marker.identity), txn, commits.into()],
+    )
 }

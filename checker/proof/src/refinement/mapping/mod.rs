@@ -1,9 +1,12 @@
 //! The refinement mapping: the abstract state, without history, that a state of the model stands for.
 
-use super::values::{current_txn, held_by, nth_txn, of_ghost, of_identity, of_instance};
+mod group;
+mod records;
+
+use super::values::{current_txn, held_by, nth_txn, of_ghost, of_identity, of_instance, of_result};
 use crate::logic::{Fact, Symbol, Value};
 use crate::protocol::state::*;
-use fencepost_spec::client::Producer;
+use fencepost_spec::client::{Phase, Producer};
 use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::{AppendTxnRecordAnswer, Message, RequestKind};
@@ -18,6 +21,8 @@ pub(super) struct Mapping<'a> {
     pub(super) id: TransactionalId,
     /// The first producer ID of each broker's block.
     blocks: Vec<ProducerId>,
+    /// The offsets partition, if the applications satisfy the assumptions of EO. Otherwise it counts as any other partition.
+    offsets: Option<PartitionIndex>,
 }
 
 impl<'a> Mapping<'a> {
@@ -28,6 +33,7 @@ impl<'a> Mapping<'a> {
             world,
             id,
             blocks: blocks.collect(),
+            offsets: group::offsets_partition(&world.scenario),
         }
     }
 
@@ -48,6 +54,8 @@ impl<'a> Mapping<'a> {
             .for_each(|it| image.cached(it));
         state.network.iter().for_each(|it| image.message(it));
         state.partitions.iter().for_each(|it| image.partition(it));
+        image.applications();
+        image.group();
         facts.sort_unstable();
         facts.dedup();
     }
@@ -71,8 +79,19 @@ impl<'a> Mapping<'a> {
         let Some(group) = state.group.as_ref().filter(|_| is_offsets) else {
             return partition.high_watermark;
         };
+        // A queued marker has nothing left to apply if a new leader has replayed it.
+        let has_offset = |marker: &&Record| {
+            group.staged.iter().any(|staged| {
+                staged.decided
+                    && staged.identity.producer_id == marker.identity.producer_id
+                    && staged.identity.producer_epoch < marker.identity.producer_epoch
+            })
+        };
         let markers = partition.log.iter().rev().filter(|it| is_marker(it));
-        let oldest_unapplied = markers.take(group.unapplied.len()).last();
+        let oldest_unapplied = markers
+            .take(group.unapplied.len())
+            .filter(has_offset)
+            .last();
         oldest_unapplied.map_or(partition.log_end, |it| it.offset)
     }
 }
@@ -123,6 +142,11 @@ impl<'a> Image<'a> {
             TransactionState::CompleteCommit | TransactionState::CompleteAbort => 4,
         };
         self.set(PHASE, &[], phase);
+        self.set(
+            COMMITS,
+            &[],
+            (record.state == TransactionState::PrepareCommit).into(),
+        );
         self.set(STORED, &[], of_identity(record.identity()));
         self.set(PREV_PID, &[], record.prev_producer_id.0.into());
         self.set(HAS_NEXT, &[], record.next.is_some().into());
@@ -145,10 +169,15 @@ impl<'a> Image<'a> {
             }
             TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
                 let txn = self.txn(record.ghost);
-                partitions.for_each(|p| self.insert(MARKER, &[p, stored, txn]));
+                let commits = (record.state == TransactionState::PrepareCommit).into();
+                partitions.for_each(|p| self.insert(MARKER, &[p, stored, txn, commits]));
             }
             TransactionState::CompleteCommit | TransactionState::CompleteAbort => {
-                self.insert(CACHED_COMPLETE, &[stored, record.prev_producer_id.0.into()]);
+                let commits = (record.state == TransactionState::CompleteCommit).into();
+                self.insert(
+                    CACHED_COMPLETE,
+                    &[stored, record.prev_producer_id.0.into(), commits],
+                );
             }
         }
     }
@@ -221,8 +250,11 @@ impl<'a> Image<'a> {
                 let identity = of_identity(identity);
                 if response.request == RequestKind::InitProducerId {
                     self.insert(INIT_RESPONSE, &[of_instance(index), identity]);
-                } else {
-                    self.insert(END_RESPONSE, &[current_txn(world, recipient), identity]);
+                } else if let Phase::Ending(result) = recipient.phase {
+                    self.insert(
+                        END_RESPONSE,
+                        &[current_txn(world, recipient), identity, of_result(result)],
+                    );
                 }
             }
             Message::VerifyAnswer {
@@ -238,7 +270,8 @@ impl<'a> Image<'a> {
             }
             Message::WriteTxnMarkers(it) if it.transactional_id == self.of.id => {
                 let marker = of_identity(it.identity);
-                self.insert(MARKER, &[it.partition.0.into(), marker, self.txn(it.ghost)]);
+                let (txn, commits) = (self.txn(it.ghost), of_result(it.result));
+                self.insert(MARKER, &[it.partition.0.into(), marker, txn, commits]);
             }
             Message::AppendTxnRecordAnswer(it)
                 if it.transactional_id == self.of.id && it.error == ErrorCode::None =>
@@ -273,7 +306,7 @@ impl<'a> Image<'a> {
         let end = of.replicated_end(self.state, partition);
         let prepared = self.logged().filter(|it| it.state.prepared().is_some());
         for (at, record) in partition.log.iter().enumerate() {
-            if !of.has_txn(record.ghost) || !record.transactional {
+            if !of.has_txn(record.ghost) {
                 continue;
             }
             let id = record.identity.producer_id;
@@ -281,13 +314,14 @@ impl<'a> Image<'a> {
             let mut markers = later.filter(|it| is_marker(it) && it.identity.producer_id == id);
             let is_superseded = markers.clone().any(|it| it.offset < end);
             match record.kind {
-                RecordKind::Data if !is_superseded => {
-                    self.insert(OPEN, &[p, self.txn(record.ghost)])
-                }
-                RecordKind::Data | RecordKind::Emptied => {}
-                RecordKind::Marker(_) if record.offset >= end => {
+                RecordKind::Data => self.record(partition, record, markers, end),
+                RecordKind::Emptied => self.compacted(partition, record),
+                RecordKind::Marker(result) if record.offset >= end => {
                     let marker = of_identity(record.identity);
-                    self.insert(WRITTEN, &[p, marker, self.txn(record.ghost)]);
+                    self.insert(
+                        WRITTEN,
+                        &[p, marker, self.txn(record.ghost), of_result(result)],
+                    );
                 }
                 RecordKind::Marker(_) => {
                     if prepared.is_some_and(|it| it.identity() == record.identity) {
@@ -311,6 +345,7 @@ impl<'a> Image<'a> {
         if prepared.is_some_and(|it| self.is_acknowledged(it, partition.index)) {
             self.insert(ACKED, &[p]);
         }
+        self.consumers(partition);
     }
 
     /// Whether the leader has, or is about to have, the partition's response. The cleaner may have removed the marker since.

@@ -1,0 +1,28 @@
+//! The actions that an assumption rules out. They are no part of the proved protocol.
+
+use super::state::*;
+use crate::logic::{Action, FALSE, TRUE};
+
+/// Each action with the name of its assumption.
+pub(super) fn actions() -> Vec<(&'static str, Action)> {
+    let is_ongoing = || phase().is(ONGOING) & is_bump(stored(), M);
+    let description = "the transaction log loses a replicated Prepare record";
+    let lose_prepare = Action::new("lose_prepare", &[], description)
+        .require(phase().is(PREPARE))
+        .set(phase(), ONGOING)
+        .set(commits(), FALSE)
+        .set(stored(), held(txn()));
+    let description = "a new coordinator sends a marker for an unreplicated PrepareCommit, which the next election truncates";
+    let load_unreplicated = Action::new("load_unreplicated", &[P, M], description)
+        .require(is_ongoing() & member(P) & commit_requested(stored()))
+        .set(marker(P, M, txn(), TRUE), TRUE);
+    let description = "an operator sends an abort marker";
+    let operator_marker = Action::new("operator_marker", &[P, M], description)
+        .require(is_ongoing())
+        .set(marker(P, M, txn(), FALSE), TRUE);
+    vec![
+        ("transaction-log", lose_prepare),
+        ("replicated-loads", load_unreplicated),
+        ("operators", operator_marker),
+    ]
+}
