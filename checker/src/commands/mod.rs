@@ -22,12 +22,17 @@ mod validate;
 
 use crate::args::{Arguments, Command};
 use crate::open_files;
+use fencepost_model::args::Command as ModelCommand;
+use fencepost_model::commands::prove;
 use fencepost_model::exit::{Exit, Failure};
 
 /// Runs the command.
 pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let (json, progress) = (arguments.output.json, arguments.output.progress);
     match &arguments.command {
+        Command::Model(ModelCommand::Prove(args)) => {
+            prove::run(args, arguments.output, Some(fencepost_refinement::check))
+        }
         Command::Model(command) => fencepost_model::commands::run(command, arguments.output),
         Command::Explorer(command) => fencepost_explorer::run(command, json),
         Command::Explain(args) => fencepost_incident::explain(args, json, progress),

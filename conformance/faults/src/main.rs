@@ -14,7 +14,14 @@ use std::process::ExitCode;
 use fencepost_faults::{PatchedCopy, Result};
 
 const PACKAGES: [&str; 2] = ["fencepost-faults-found", "fencepost-faults-simulated"];
-const TESTS: [&str; 5] = ["cases", "journal", "lockstep", "simulation", "syscalls"];
+const TESTS: [&str; 6] = [
+    "cases",
+    "journal",
+    "lockstep",
+    "refinement",
+    "simulation",
+    "syscalls",
+];
 
 /// The changes to the workspace's manifest.
 const MANIFEST: [(&str, &str); 3] = [

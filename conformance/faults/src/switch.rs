@@ -94,7 +94,10 @@ pub(crate) fn module(faults: &[Fault]) -> String {
         let _ = writeln!(out, "    /// {}\n    {},", fault.description, fault.name);
     }
     out.push_str("}\n\nimpl Fault {\n");
-    list(&mut out, "CORES", faults, Fault::is_in_cores);
+    list(&mut out, "CORES", faults, |it| {
+        it.is_in_cores() && !it.needs_boundary
+    });
+    list(&mut out, "BOUNDARIES", faults, |it| it.needs_boundary);
     list(&mut out, "NODE", faults, |it| {
         !it.is_in_cores() && !it.needs_process && !it.needs_cluster && !it.needs_shards
     });

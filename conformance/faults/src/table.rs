@@ -1,4 +1,5 @@
 //! The fault lists: `cores.txt` for the state machines, `node.txt` for storage and broker code that the simulator runs,
+//! `boundaries.txt` for values that only the proof's single-step check tries,
 //! `cluster.txt` for replication, `shards.txt` for the protocol between shards, and `syscalls.txt` for code that only a real process runs.
 //!
 //! ```text
@@ -6,12 +7,13 @@
 //!
 //! NAME WHERE IT HAS OCCURRED
 //!   What is wrong.
-//!   FILE BELOW impl/src, in the other lists below impl
+//!   FILE BELOW impl/src, or below impl in the lists that are not about the state machines
 //!     - lines as they are
 //!     + lines as they are with the fault
 //! ```
 
 const CORES_TABLE: &str = include_str!("../cores.txt");
+const BOUNDARIES_TABLE: &str = include_str!("../boundaries.txt");
 const NODE_TABLE: &str = include_str!("../node.txt");
 const CLUSTER_TABLE: &str = include_str!("../cluster.txt");
 const SHARDS_TABLE: &str = include_str!("../shards.txt");
@@ -29,6 +31,14 @@ const UNMODELLED: &str = "src/group/consumer/";
 /// As [`read`].
 pub(crate) fn all() -> Result<Vec<Fault>, String> {
     let mut faults = read(CORES_TABLE, CORES)?;
+    faults.extend(
+        read(BOUNDARIES_TABLE, CORES)?
+            .into_iter()
+            .map(|fault| Fault {
+                needs_boundary: true,
+                ..fault
+            }),
+    );
     faults.extend(read(NODE_TABLE, "")?);
     faults.extend(read(CLUSTER_TABLE, "")?.into_iter().map(|fault| Fault {
         needs_cluster: true,
@@ -64,6 +74,8 @@ pub(crate) struct Fault {
     pub needs_cluster: bool,
     /// Whether only a simulated cluster of several shards runs the code.
     pub needs_shards: bool,
+    /// Whether it needs a producer ID or an epoch that no scenario starts from.
+    pub needs_boundary: bool,
 }
 
 /// A replacement of whole lines in a file. Indentation is ignored.

@@ -57,6 +57,24 @@ fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
         assert!(run["transitions"].as_u64() > Some(0), "{run}");
         assert_eq!(run["excluded"] != 0, run["scenario"] == "operator", "{run}");
     }
+    let production = report["production"].as_array().expect("a list");
+    let actions = |result: &serde_json::Value| result["actions"].as_array().map(Vec::len);
+    // Each action of the coordinator except `allocate_elsewhere`, and those of a partition that loses nothing.
+    assert_eq!(
+        Vec::from_iter(production.iter().map(actions)),
+        [Some(10), Some(5)]
+    );
+}
+
+#[test]
+fn each_assumption_has_an_execution_that_needs_no_solver() {
+    let without = |name: &str| prove(Path::new("/no/such/z3"), &["--without", name, "--json"]);
+    for (name, assumption) in assumptions::NAMES.into_iter().zip(assumptions::ASSUMPTIONS) {
+        let output = without(name);
+        assert_eq!(code(&output), 1, "{}", stderr(&output));
+        assert_eq!(json(&output)["assumption"], assumption);
+    }
+    assert_eq!(code(&without("no-such-assumption")), 2);
 }
 
 #[test]
@@ -72,6 +90,7 @@ fn mutants_break_the_induction_at_the_action_that_they_change() {
     let _cores = cpu::reserve(1);
     for z3 in [pinned_z3(), system_z3()].into_iter().flatten() {
         for (mutant, action, violated) in [
+            ("M01c", "retry_end_txn", "end_response"),
             ("M07", "fence", "prepared"),
             ("M19b", "fence", "issued_range"),
             ("M19c", "end_txn", "end_response"),

@@ -81,6 +81,7 @@ const ACYCLIC: &[&str] = &[
     "conformance/chaos/src",
     "conformance/harness/src",
     "conformance/lockstep/src",
+    "conformance/refinement/src",
     "conformance/simulation/src",
     "impl/src",
     "impl/admin/src",

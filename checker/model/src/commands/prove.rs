@@ -1,14 +1,14 @@
-//! `fencepost prove`: runs the solver on the abstract protocol, then checks that the model refines it.
+//! `fencepost prove`: runs the solver on the abstract protocol, then checks that the model and production code refine it.
 
-use crate::args::Prove;
+use crate::args::{OutputOptions, Prove};
 use crate::exit::{Exit, Failure};
 use crate::numbers::{count, seconds, several};
 use crate::output::{bold, print_json, print_text};
 use crate::progress::Pace;
 use crate::{parallel, program};
 use fencepost_proof::induction::{self, Counterexample, Induction, Solver};
-use fencepost_proof::refinement::{self, Mismatch, PROPERTIES, Refinement};
-use fencepost_proof::{Protocol, Statement, assumptions};
+use fencepost_proof::refinement::{self, Mismatch, PROPERTIES, Production, Refinement};
+use fencepost_proof::{Protocol, Statement, assumptions, necessity};
 use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant, Plan};
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use serde::Serialize;
@@ -34,16 +34,27 @@ struct Report {
     mutant: Option<&'static str>,
     theorems: Vec<Statement>,
     assumptions: &'static [&'static str],
+    assumption_names: &'static [&'static str],
     lemmas: Vec<Statement>,
     actions: Vec<String>,
     induction: Induction,
     /// Up to the first scenario that fails.
     refinement: Vec<Refinement>,
+    /// Empty with a mutant, after another failure, and in `fencepost-model`.
+    production: Vec<Production>,
     seconds: f64,
 }
 
-/// Runs the command.
-pub(super) fn run(args: &Prove, json: bool, progress: bool) -> Result<Exit, Failure> {
+/// Runs the command. A binary that has the production code passes its check.
+pub fn run(
+    args: &Prove,
+    output: OutputOptions,
+    check_production: Option<fn() -> Vec<Production>>,
+) -> Result<Exit, Failure> {
+    let OutputOptions { json, progress } = output;
+    if let Some(name) = &args.without {
+        return print_violation(name, json);
+    }
     let started = Instant::now();
     let mutant = args.mutant.as_deref().map(find_mutant).transpose()?;
     let protocol = Protocol::new(&assumptions::rules(mutant));
@@ -53,9 +64,13 @@ pub(super) fn run(args: &Prove, json: bool, progress: bool) -> Result<Exit, Fail
         .map_err(|error| Failure::Usage(error.to_string()))?;
     let entries = scenarios(mutant, induction.holds());
     let refinement = refine(&protocol, &entries, mutant, Pace::of(progress));
+    let is_refined = refinement.iter().all(|it| it.failure.is_none());
+    let check_production =
+        check_production.filter(|_| mutant.is_none() && induction.holds() && is_refined);
+    let production = check_production.map_or_else(Vec::new, |check| check());
     let verdict = if !induction.holds() {
         Verdict::NotInductive
-    } else if refinement.iter().any(|it| it.failure.is_some()) {
+    } else if !is_refined || production.iter().any(|it| it.failure.is_some()) {
         Verdict::NotRefined
     } else if refinement.iter().any(|it| it.incomplete) {
         Verdict::Inconclusive
@@ -67,10 +82,12 @@ pub(super) fn run(args: &Prove, json: bool, progress: bool) -> Result<Exit, Fail
         mutant: mutant.map(|it| it.id),
         theorems: protocol.theorems(),
         assumptions: &assumptions::ASSUMPTIONS,
+        assumption_names: &assumptions::NAMES,
         lemmas: protocol.lemmas(),
         actions: protocol.actions().map(str::to_owned).collect(),
         induction,
         refinement,
+        production,
         seconds: started.elapsed().as_secs_f64(),
     };
     if json {
@@ -83,6 +100,29 @@ pub(super) fn run(args: &Prove, json: bool, progress: bool) -> Result<Exit, Fail
         Verdict::NotInductive | Verdict::NotRefined => Exit::Finding,
         Verdict::Inconclusive => Exit::Usage,
     })
+}
+
+fn print_violation(name: &str, json: bool) -> Result<Exit, Failure> {
+    let unknown = || Failure::unknown("assumption", name, assumptions::NAMES);
+    let violation = necessity::violation(name).ok_or_else(unknown)?;
+    if json {
+        print_json(false, &violation)?;
+        return Ok(Exit::Finding);
+    }
+    let mut lines = vec![bold(&format!("Without {name}: {}\n", violation.assumption))];
+    lines.extend((1..).zip(&violation.steps).map(|(number, it)| {
+        let mark = if it.ruled_out { '*' } else { ' ' };
+        format!("{mark} {number:>2} {:<40} {}", it.step, it.description)
+    }));
+    lines.push("\n* The assumption rules this step out. P#0 is a transaction of instance P, P#0.1 one of its records, 1/0 a producer ID and epoch, and p2 the offsets partition.".to_owned());
+    let violated = &violation.violated;
+    lines.push(format!(
+        "\n{}: {}\n",
+        bold(&format!("VIOLATES {}", violated.name)),
+        violated.description
+    ));
+    print_text(&lines.join("\n"))?;
+    Ok(Exit::Finding)
 }
 
 fn find_mutant(id: &str) -> Result<&'static Mutant, Failure> {
@@ -132,22 +172,33 @@ fn refine(
 
 fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
     let mut lines = vec![bold(
-        "Kafka transactions under transaction.version 2, for any number of instances, transactions, partitions, retries and failovers",
+        "Kafka transactions under transaction.version 2, for any number of instances, transactions, records, partitions, retries and failovers",
     )];
     lines.extend(mutant.map(|it| format!("Mutant {}: {}", it.id, it.says)));
     if report.verdict == Verdict::Proved {
         lines.push("\nTheorems:".to_owned());
         let theorems = report.theorems.iter();
         lines.extend(theorems.map(|it| format!("  {:<4}{}", it.name, it.description)));
-        lines.push("\nAssumptions:".to_owned());
-        lines.extend(report.assumptions.iter().map(|it| format!("  - {it}")));
+        lines.push(format!(
+            "\nAssumptions (`{} prove --without NAME` shows why each is needed):",
+            program::name()
+        ));
+        let named = report.assumption_names.iter().zip(report.assumptions);
+        lines.extend(named.map(|(name, text)| format!("  {name:<18}{text}")));
     }
     lines.push(String::new());
     lines.extend(induction_lines(report));
     lines.extend(refinement_lines(report));
+    lines.extend(report.production.iter().map(production_text));
+    if report.verdict == Verdict::Proved && report.production.is_empty() && mutant.is_none() {
+        lines.push("Production code: not checked, because this binary has none. `fencepost prove` checks it.".to_owned());
+    }
     let verdict = match report.verdict {
-        Verdict::Proved => "PROVED: S4, S5, S8 and S14",
+        Verdict::Proved => "PROVED: S1, S2, S3, S4, S5, S8, S14 and exactly-once offsets (EO)",
         Verdict::NotInductive => "NOT PROVED: the invariant is not inductive",
+        Verdict::NotRefined if !report.production.is_empty() => {
+            "NOT PROVED: production code does not refine the abstract protocol"
+        }
         Verdict::NotRefined => "NOT PROVED: the model does not refine the abstract protocol",
         Verdict::Inconclusive => "INCONCLUSIVE: a scenario has too many states",
     };
@@ -209,7 +260,7 @@ fn refinement_lines(report: &Report) -> Vec<String> {
         let shown = (1..).zip(&failure.trace);
         let shown = shown.skip(failure.trace.len().saturating_sub(LAST_STEPS));
         lines.extend(shown.map(|(number, line)| format!("  {number:>3} {line}")));
-        lines.push(mismatch_text(&failure.mismatch));
+        lines.push(mismatch_text(&failure.mismatch, "the model"));
         lines.extend(report.mutant.map(|mutant| {
             let (program, scenario) = (program::name(), last.scenario);
             format!("See the model's violations:  {program} check {scenario} --rules tv2 --mutant {mutant}")
@@ -235,7 +286,25 @@ fn refinement_lines(report: &Report) -> Vec<String> {
     lines
 }
 
-fn mismatch_text(mismatch: &Mismatch) -> String {
+fn production_text(result: &Production) -> String {
+    let component = result.component;
+    match &result.failure {
+        None => format!(
+            "Production {component}: {} steps from {} states follow the abstract protocol, and take {} of its actions.",
+            count(result.steps),
+            count(result.states),
+            result.actions.len(),
+        ),
+        Some(failure) => format!(
+            "\nWhen the production {component} starts from\n  {}\nand receives\n  {}\n{}",
+            failure.start,
+            failure.input,
+            mismatch_text(&failure.mismatch, "production code"),
+        ),
+    }
+}
+
+fn mismatch_text(mismatch: &Mismatch, subject: &str) -> String {
     match mismatch {
         Mismatch::Guard { step, guard } => {
             format!("the abstract protocol cannot take {step}, which requires\n  {guard}")
@@ -244,7 +313,7 @@ fn mismatch_text(mismatch: &Mismatch) -> String {
             term,
             model,
             expected,
-        } => format!("{term} is {model} in the model, but {expected} in the abstract protocol."),
+        } => format!("{term} is {model} in {subject}, but {expected} in the abstract protocol."),
         Mismatch::Violation { violated } => {
             format!(
                 "the abstract protocol violates {}: {}",

@@ -1,0 +1,56 @@
+//! Checks single steps of the production coordinator and partition against the protocol that `fencepost prove` proves. Not a
+//! stable API.
+//!
+//! Whatever production code appends or acknowledges must be an enabled action of that protocol, with the same result. A rejection
+//! is always allowed. `domain` explains why the values tried represent all others.
+
+#![doc(hidden)]
+
+mod coordinator;
+mod domain;
+mod partition;
+
+use fencepost_proof::refinement::{Mismatch, Production, StepFailure};
+use fencepost_proof::{Protocol, assumptions};
+use std::fmt::Debug;
+
+/// Checks each component up to its first mismatch.
+pub fn check() -> Vec<Production> {
+    let protocol = Protocol::new(&assumptions::rules(None)).without_history();
+    let components: [(_, Check); 2] = [
+        ("coordinator", coordinator::check),
+        ("partition", partition::check),
+    ];
+    let run = |(component, check): (_, Check)| {
+        let mut result = Production {
+            component,
+            ..Production::default()
+        };
+        result.failure = check(&protocol, &mut result).err().map(|failure| *failure);
+        result
+    };
+    components.map(run).into()
+}
+
+type Check = fn(&Protocol, &mut Production) -> Result<(), Box<StepFailure>>;
+
+fn failure(start: &impl Debug, input: &impl Debug, mismatch: Mismatch) -> Box<StepFailure> {
+    let (start, input) = (format!("{start:?}"), format!("{input:?}"));
+    Box::new(StepFailure {
+        start,
+        input,
+        mismatch,
+    })
+}
+
+/// Compares something that the abstract state does not hold.
+fn equal<T: Debug + PartialEq>(term: &str, actual: T, expected: T) -> Result<(), Mismatch> {
+    if actual == expected {
+        return Ok(());
+    }
+    Err(Mismatch::State {
+        term: term.to_owned(),
+        model: format!("{actual:?}"),
+        expected: format!("{expected:?}"),
+    })
+}
