@@ -3,6 +3,7 @@
 import json
 import subprocess
 import threading
+from base64 import b64decode
 from contextlib import suppress
 from importlib.metadata import files
 from pathlib import Path
@@ -25,6 +26,10 @@ def executable() -> Path:
     raise BrokerError("the package has no fencepost binary; reinstall the wheel")
 
 
+def _binary(fields: dict[str, Any]) -> Any:
+    return b64decode(fields["base64"]) if "base64" in fields else fields
+
+
 class Broker:
     """Runs `fencepost serve --orders ARGUMENTS` on a free loopback port, until `close` or the end of this process."""
 
@@ -45,7 +50,10 @@ class Broker:
             raise
 
     def order(self, order: str) -> Any:
-        """Executes an order such as `lose-response EndTxn`, and returns its JSON result, if any. `help` lists them."""
+        """Executes an order such as `lose-response EndTxn`, and returns its JSON result, if any. `help` lists them.
+
+        A record's value is `str` if it is UTF-8, `None` for a tombstone, and otherwise `bytes`.
+        """
         if "\n" in order:
             raise ValueError("an order is one line")
         with self._lock:
@@ -53,7 +61,7 @@ class Broker:
             with suppress(BrokenPipeError):
                 self._stdin.write(f"{order}\n".encode())
                 self._stdin.flush()
-            return json.loads(self._read("done") or "null")
+            return json.loads(self._read("done") or "null", object_hook=_binary)
 
     def close(self) -> None:
         """Stops the broker."""

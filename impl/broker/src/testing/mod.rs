@@ -116,7 +116,8 @@ impl TestBroker {
         Producer::connect(self.address(), self.transaction_version, transactional_id)
     }
 
-    /// The values of a partition that a read_committed consumer gets.
+    /// The values of a partition that a read_committed consumer gets, as text. [`Control::records`] also distinguishes binary
+    /// values and tombstones.
     ///
     /// # Errors
     /// If the broker rejects the request.

@@ -2,6 +2,8 @@
 
 use std::net::SocketAddr;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use fencepost::batch::{RecordBatch, scan};
 use fencepost::client::read_committed;
@@ -10,6 +12,7 @@ use fencepost::types::{IsolationLevel, Offset, ProducerId};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::{FetchRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
+use serde_json::{Value, json};
 
 use super::connection::{Connection, Error, check};
 use crate::protocol::compression::decompress;
@@ -30,7 +33,18 @@ pub struct Record {
     pub value: Option<Bytes>,
 }
 
-/// The values that can be read now, in order.
+impl Record {
+    /// Text is a string, a tombstone is null, and any other value is `{"base64": "..."}`.
+    pub(super) fn value_as_json(&self) -> Value {
+        match self.value.as_deref().map(|it| (str::from_utf8(it), it)) {
+            None => Value::Null,
+            Some((Ok(text), _)) => text.into(),
+            Some((Err(_), bytes)) => json!({ "base64": BASE64_STANDARD.encode(bytes) }),
+        }
+    }
+}
+
+/// The values that can be read now, in order and as text.
 pub(super) fn read(
     address: SocketAddr,
     partition: (&str, i32),

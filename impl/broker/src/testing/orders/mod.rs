@@ -12,12 +12,13 @@ use fencepost::client::Api;
 use fencepost::coordinator::Authorization::{Allowed, Denied};
 use fencepost::error_code::ErrorCode;
 use fencepost::types::IsolationLevel::{ReadCommitted, ReadUncommitted};
+use fencepost::types::Offset;
 use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::control::Control;
 use super::producer::Producer;
-use super::reader;
+use super::reader::Record;
 use crate::faults::command::{Blocks, FaultCommand};
 use crate::faults::injected_errors::InjectedError;
 use crate::protocol;
@@ -90,8 +91,8 @@ impl Orders {
     fn dispatch(&mut self, line: &str) -> Result<Option<Value>> {
         let control = &self.control;
         let read = |topic, partition, isolation| -> Result<_> {
-            let values = reader::read(control.address, (topic, number(partition)?), isolation)?;
-            Ok(Some(json!(values)))
+            let records = control.records((topic, number(partition)?), Offset::ZERO, isolation)?;
+            Ok(Some(records.iter().map(Record::value_as_json).collect()))
         };
         match line.split_whitespace().collect_vec()[..] {
             ["help"] => return Ok(Some(json!(USAGE))),

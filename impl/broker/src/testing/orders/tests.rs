@@ -110,3 +110,22 @@ fn any_replication_factor_is_an_opt_in() {
         assert!(is_created(orders, 3));
     });
 }
+
+#[test]
+fn binary_values_and_tombstones_are_read_faithfully() {
+    with_broker(false, &[], |orders| {
+        run_script(orders, OPEN);
+        let values = [Some(&b"\xfe"[..]), Some(b"\xff"), Some(b""), None];
+        let records = values.map(|value| fencepost::batch::NewRecord {
+            timestamp: fencepost::types::Timestamp::from_millis(1),
+            key: None,
+            value: value.map(bytes::Bytes::from_static),
+            headers: Vec::new(),
+        });
+        let producer = orders.producer("p").unwrap();
+        producer.send_records("t", 0, records.into()).unwrap();
+        let script = r#"producer p commit
+            read-committed t 0 => done ["a  b",{"base64":"/g=="},{"base64":"/w=="},"",null]"#;
+        run_script(orders, script);
+    });
+}
