@@ -1,18 +1,20 @@
 //! One run of the application, whose results are compared with the expected ones.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::compare::Difference;
-use crate::context::Context;
-use crate::discovery::written_input;
+use crate::context::{Context, Tracking};
+use crate::discovery::{self, written_input};
 use crate::error::{Error, Result};
 use crate::experiment::Comparison;
 use crate::fault::{Fault, Kind};
 use crate::inject::{self, Fired};
 use crate::input::Schedule;
+use crate::moved::Moved;
 use crate::outcome::{Observation, Outcome};
 use crate::report::{RESTART, Status};
-use crate::session::Session;
+use crate::session::{MAX_EXITS, Session};
 use crate::upstream::Prelude;
 use crate::violation::{Violation, ViolationKind};
 
@@ -33,6 +35,8 @@ pub(crate) struct Conditions<'a> {
     pub(crate) quiet: Duration,
     /// How long it may make no progress before it is restarted.
     pub(crate) stall: Duration,
+    /// The time that an instance gets to finish another's open transaction.
+    pub(crate) orphan: Duration,
 }
 
 impl<'a> Conditions<'a> {
@@ -43,6 +47,7 @@ impl<'a> Conditions<'a> {
             prelude: Prelude::Nothing,
             quiet: context.profile.quiet,
             stall: context.timeouts().stall,
+            orphan: Duration::ZERO,
         }
     }
 
@@ -70,6 +75,8 @@ pub(crate) struct Attempt {
     pub(crate) violations: Vec<Violation>,
     /// Whether waiting longer might have made it pass.
     pub(crate) has_timed_out: bool,
+    /// Why the violations are not proven, and which option would settle it.
+    pub(crate) doubt: Option<String>,
     /// The numbers of input records that were all committed before the next was sent.
     pub(crate) barriers: Vec<usize>,
     /// The first input record whose order across partitions the disturbance may have changed.
@@ -90,6 +97,12 @@ struct Ending {
     /// Whether it was running, and had fetched all input.
     has_fetched: bool,
     may_trail: bool,
+    /// Whether it kept exiting, or its last instance had received an error.
+    is_failing: bool,
+    /// Whether a two-phase transaction was left open, which hides the records after it.
+    is_prepared: bool,
+    /// See [`Session::diverted`].
+    diverted: BTreeMap<String, usize>,
 }
 
 pub(crate) fn attempt(
@@ -102,8 +115,10 @@ pub(crate) fn attempt(
         mut quiet,
         ..
     } = conditions;
-    let mut session = Session::new(context, conditions.waves, conditions.prelude)?;
+    let mut session = Session::new(context, conditions.waves.clone(), conditions.prelude)?;
     session.timeouts.stall = conditions.stall;
+    session.timeouts.orphan = conditions.orphan;
+    let linger = session.timeouts.linger;
     let (fired, first_affected) = match disturbance {
         Disturbance::None => (Ok(()), 0),
         Disturbance::Fault(fault) => inject::inject(&mut session, fault)?,
@@ -111,32 +126,153 @@ pub(crate) fn attempt(
             settle(&mut session, expected, quiet)?;
             session.trace.fault(1, RESTART, None);
             session.restart("is killed")?;
-            quiet = session.timeouts.linger;
+            quiet = linger;
             (Ok(()), context.input.records.len())
         }
     };
     let may_restart = disturbance != Disturbance::None;
     let mut ending = finish(&mut session, expected, quiet, may_restart)?;
-    // Nothing on the wire shows when external effects are complete, so the application gets more time before it is blamed.
-    if may_restart && ending.is_caught_up && !ending.outcome.wrong_effects(expected).is_empty() {
-        session.restart("is killed")?;
-        let linger = session.timeouts.linger;
-        ending = finish(&mut session, expected, linger, may_restart)?;
-    }
+    let before_extension = await_effects(
+        &mut session,
+        expected,
+        &mut ending,
+        may_restart || quiet >= linger,
+    )?;
     if let Some(problem) = written_input(&session.trace, context.experiment) {
         return Err(Error::Setup(problem));
     }
-    let (violations, has_timed_out) = violations(&ending, expected, context, conditions.stall);
+    if session.is_void() {
+        drop(session);
+        return attempt(
+            context,
+            expected,
+            Conditions {
+                orphan: linger,
+                ..conditions
+            },
+        );
+    }
+    let (is_extended, barriers) = (session.is_extended(), session.upstream.barriers.clone());
+    // This ends the session. Another run must not overlap with it, because both may use one database.
+    let mut observation = session.into_observation(Outcome::new(Vec::new(), None))?;
+    if is_extended || may_be_ahead(&ending, expected, context) {
+        let run = || discovery::extended(context, expected, conditions.prelude).map(Box::new);
+        match (expected.extended.get_or_init(run), before_extension) {
+            (Some(extended), _) => ending.outcome.remove_later_results(expected, extended),
+            (None, Some(earlier)) => ending = earlier,
+            // More input changes the results, and no later attempt offers any.
+            (None, None) if is_extended => return attempt(context, expected, conditions),
+            (None, None) => {}
+        }
+    }
+    let (mut violations, has_timed_out) = violations(&ending, expected, context, conditions.stall);
+    let mut doubt = has_timed_out
+        .then(|| doubt(&violations, &ending, &observation, context))
+        .flatten();
+    let difference = Difference::between(&expected.output, &ending.outcome.output);
+    let has_failed = observation.trace.conduct.has_failed_write;
+    let moved =
+        Moved::find(&difference, &ending.diverted).filter(|_| has_failed && ending.is_caught_up);
+    if let Some(moved) = &moved {
+        if moved.is_only_difference {
+            violations = ending.outcome.wrong_effects(expected);
+        }
+        let description = &moved.description;
+        doubt = Some(format!(
+            "{description}, which may explain the other differences; leave this fault out with --skip"
+        ));
+    }
     let (status, reason) = status(&violations, &ending, fired, conditions.stall);
+    observation.outcome = ending.outcome;
     Ok(Attempt {
         status,
-        reason,
+        reason: reason.or(moved.map(|it| it.description)),
         violations,
         has_timed_out,
-        barriers: session.upstream.barriers.clone(),
+        doubt,
+        barriers,
         first_affected,
-        observation: session.into_observation(ending.outcome)?,
+        observation,
     })
+}
+
+/// Nothing on the wire shows when external effects are complete, so the application gets more time, and then more input, before
+/// it is blamed. Returns the ending from before that input.
+fn await_effects(
+    session: &mut Session<'_>,
+    expected: &Outcome,
+    ending: &mut Ending,
+    is_last_chance: bool,
+) -> Result<Option<Ending>> {
+    let is_wrong = |it: &Ending| {
+        is_last_chance && it.is_caught_up && !it.outcome.wrong_effects(expected).is_empty()
+    };
+    let linger = session.timeouts.linger;
+    if is_wrong(ending) {
+        session.restart("is killed")?;
+        *ending = finish(session, expected, linger, true)?;
+    }
+    let is_incomplete = is_wrong(ending) && may_complete(&ending.outcome.difference(expected));
+    if !is_incomplete
+        || session.upstream.ends.is_empty()
+        || session.is_extended()
+        || !may_extend(expected)
+    {
+        return Ok(None);
+    }
+    session.extend_input()?;
+    session.restart("is killed")?;
+    Ok(Some(std::mem::replace(
+        ending,
+        finish(session, expected, linger, true)?,
+    )))
+}
+
+/// Whether the results of more input could be told from the expected ones.
+fn may_extend(expected: &Outcome) -> bool {
+    expected.extended.get().is_none_or(Option::is_some)
+}
+
+fn may_complete(difference: &Difference) -> bool {
+    !difference.lost.is_empty() && difference.duplicated.is_empty()
+}
+
+/// Whether the application may have flushed a last batch that it holds back without faults.
+fn may_be_ahead(ending: &Ending, expected: &Outcome, context: Context<'_>) -> bool {
+    let difference = ending.outcome.difference(expected);
+    context.profile.tracking == Tracking::Fetches
+        && !context.input.records.is_empty()
+        && (context.profile.leaves_input || context.input.is_sample)
+        && !difference.unexpected.is_empty()
+        && difference.duplicated.is_empty()
+}
+
+/// Why a timeout alone proves nothing.
+fn doubt(
+    violations: &[Violation],
+    ending: &Ending,
+    run: &Observation,
+    context: Context<'_>,
+) -> Option<String> {
+    let experiment = context.experiment;
+    let is_lost = violations
+        .iter()
+        .any(|it| it.kind == ViolationKind::LostOutput);
+    let has_evidence = is_lost && run.trace.conduct.ignored_failed_send;
+    let text = if is_lost && ending.is_prepared {
+        "a prepared transaction is still open, and may hold the missing records; if it is recovered late, raise --stall-timeout"
+    } else if experiment.inputs.is_empty() && !experiment.trusts_stall_timeout && !has_evidence {
+        "the application has marked records as sent too early, or it retries them later, for example when a lease expires. \
+         Set --stall-timeout above its longest lease or retry delay; what is missing after that time is a violation"
+    } else if ending.is_caught_up || ending.is_failing {
+        return None;
+    } else if ending.has_fetched {
+        "the application has fetched its input without an error, and has not committed all of it. If it waits for a full batch, \
+         --records must be a multiple of the batch size; if it is only slow, raise --stall-timeout"
+    } else {
+        "the application has received no error, and nothing is lost; if it waits for a lock or a lease, raise --stall-timeout"
+    };
+    Some(text.to_owned())
 }
 
 /// Runs the application until it is done. A stalled one is restarted once, as a liveness probe would do.
@@ -165,8 +301,20 @@ fn finish(
     let has_fetched = session.upstream.waves_left() == 0
         && !session.upstream.ends.is_empty()
         && session.has_fetched();
+    let errors = &session.trace.conduct.surfaced_errors;
+    let is_failing = session.progress.exits >= MAX_EXITS
+        || session
+            .instances
+            .running()
+            .iter()
+            .any(|it| errors.contains_key(it));
+    let outcome = session.outcome()?;
+    let open = session.cluster.open_transactions()?;
     Ok(Ending {
-        outcome: session.outcome()?,
+        outcome,
+        is_failing,
+        is_prepared: open.iter().any(|it| session.trace.two_phase.contains(it)),
+        diverted: session.diverted()?,
         stall,
         is_caught_up: was_caught_up || (session.tracked().is_some() && session.is_caught_up()),
         has_fetched,
@@ -176,21 +324,37 @@ fn finish(
 
 /// Runs until the output is complete or cannot become so. Returns false if the application stalls before that.
 fn settle(session: &mut Session<'_>, expected: &Outcome, quiet: Duration) -> Result<bool> {
-    let mut fewest_missing = usize::MAX;
+    let (mut fewest_missing, mut is_wrong) = (usize::MAX, false);
+    let is_starved = |it: &Session<'_>| may_extend(expected) && it.is_starved();
     loop {
-        session.run_until(|it| it.is_settled(quiet) || it.is_stalled())?;
+        session.run_until(|it| {
+            it.is_settled(quiet) || it.is_stalled() || (is_starved(it) && !it.is_caught_up())
+        })?;
         if !session.is_caught_up() {
-            return Ok(false);
+            if !is_starved(session) {
+                return Ok(false);
+            }
+            session.extend_input()?;
+            continue;
         }
         let difference = Difference::between(&expected.output, &session.output()?);
         let (missing, timeouts) = (difference.lost.len(), session.timeouts);
+        // The results of more input are no surplus.
+        if !session.is_extended() {
+            is_wrong = is_proven_wrong(&difference, session.context);
+        }
         let is_done = if missing == 0 {
             // An open transaction may hold duplicates.
             session.is_settled(timeouts.idle)
                 || session.is_stalled()
                 || session.cluster.open_transactions()?.is_empty()
         } else if may_trail(session)? {
-            is_proven_wrong(&difference, session.context) && session.is_settled(timeouts.linger)
+            let has_moved = session.trace.conduct.has_failed_write
+                && Moved::find(&difference, &session.diverted()?).is_some();
+            if !has_moved && may_complete(&difference) && is_starved(session) {
+                session.extend_input()?;
+            }
+            (is_wrong || has_moved) && session.is_settled(timeouts.linger)
         } else {
             session.is_settled(timeouts.idle)
         };
@@ -210,7 +374,9 @@ fn settle(session: &mut Session<'_>, expected: &Outcome, quiet: Duration) -> Res
 /// Whether more output might arrive although the input is consumed.
 fn may_trail(session: &mut Session<'_>) -> Result<bool> {
     let is_atomic = session.context.profile.is_atomic && session.tracked().is_some();
-    Ok(!is_atomic || !session.cluster.open_transactions()?.is_empty())
+    // After an error, records may take a detour through a retry topic.
+    let has_detour = session.new_topics().any(|it| session.trace.has_fetched(it));
+    Ok(!is_atomic || has_detour || !session.cluster.open_transactions()?.is_empty())
 }
 
 /// Whether no further output could make up for the difference.

@@ -304,6 +304,8 @@ fn learn(profile: Profile, run: &Observation, experiment: &Experiment) -> Profil
         pace,
         quiet: if commits_input { QUIET } else { pace },
         requests: trace.steps.clone(),
+        leaves_input: !progress.lag.is_empty(),
+        topics: trace.produced.keys().cloned().collect(),
         plain_topics: trace.plain.keys().cloned().collect(),
         ..profile
     }

@@ -48,7 +48,7 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
     let mut baseline = Baseline::discover(experiment, listener.as_ref(), started)?;
     baseline.check_verifier()?;
     let second = baseline.repeat()?;
-    let warnings = [
+    let mut warnings = [
         baseline.warnings.clone(),
         warnings(baseline.context(), &baseline.first, &second.trace),
     ]
@@ -79,6 +79,10 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
             [run_all(&baseline, &faults, jobs, progress), inapplicable].concat()
         }
     };
+    for run in runs.iter().filter(|it| it.status == Status::Passed) {
+        let qualification = run.fault.as_ref().zip(run.reason.as_ref());
+        warnings.extend(qualification.map(|(fault, reason)| format!("{fault}: {reason}")));
+    }
     Ok(Report {
         verdict: Verdict::of(&runs, experiment.require_complete),
         partitions,

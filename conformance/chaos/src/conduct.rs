@@ -10,6 +10,8 @@ use kafka_protocol::ResponseError;
 pub(crate) struct Conduct {
     /// The last error of each instance that a client library passes on to the application instead of retrying.
     pub(crate) surfaced_errors: BTreeMap<usize, String>,
+    /// Whether a write or a commit was rejected, even with a retriable error.
+    pub(crate) has_failed_write: bool,
     /// The instances that have had a Produce rejected, and have not aborted since.
     failed_sends: BTreeSet<usize>,
     /// The instances that have aborted, or whose transaction has failed.
@@ -35,6 +37,10 @@ impl Conduct {
         self.open.values().any(|it| *it)
     }
 
+    pub(crate) fn has_open_transaction(&self) -> bool {
+        !self.open.is_empty()
+    }
+
     pub(crate) fn deliver(&mut self, partition: &PartitionId, next_offset: i64) {
         let delivered = self.delivered.entry(partition.clone()).or_default();
         *delivered = next_offset.max(*delivered);
@@ -43,6 +49,13 @@ impl Conduct {
     /// Takes note of a request that the broker has processed.
     pub(crate) fn observe(&mut self, instance: usize, request: &RecordedRequest, code: i16) {
         if let Some(error) = ResponseError::try_from_code(code) {
+            // A producer meets these while it starts, or between two transactions.
+            let is_routine = error == ResponseError::ConcurrentTransactions
+                || matches!(
+                    request,
+                    RecordedRequest::InitProducerId { .. } | RecordedRequest::OffsetFetch { .. }
+                );
+            self.has_failed_write |= !is_routine;
             if !error.is_retriable() && error != ResponseError::ConcurrentTransactions {
                 self.surfaced_errors
                     .insert(instance, ErrorCode(code).name());

@@ -43,6 +43,10 @@ pub(crate) struct Profile {
     pub(crate) quiet: Duration,
     /// How many requests of each type it sends.
     pub(crate) requests: BTreeMap<Step, usize>,
+    /// Whether it leaves the end of its input uncommitted.
+    pub(crate) leaves_input: bool,
+    /// The topics that it writes.
+    pub(crate) topics: BTreeSet<String>,
     /// The topics that it writes outside a transaction.
     pub(crate) plain_topics: BTreeSet<String>,
 }
@@ -70,6 +74,8 @@ pub(crate) struct Timeouts {
     pub(crate) stall: Duration,
     /// After this long without progress, it may be blamed.
     pub(crate) conclusive: Duration,
+    /// The time that an instance gets to finish another's open transaction, before that is aborted.
+    pub(crate) orphan: Duration,
 }
 
 impl Timeouts {
@@ -84,6 +90,7 @@ impl Timeouts {
             linger,
             stall,
             conclusive: conclusive.max(stall),
+            orphan: Duration::ZERO,
         }
     }
 }

@@ -6,10 +6,11 @@ use fencepost::types::IsolationLevel::{ReadCommitted, ReadUncommitted};
 use itertools::Itertools;
 
 use crate::compare::uniform_topics;
-use crate::context::{Context, Timeouts};
+use crate::context::{Context, Profile, Timeouts, Tracking};
 use crate::error::Result;
 use crate::experiment::Experiment;
 use crate::fault::Step;
+use crate::input::Input;
 use crate::outcome::{Observation, Outcome};
 use crate::session::{MAX_EXITS, Session};
 use crate::trace::Trace;
@@ -41,10 +42,7 @@ pub(crate) fn discover(
     }
     let outcome = match obstacle {
         None => session.outcome()?,
-        Some(_) => Outcome {
-            output: session.output()?,
-            verification: None,
-        },
+        Some(_) => Outcome::new(session.output()?, None),
     };
     let uniform_topics = uniform_topics(&session.read(ReadCommitted)?, context.experiment)?;
     let observation = Observation {
@@ -52,6 +50,31 @@ pub(crate) fn discover(
         ..session.into_observation(outcome)?
     };
     Ok((observation, obstacle))
+}
+
+/// The results on a longer input than any other run gets, if they only add to the expected ones.
+pub(crate) fn extended(
+    context: Context<'_>,
+    expected: &Outcome,
+    prelude: Prelude,
+) -> Option<Outcome> {
+    let input = &Input {
+        records: [context.input.records.clone(), context.input.continuation(2)].concat(),
+        ..*context.input
+    };
+    // The run has to find out for itself whether the application commits all of this input.
+    let profile = &Profile {
+        tracking: Tracking::Unknown,
+        ..context.profile.clone()
+    };
+    let context = Context {
+        input,
+        profile,
+        ..context
+    };
+    let (run, obstacle) = discover(context, prelude.without_fault()).ok()?;
+    let is_complete = obstacle.is_none() && run.outcome.failure().is_none();
+    (is_complete && run.outcome.difference(expected).lost.is_empty()).then_some(run.outcome)
 }
 
 fn watch(session: &mut Session<'_>) -> Result<Option<Obstacle>> {
@@ -201,9 +224,14 @@ impl Obstacle {
         let (trace, outputs) = (&run.trace, &experiment.outputs);
         let fetched = trace.fetched.keys().map(|it| &it.0).dedup().collect_vec();
         let unread = experiment.inputs.iter().find(|it| !fetched.contains(it));
+        let has_crashed = trace.exit_status.is_some_and(|it| !it.success());
+        let error = trace.conduct.surfaced_errors.values().last();
         let problem = match self {
             Self::WritesInput => return written_input(trace, experiment).unwrap_or_default(),
             Self::BypassesProxy => format!("bypassed the proxy, so no fault could reach it. {ADDRESS}"),
+            Self::SkipsInput if trace.assigned.is_empty() => "did not start at the first input record, and fetched no group's offsets. \
+                 Make it start at the earliest offset. If it stores offsets outside {dir}, reset them with --setup"
+                .to_owned(),
             Self::SkipsInput => "did not start at the first input record. With auto.offset.reset=latest, pass its group as --group. \
                  If it stores offsets outside {dir}, reset them with --setup"
                 .to_owned(),
@@ -211,7 +239,11 @@ impl Obstacle {
                 let partitions = trace.fetched.keys().map(|(topic, it)| format!("{topic}-{it}"));
                 format!("consumed only {}; see --partitions", partitions.format(", "))
             }
-            Self::NeverQuiet => "kept writing output after its input had ended; if it is only slow, raise --stall-timeout".to_owned(),
+            Self::NeverQuiet => format!(
+                "kept writing to {:?} after its input had ended. Leave a topic of periodic records out of --output; \
+                 if the application is only slow, raise --stall-timeout",
+                trace.last_output_topic
+            ),
             Self::Incomplete if !run.unsupported.is_empty() => {
                 format!("sent {}. It needs a newer client library", run.unsupported.join("; and "))
             }
@@ -219,24 +251,49 @@ impl Obstacle {
             Self::Incomplete if unread.is_some() => {
                 format!("did not consume {:?}; it consumed {fetched:?}", unread.map_or("", String::as_str))
             }
-            Self::Incomplete if trace.exit_status.is_some_and(|it| !it.success()) => {
+            Self::Incomplete if has_crashed && (error.is_some() || trace.first_delivery.is_none()) => "kept failing".to_owned(),
+            Self::Incomplete if has_crashed => {
                 "kept failing. If it cannot parse its input, pass --records-from or --records-command".to_owned()
             }
-            Self::Incomplete if run.outcome.output.is_empty() && !outputs.is_empty() => format!(
-                "committed no output to {outputs:?}; it produced to {:?}. It needs input that it can parse and join, \
-                 with timestamps that close its windows (--records-from)",
-                trace.produced.keys().collect_vec()
-            ),
+            Self::Incomplete if run.outcome.output.is_empty() && !outputs.is_empty() => {
+                format!("committed no output to {outputs:?}{}", why_no_output(trace, experiment))
+            }
             Self::Incomplete => "stopped before the end of its input; if it is only slow, raise --stall-timeout".to_owned(),
         };
         let mut text = format!("without faults, the application {problem}.");
         let empty = Vec::from_iter(trace.empty_topics(experiment));
         if self == Self::Incomplete && !empty.is_empty() {
             text += &format!(
-                " It also uses {empty:?}, which got no records; pass --input for each topic that it consumes."
+                " It also uses {empty:?}, which got no records; pass --input for a topic that it consumes, or create it with --setup."
             );
         }
+        text.extend(error.map(|it| format!(" The broker returned {it}.")));
         text.extend(trace.exit_status.map(|it| format!(" It exited ({it}).")));
         text
+    }
+}
+
+/// The rest of the sentence that says that there is no output.
+fn why_no_output(trace: &Trace, experiment: &Experiment) -> String {
+    let others = trace.produced.keys().collect_vec();
+    if others.iter().any(|it| experiment.outputs.contains(it)) {
+        return if trace.conduct.has_open_transaction() {
+            ": its records are in a transaction that is still open. It must also commit when no more input arrives; \
+             if it does so on a timer, raise --stall-timeout"
+        } else {
+            ": its records were rejected, or their transactions were aborted"
+        }
+        .to_owned();
+    }
+    let need = match experiment.inputs.is_empty() {
+        true => "It has no --input, so --setup must give it something to publish",
+        false => {
+            "It needs input that it can parse and join, with timestamps that close its windows (--records-from), \
+             and enough of it to fill a batch (--records)"
+        }
+    };
+    match others.is_empty() {
+        true => format!(", and produced nothing. {need}"),
+        false => format!("; it produced only to {others:?}, so check --output. {need}"),
     }
 }

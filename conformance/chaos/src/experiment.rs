@@ -61,6 +61,9 @@ pub struct Experiment {
     pub hold: Option<Duration>,
     /// The minimum time that counts as no progress. A tenth of it is allowed for results that follow the last request.
     pub stall_timeout: Duration,
+    /// Whether [`Self::stall_timeout`] is known to exceed the application's leases and retry delays. Only then does waiting prove
+    /// that an application without input has lost records.
+    pub trusts_stall_timeout: bool,
     /// Broker settings, as `KEY=VALUE`.
     pub broker_settings: Vec<String>,
     /// Where each run gets a directory. Those of failed runs are kept.
@@ -93,6 +96,7 @@ impl Experiment {
             hold: None,
             // Clients block for up to 60 s by default (`max.block.ms`, `socket.timeout.ms`).
             stall_timeout: Duration::from_secs(75),
+            trusts_stall_timeout: false,
             broker_settings: Vec::new(),
             artifacts: std::env::temp_dir(),
         }

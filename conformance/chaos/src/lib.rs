@@ -33,6 +33,7 @@ mod inject;
 mod input;
 mod instances;
 mod listener;
+mod moved;
 mod outcome;
 mod plan;
 mod process;

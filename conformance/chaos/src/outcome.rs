@@ -1,8 +1,10 @@
 //! The results of one run, and how those of two runs differ.
 
+use std::collections::HashMap;
 use std::fs;
 use std::path::Path;
 use std::process::ExitStatus;
+use std::sync::OnceLock;
 
 use itertools::Itertools;
 use tempfile::TempDir;
@@ -19,7 +21,9 @@ use crate::violation::{Violation, ViolationKind};
 pub(crate) struct Outcome {
     /// The compared part of each committed record.
     pub(crate) output: Vec<String>,
-    pub(crate) verification: Option<Verification>,
+    verification: Option<Verification>,
+    /// The results of a run without faults on a longer input, once one is needed. `None` unless they include these.
+    pub(crate) extended: OnceLock<Option<Box<Self>>>,
 }
 
 /// The result of `--verify`.
@@ -67,6 +71,32 @@ impl Verification {
 }
 
 impl Outcome {
+    pub(crate) fn new(output: Vec<String>, verification: Option<Verification>) -> Self {
+        Self {
+            output,
+            verification,
+            extended: OnceLock::new(),
+        }
+    }
+
+    fn lines(&self) -> &[String] {
+        self.verification.as_ref().map_or(&[], |it| &it.stdout)
+    }
+
+    /// How the output and the lines of `--verify` together differ from the expected ones.
+    pub(crate) fn difference(&self, expected: &Self) -> Difference {
+        let all = |it: &Self| [&it.output, it.lines()].concat();
+        Difference::between(&all(expected), &all(self))
+    }
+
+    /// Removes the results beyond the expected ones that a run on a longer input has too.
+    pub(crate) fn remove_later_results(&mut self, expected: &Self, extended: &Self) {
+        remove_later(&mut self.output, &expected.output, &extended.output);
+        if let Some(verification) = &mut self.verification {
+            remove_later(&mut verification.stdout, expected.lines(), extended.lines());
+        }
+    }
+
     /// The failure of `--verify`, with what it printed.
     pub(crate) fn failure(&self) -> Option<Violation> {
         let failed = self
@@ -144,6 +174,20 @@ impl Outcome {
     }
 }
 
+fn remove_later(actual: &mut Vec<String>, expected: &[String], extended: &[String]) {
+    let (expected, extended) = (expected.iter().counts(), extended.iter().counts());
+    let mut seen = HashMap::new();
+    actual.retain(|record| {
+        let copy = *seen
+            .entry(record.clone())
+            .and_modify(|it| *it += 1)
+            .or_insert(1);
+        let is_within =
+            |counts: &HashMap<&String, usize>| counts.get(record).is_some_and(|it| copy <= *it);
+        is_within(&expected) || !is_within(&extended)
+    });
+}
+
 impl Observation {
     /// An error that quotes the application's log, which is kept.
     pub(crate) fn into_error(self, problem: &str) -> Error {
@@ -168,16 +212,21 @@ mod tests {
         second: impl Iterator<Item = u32>,
         cause: &str,
     ) {
-        let outcome = |output| Outcome {
-            output,
-            verification: None,
-        };
+        let outcome = |output| Outcome::new(output, None);
         let first = outcome(first.map(|it| it.to_string()).collect());
         let second = outcome(second.map(|it| it.to_string()).collect());
         for (earlier, later) in [(&first, &second), (&second, &first)] {
             let message = later.disagreement(earlier, 1).expect("the runs differ");
             assert!(message.contains(cause), "{message}");
         }
+    }
+
+    #[test]
+    fn later_results_hide_neither_loss_nor_duplicates() {
+        let records = |text: &str| text.chars().map(String::from).collect_vec();
+        let mut actual = records("aabbdeex");
+        remove_later(&mut actual, &records("abc"), &records("aaabcdef"));
+        assert_eq!(actual, records("abbex"));
     }
 
     #[test]

@@ -94,7 +94,7 @@ pub struct Run {
     pub description: &'static str,
     /// The result.
     pub status: Status,
-    /// The reason for a status other than passed or failed.
+    /// The reason for a status other than passed or failed. Those two may have a qualification.
     pub reason: Option<String>,
     /// What went wrong.
     pub violations: Vec<Violation>,

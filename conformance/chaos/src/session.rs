@@ -1,9 +1,11 @@
 //! Keeps the application running and supplied with input, as a process supervisor and an upstream producer would.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use fencepost::types::IsolationLevel;
 use fencepost_conformance::recording::RecordedRequest;
+use itertools::Itertools;
 use tempfile::TempDir;
 
 use crate::cluster::Cluster;
@@ -46,8 +48,10 @@ pub(crate) struct Session<'a> {
     output_before_restart: Vec<Output>,
     restart_at: Option<Instant>,
     last_start: Instant,
-    /// Whether a running instance would now wait for the transactions of dead ones.
-    awaits_orphans: bool,
+    /// Since when a running instance would wait for the transactions of dead ones.
+    awaits_orphans: Option<Instant>,
+    /// Whether a transaction was aborted before any successor could have finished it.
+    has_aborted_early: bool,
     next_poll: Instant,
     directory: TempDir,
 }
@@ -84,7 +88,8 @@ impl<'a> Session<'a> {
             output_before_restart: Vec::new(),
             restart_at: Some(now),
             last_start: now,
-            awaits_orphans: false,
+            awaits_orphans: None,
+            has_aborted_early: false,
             next_poll: now,
             directory,
         };
@@ -211,7 +216,55 @@ impl<'a> Session<'a> {
     }
 
     pub(crate) fn is_stalled(&self) -> bool {
-        self.progress.since.elapsed() >= self.timeouts.stall
+        self.progress.since.elapsed() >= self.timeouts.stall || self.is_void()
+    }
+
+    /// Whether the run proves nothing, because it has aborted a transaction that the application could have recovered in time.
+    pub(crate) fn is_void(&self) -> bool {
+        self.has_aborted_early && self.trace.recovers_transactions()
+    }
+
+    /// Whether the application has fetched all input and is silent, as if it were waiting for more.
+    pub(crate) fn is_starved(&self) -> bool {
+        self.upstream.waves_left() == 0
+            && !self.upstream.ends.is_empty()
+            && !self.is_extended()
+            && self.has_fetched()
+            && self.silence() >= self.timeouts.linger.min(self.timeouts.idle * 2)
+    }
+
+    /// Sends records after the end of the input.
+    pub(crate) fn extend_input(&mut self) -> Result<()> {
+        let newest = self.instances.running().last().copied();
+        self.trace
+            .note(newest.unwrap_or(1), "is offered more input");
+        self.upstream.extend(&mut self.cluster)?;
+        self.progress.reset_timer();
+        Ok(())
+    }
+
+    pub(crate) fn is_extended(&self) -> bool {
+        !self.upstream.extra.is_empty()
+    }
+
+    /// The topics that the application has written in this run, but not without faults.
+    pub(crate) fn new_topics(&self) -> impl Iterator<Item = &String> {
+        let written = self.trace.produced.keys();
+        written.filter(|it| !self.context.profile.topics.contains(*it))
+    }
+
+    /// The number of committed records in each new topic that is neither compared nor consumed.
+    pub(crate) fn diverted(&mut self) -> Result<BTreeMap<String, usize>> {
+        let outputs = &self.context.experiment.outputs;
+        let is_unseen = |it: &&String| !outputs.contains(it) && !self.trace.has_fetched(it);
+        let topics = Vec::from_iter(self.new_topics().filter(is_unseen).cloned());
+        let records = self.cluster.read(&topics, IsolationLevel::ReadCommitted)?;
+        Ok(records
+            .into_iter()
+            .map(|it| it.topic)
+            .counts()
+            .into_iter()
+            .collect())
     }
 
     pub(crate) fn start_instance(&mut self) -> Result<usize> {
@@ -228,8 +281,8 @@ impl<'a> Session<'a> {
         self.trace.note(instance, note);
         // Saves the wait for `session.timeout.ms`.
         self.cluster.control.expire_sessions()?;
-        self.awaits_orphans = !self.instances.running().is_empty();
-        if !self.awaits_orphans {
+        self.awaits_orphans = (!self.instances.running().is_empty()).then(Instant::now);
+        if self.awaits_orphans.is_none() {
             self.restart_at = Some(Instant::now() + RESTART_BACKOFF * self.progress.exits.min(10));
         }
         if self.output_before_restart.is_empty() {
@@ -248,17 +301,21 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// Aborts the open transactions of the selected instances, and of no other.
+    /// The transactional IDs with an open transaction that can time out.
+    pub(crate) fn expirable_transactions(&mut self) -> Result<Vec<String>> {
+        let mut open = self.cluster.open_transactions()?;
+        open.retain(|it| !self.trace.two_phase.contains(it));
+        Ok(open)
+    }
+
+    /// Lets the open transactions of the selected instances time out, and no other.
     pub(crate) fn abort_transactions(&mut self, is_selected: impl Fn(usize) -> bool) -> Result<()> {
         if self.trace.owners.values().any(|it| is_selected(*it)) {
-            for id in self.cluster.open_transactions()? {
-                if self
-                    .trace
-                    .owners
-                    .get(&id)
-                    .is_some_and(|it| is_selected(*it))
-                {
+            for id in self.expirable_transactions()? {
+                if let Some(&owner) = self.trace.owners.get(&id).filter(|it| is_selected(**it)) {
                     self.cluster.abort_transaction(&id)?;
+                    self.trace.note(owner, "has its open transaction timed out");
+                    self.has_aborted_early |= self.timeouts.orphan.is_zero();
                 }
             }
         }
@@ -300,10 +357,7 @@ impl<'a> Session<'a> {
             Verification::of(self.shell().run("verify", script)?, &self.instances.state())
         };
         let verification = self.context.experiment.verify.as_ref().map(verify);
-        Ok(Outcome {
-            output,
-            verification: verification.transpose()?,
-        })
+        Ok(Outcome::new(output, verification.transpose()?))
     }
 
     pub(crate) fn into_observation(mut self, outcome: Outcome) -> Result<Observation> {
@@ -387,19 +441,27 @@ impl<'a> Session<'a> {
                 .any(|it| self.trace.produced.contains_key(&it.0.0)),
             _ => message.is_offset_fetch(),
         };
-        if would_wait && !std::mem::replace(&mut self.awaits_orphans, true) {
+        if would_wait && self.awaits_orphans.is_none() {
+            self.awaits_orphans = Some(Instant::now());
             self.poll()?;
         }
         Ok(())
     }
 
     fn poll(&mut self) -> Result<()> {
-        if self.awaits_orphans {
+        if self
+            .awaits_orphans
+            .is_some_and(|it| it.elapsed() >= self.timeouts.orphan)
+        {
             let running = self.instances.running();
             self.abort_transactions(|it| !running.contains(&it))?;
         }
         let subscriptions = self.tracked().unwrap_or(&self.trace.committed);
         self.progress.poll(&mut self.cluster, subscriptions)?;
+        let extra = |partition: &_| self.upstream.extra.get(partition).copied().unwrap_or(0);
+        self.progress
+            .lag
+            .retain(|(_, partition), lag| *lag > extra(partition));
         self.next_poll = Instant::now() + POLL;
         Ok(())
     }

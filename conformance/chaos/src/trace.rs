@@ -8,6 +8,7 @@ use std::time::Instant;
 use fencepost_broker::protocol::ErrorCode;
 use fencepost_conformance::recording::{PartitionId, RecordedRequest, Sent};
 use itertools::Itertools;
+use kafka_protocol::messages::ApiKey;
 use serde::Serialize;
 
 use crate::conduct::Conduct;
@@ -58,6 +59,10 @@ pub(crate) struct Trace {
     pub(crate) plain: BTreeMap<String, usize>,
     /// The instance that last initialized each transactional ID.
     pub(crate) owners: BTreeMap<String, usize>,
+    /// The transactional IDs that use two-phase commit (KIP-939). Their transactions never time out.
+    pub(crate) two_phase: BTreeSet<String>,
+    /// Whether an instance has tried to commit a transaction of an earlier one, as Flink does.
+    has_resumed: bool,
     /// The instances that have received input or produced.
     pub(crate) busy: BTreeSet<usize>,
     /// When each instance first fetched.
@@ -66,6 +71,7 @@ pub(crate) struct Trace {
     pub(crate) last_delivery: Option<Instant>,
     pub(crate) first_output: Option<Instant>,
     pub(crate) last_output: Option<Instant>,
+    pub(crate) last_output_topic: String,
     /// The topic of the Produce that got the fault.
     pub(crate) faulted_topic: Option<String>,
     pub(crate) exit_status: Option<ExitStatus>,
@@ -108,6 +114,17 @@ impl Trace {
             .filter(|it| is_empty(it) && !it.starts_with("__"))
             .cloned()
             .collect()
+    }
+
+    /// Whether the application looks after the transactions of its dead instances.
+    pub(crate) fn recovers_transactions(&self) -> bool {
+        let lookups = [ApiKey::ListTransactions, ApiKey::DescribeTransactions];
+        let details = self
+            .shared_details
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let is_sent = |api| details.versions.iter().any(|it| it.0 == api as i16);
+        self.has_resumed || lookups.into_iter().any(is_sent)
     }
 
     pub(crate) fn has_restarted(&self) -> bool {
@@ -194,9 +211,17 @@ impl Trace {
             RecordedRequest::InitProducerId {
                 id: Some(id),
                 expected: None,
-                ..
+                two_phase,
+                keep_prepared,
             } => {
                 self.owners.insert(id.clone(), instance);
+                self.two_phase.extend(two_phase.then(|| id.clone()));
+                self.has_resumed |= keep_prepared;
+            }
+            RecordedRequest::EndTxn {
+                id, commit: true, ..
+            } => {
+                self.has_resumed |= self.owners.get(id).is_some_and(|it| *it < instance);
             }
             RecordedRequest::Produce { batches, .. } => {
                 self.busy.insert(instance);
@@ -206,7 +231,10 @@ impl Trace {
                     if !batch.transactional {
                         *self.plain.entry(topic.clone()).or_default() += count;
                     }
-                    if experiment.outputs.is_empty() || experiment.outputs.contains(topic) {
+                    // A sink still has work while it writes a topic that it consumes. Others may be heartbeats or metrics.
+                    let is_intermediate = experiment.outputs.is_empty() && self.has_fetched(topic);
+                    if is_intermediate || experiment.outputs.contains(topic) {
+                        self.last_output_topic.clone_from(topic);
                         self.first_output.get_or_insert_with(Instant::now);
                         self.last_output = Some(Instant::now());
                     }

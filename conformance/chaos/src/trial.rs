@@ -96,10 +96,7 @@ fn confirm(
     failed: &mut Attempt,
 ) -> Result<()> {
     let conclusive = context.timeouts().conclusive;
-    let prelude = match conditions.prelude {
-        Prelude::Aborted | Prelude::Gap => Prelude::Gap,
-        Prelude::Nothing => Prelude::Nothing,
-    };
+    let prelude = conditions.prelude.without_fault();
     if failed
         .violations
         .iter()
@@ -121,6 +118,18 @@ fn confirm(
         .filter(|_| failed.has_timed_out)
     {
         return Err(Error::Setup(format!("the application sent {request}")));
+    }
+    if let Some(doubt) = failed.doubt.take() {
+        for violation in &mut failed.violations {
+            violation.message = violation.message.replace(" lost record", " missing record");
+        }
+        return Err(Error::Setup(doubt));
+    }
+    if failed.has_timed_out {
+        failed.reason = Some(format!(
+            "this rests on a timeout of {} s; if the application has a longer lease or retry delay, raise --stall-timeout",
+            conclusive.as_secs()
+        ));
     }
     let partitions = context
         .input

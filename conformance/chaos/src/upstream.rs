@@ -23,6 +23,15 @@ pub(crate) enum Prelude {
     Gap,
 }
 
+impl Prelude {
+    pub(crate) fn without_fault(self) -> Self {
+        match self {
+            Self::Aborted | Self::Gap => Self::Gap,
+            Self::Nothing => Self::Nothing,
+        }
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Upstream<'a> {
     input: &'a Input,
@@ -33,6 +42,8 @@ pub(crate) struct Upstream<'a> {
     pub(crate) ends: BTreeMap<PartitionId, i64>,
     /// The numbers of records that were all committed before the next was sent.
     pub(crate) barriers: Vec<usize>,
+    /// The number of records that each partition has got after the end of the input.
+    pub(crate) extra: BTreeMap<PartitionId, usize>,
 }
 
 impl<'a> Upstream<'a> {
@@ -59,6 +70,7 @@ impl<'a> Upstream<'a> {
             records_sent: 0,
             ends: BTreeMap::new(),
             barriers: Vec::new(),
+            extra: BTreeMap::new(),
         })
     }
 
@@ -78,6 +90,15 @@ impl<'a> Upstream<'a> {
         for (partition, records) in by_partition(self.input, wave.into_iter()) {
             self.ends
                 .insert(partition.clone(), cluster.produce(partition, &records)?);
+        }
+        Ok(())
+    }
+
+    /// Writes one round of [`Input::continuation`]. The application need not finish it.
+    pub(crate) fn extend(&mut self, cluster: &mut Cluster) -> Result<()> {
+        for (partition, records) in self.input.continuation(1).into_iter().into_group_map() {
+            cluster.produce(&partition, &records)?;
+            self.extra.insert(partition, records.len());
         }
         Ok(())
     }

@@ -108,6 +108,7 @@ fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
     experiment.budget = args.budget.unwrap_or(experiment.budget);
     experiment.hold = args.hold;
     experiment.stall_timeout = args.stall_timeout.unwrap_or(experiment.stall_timeout);
+    experiment.trusts_stall_timeout = args.stall_timeout.is_some();
     experiment.broker_settings = args.set.clone();
     experiment.artifacts = args.artifacts.clone().unwrap_or(experiment.artifacts);
     Ok(experiment)

@@ -45,7 +45,8 @@ pub(super) fn take_over(session: &mut Session<'_>, request: Message) -> Result<F
         session.run_until(|it| {
             let is_blocked =
                 it.trace.conduct.has_pending_offsets() && !it.trace.busy.contains(&second);
-            is_over(it) || is_blocked || start.elapsed() > it.timeouts.idle * 2
+            let is_due = is_blocked || start.elapsed() > it.timeouts.idle * 2;
+            is_over(it) || (is_due && start.elapsed() >= it.timeouts.orphan)
         })?;
         if !is_over(session) {
             session.abort_transactions(|it| it == first)?;

@@ -191,17 +191,17 @@ fn inject_at(
             marker::delay(session, request, partition)
         }
         Kind::DelayedKill => kill_later(session, &request),
-        Kind::TransactionTimeout if !session.cluster.open_transactions()?.is_empty() => {
+        Kind::TransactionTimeout if !session.expirable_transactions()?.is_empty() => {
             session.cluster.control.expire_transactions()?;
             request.forward();
             Ok(Ok(()))
         }
         // This request opens the transaction.
         Kind::TransactionTimeout => once_applied(session, request, |session, response| {
-            let is_open = !session.cluster.open_transactions()?.is_empty();
+            let is_open = !session.expirable_transactions()?.is_empty();
             session.cluster.control.expire_transactions()?;
             response.forward();
-            fired_if(is_open, "no transaction was open")
+            fired_if(is_open, "no transaction was open that can time out")
         }),
         Kind::CoordinatorMove => {
             session.cluster.control.set_coordinator_available(false)?;

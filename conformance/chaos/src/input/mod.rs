@@ -27,6 +27,8 @@ pub(crate) struct Input {
     pub(crate) partitions: i32,
     /// The number of leading records whose topics do not occur again. They are usually a table that the others are joined with.
     pub(crate) table: usize,
+    /// Whether the records are generated, so that more of their kind can be.
+    pub(crate) is_sample: bool,
 }
 
 impl Input {
@@ -78,7 +80,35 @@ impl Input {
             records: placed,
             partitions,
             table,
+            is_sample: records == InputRecord::sample(records.len() as u32),
         })
+    }
+
+    /// Records that can follow the input, for an application that waits for more. Each round is as long as the input.
+    ///
+    /// They should not change or imitate the input's results. So generated records get new keys and values, and of the user's
+    /// records only the first of each partition is repeated.
+    pub(crate) fn continuation(&self, rounds: usize) -> Vec<(PartitionId, NewRecord)> {
+        let stream = &self.records[self.table..];
+        let first: HashMap<_, _> = stream.iter().rev().map(|it| (&it.0, &it.1)).collect();
+        let times = stream.iter().map(|it| it.1.timestamp.as_millis());
+        let latest = times.max().unwrap_or(0);
+        // The broker rejects timestamps that are an hour ahead.
+        let interval = INTERVAL_MS.min(HOUR_MS / 4 / stream.len().max(1) as i64);
+        let templates = (1..=rounds).cartesian_product(stream).zip(1..);
+        let next = |((round, (partition, template)), index): ((usize, &(_, NewRecord)), i64)| {
+            let mut record = first[partition].clone();
+            record.timestamp = Timestamp::from_millis(latest.saturating_add(index * interval));
+            let number = template.value.as_deref().filter(|_| self.is_sample);
+            if let Some(number) =
+                number.and_then(|it| str::from_utf8(it).ok()?.parse::<usize>().ok())
+            {
+                record.value = Some((number + round * stream.len()).to_string().into());
+                record.key = record.value.clone();
+            }
+            (PartitionId::clone(partition), record)
+        };
+        templates.map(next).collect()
     }
 
     pub(crate) fn repeats_a_key(&self) -> bool {
