@@ -71,12 +71,20 @@ pub(crate) struct Chaos {
     #[arg(long, value_name = "COMMAND")]
     pub compare_with: Option<String>,
     /// Inject only these faults: a kind (kill), a request (EndTxn) or both (kill@EndTxn), at all positions or at one (kill@EndTxn:default).
+    /// `schedule` selects the seeded schedules, and `schedule:ACTION+ACTION` runs a given one.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     pub fault: Vec<Selector>,
     /// Leave these faults out.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     pub skip: Vec<Selector>,
-    /// Selects the positions of faults in the input [default: 0].
+    /// The number of seeded schedules, which combine several faults after the single ones have run [default: 5, and up to 15 in
+    /// the first 100 s; 0 if --fault selects other faults].
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(..=10_000))]
+    pub schedules: Option<u16>,
+    /// Let schedules delete what the application has added to {dir}, as when it moves to another machine.
+    #[arg(long)]
+    pub lose_dir: bool,
+    /// Selects the schedules, and the positions of faults in the input [default: 0].
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
     /// Exit with 2 if a selected fault stays untested.
@@ -112,7 +120,7 @@ pub(crate) struct Chaos {
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
     /// The application. It gets KAFKA_BOOTSTRAP_SERVERS, FENCEPOST_DIR (empty at the start of each run) and FENCEPOST_INSTANCE
-    /// (1 beside another instance, otherwise 0), which also replace {bootstrap}, {dir} and {instance} in its arguments.
+    /// (0, or 1 if a running instance has 0), which also replace {bootstrap}, {dir} and {instance} in its arguments.
     /// --setup, --verify and --records-command get the first two.
     #[arg(last = true, required = true)]
     pub command: Vec<String>,

@@ -7,12 +7,16 @@ use crate::fault::{Fault, Kind, Step};
 use crate::files;
 use crate::outcome::Observation;
 use crate::report::Run;
+use crate::situation::Situation;
 use crate::violation::{Violation, ViolationKind};
 
 /// What the requests of a failed run show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Cause {
     UnhandledError,
+    LocalState,
+    StaleAfterReturn,
+    RestoresTooLittle,
     ReadsAbortedInput,
     ReadsAbortedState,
     IgnoresFailedSend,
@@ -44,12 +48,12 @@ enum Cause {
 /// Adds the cause and the fix to a run's violations. `usual` is a run without faults.
 pub(crate) fn diagnose(
     run: &mut Run,
-    fault: Option<&Fault>,
+    faults: &[Fault],
     failed: &Observation,
     usual: &Observation,
     experiment: &Experiment,
 ) {
-    let Some(cause) = cause(&run.violations, fault, failed, usual, experiment) else {
+    let Some(cause) = cause(&run.violations, faults, failed, usual, experiment) else {
         return;
     };
     run.violations.extend(cause.violation());
@@ -59,7 +63,7 @@ pub(crate) fn diagnose(
 /// The first cause, in order of specificity, that fits both the damage and the requests.
 fn cause(
     violations: &[Violation],
-    fault: Option<&Fault>,
+    faults: &[Fault],
     failed: &Observation,
     usual: &Observation,
     experiment: &Experiment,
@@ -75,10 +79,11 @@ fn cause(
     let effects = has(ViolationKind::ExternalEffect);
 
     let (trace, conduct, inputs) = (&failed.trace, &failed.trace.conduct, &experiment.inputs);
-    let kind_is = |test: fn(Kind) -> bool| fault.is_some_and(|it| test(it.kind));
+    let kind_is = |test: fn(Kind) -> bool| faults.iter().any(|it| test(it.kind));
     let (reassigned, restarted) = (kind_is(Kind::reassigns_partitions), trace.has_restarted());
-    let in_doubt =
-        kind_is(Kind::hides_response) && fault.is_some_and(|it| it.step == Some(Step::EndTxn));
+    let in_doubt = faults
+        .iter()
+        .any(|it| it.kind.hides_response() && it.step == Some(Step::EndTxn));
     let (transactional, commits_plainly) = (
         trace.has_sent(Step::EndTxn),
         trace.has_sent(Step::OffsetCommit),
@@ -107,6 +112,7 @@ fn cause(
     #[rustfmt::skip]
     let causes = [
         (UnhandledError, has(ViolationKind::NoProgress) && !conduct.surfaced_errors.is_empty()),
+        (LocalState, (output || effects) && trace.reached.contains(&Situation::LostDir)),
         (ReadsAbortedInput, (output || effects) && kind_is(|it| it == Kind::AbortedInput)
             && inputs.iter().any(|it| trace.read_uncommitted.contains(it))),
         (IgnoresFailedSend, only_lost && conduct.ignored_failed_send),
@@ -123,6 +129,8 @@ fn cause(
         (NoGeneration, only_surplus && reassigned && trace.has_joined && trace.details().lacks_generation),
         (ChangingTransactionalId, only_surplus && reassigned && !trace.has_joined && trace.owners.len() > usual.trace.owners.len()),
         (CommitsUnfetched, (lost || effects) && (conduct.committed_unfetched || usual.trace.conduct.committed_unfetched)),
+        (RestoresTooLittle, output && reassigned && kind_is(|it| it == Kind::DelayedMarker) && state_topics().any(|it| trace.has_fetched(it))),
+        (StaleAfterReturn, (surplus || effects) && trace.reached.contains(&Situation::Return) && faults.iter().all(|it| it.step.is_none())),
         (UnfencedWriter, effects && reassigned && !commits),
         (SeparateDatabaseWrite, effects && commits),
         (OffByOne, only_surplus && restarted && !lag.is_empty() && lag.values().all(|it| *it == 1)),
@@ -164,6 +172,9 @@ impl Cause {
     fn fix(self) -> &'static str {
         match self {
             Self::UnhandledError => "After an abortable error, abort and rewind. After a fatal error, exit, or replace the producer and rewind.",
+            Self::LocalState => "The application relies on files under {dir}. Rebuild them from a changelog when they are missing; if {dir} is durable, omit --lose-dir.",
+            Self::RestoresTooLittle => "State was restored while the previous owner's commit had no marker yet. Read the changelog up to its high watermark, not its last stable offset.",
+            Self::StaleAfterReturn => "A partition came back after another instance had processed it. Discard the position, records and state of a revoked partition, and load them again on assignment.",
             Self::ReadsAbortedInput => "Set isolation.level=read_committed on the consumer.",
             Self::ReadsAbortedState => "The application reads its own topic with read_uncommitted. Restore state with isolation.level=read_committed.",
             Self::IgnoresFailedSend => "The application went on after a rejected Produce. Check the result of every send, and abort or retry.",

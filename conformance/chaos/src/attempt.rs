@@ -10,10 +10,11 @@ use crate::error::{Error, Result};
 use crate::experiment::Comparison;
 use crate::fault::{Fault, Kind};
 use crate::inject::{self, Fired};
-use crate::input::Schedule;
+use crate::input::Waves;
 use crate::moved::Moved;
 use crate::outcome::{Observation, Outcome};
-use crate::report::{RESTART, Status};
+use crate::report::{RESTART, Run, Status};
+use crate::schedule::{Action, Schedule};
 use crate::session::{MAX_EXITS, Session};
 use crate::upstream::Prelude;
 use crate::violation::{Violation, ViolationKind};
@@ -24,12 +25,31 @@ pub(crate) enum Disturbance<'a> {
     /// The application is restarted once it is done, which shows whether it repeats the input that it has not committed.
     Restart,
     Fault(&'a Fault),
+    Schedule(&'a Schedule),
+}
+
+impl Disturbance<'_> {
+    pub(crate) fn report(self, status: Status, reason: Option<String>) -> Run {
+        match self {
+            Self::None | Self::Restart => Run::new(None, status, reason),
+            Self::Fault(fault) => Run::new(Some(fault), status, reason),
+            Self::Schedule(schedule) => Run::scheduled(schedule, status, reason),
+        }
+    }
+
+    pub(crate) fn faults(self) -> Vec<Fault> {
+        match self {
+            Self::None | Self::Restart => Vec::new(),
+            Self::Fault(fault) => vec![fault.clone()],
+            Self::Schedule(schedule) => schedule.0.iter().filter_map(Action::as_fault).collect(),
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Conditions<'a> {
     pub(crate) disturbance: Disturbance<'a>,
-    pub(crate) waves: Schedule,
+    pub(crate) waves: Waves,
     pub(crate) prelude: Prelude,
     /// How long the application must be silent before it is stopped.
     pub(crate) quiet: Duration,
@@ -51,12 +71,20 @@ impl<'a> Conditions<'a> {
         }
     }
 
-    /// `None` is a restart.
-    pub(crate) fn disturbed(context: Context<'_>, fault: Option<&'a Fault>) -> Self {
-        let is_aborted = fault.is_some_and(|it| it.kind == Kind::AbortedInput);
+    pub(crate) fn disturbed(context: Context<'_>, disturbance: Disturbance<'a>) -> Self {
+        let is_aborted =
+            matches!(disturbance, Disturbance::Fault(it) if it.kind == Kind::AbortedInput);
+        let table = context.input.table;
         Self {
-            disturbance: fault.map_or(Disturbance::Restart, Disturbance::Fault),
-            waves: inject::waves(context, fault),
+            disturbance,
+            waves: match disturbance {
+                Disturbance::None | Disturbance::Restart => inject::waves(context, None),
+                Disturbance::Fault(fault) => inject::waves(context, Some(fault)),
+                Disturbance::Schedule(schedule) => {
+                    let cuts = schedule.cuts().map(|it| it.saturating_add(table));
+                    context.input.cut(cuts.chain([table]))
+                }
+            },
             prelude: if is_aborted {
                 Prelude::Aborted
             } else {
@@ -122,6 +150,7 @@ pub(crate) fn attempt(
     let (fired, first_affected) = match disturbance {
         Disturbance::None => (Ok(()), 0),
         Disturbance::Fault(fault) => inject::inject(&mut session, fault)?,
+        Disturbance::Schedule(schedule) => (inject::perform(&mut session, schedule)?, 0),
         Disturbance::Restart => {
             settle(&mut session, expected, quiet)?;
             session.trace.fault(1, RESTART, None);

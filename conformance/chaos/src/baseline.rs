@@ -242,7 +242,7 @@ impl<'a> Baseline<'a> {
             duplicated,
             ..Difference::default()
         });
-        advice::diagnose(&mut run, None, &second, first, self.experiment);
+        advice::diagnose(&mut run, &[], &second, first, self.experiment);
         run.attach(second.trace.events, second.directory);
         Ok(run)
     }

@@ -1,20 +1,26 @@
-//! The whole test: two runs without faults, then one run per fault.
+//! The whole test: two runs without faults, then one run per fault, then one per schedule.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use itertools::Itertools;
 
+use crate::attempt::Disturbance;
 use crate::baseline::Baseline;
 use crate::context::Tracking;
 use crate::error::{Error, Result};
 use crate::experiment::Experiment;
-use crate::fault::Fault;
+use crate::explore::{Ingredients, THEMES};
+use crate::fault::{Fault, Step};
+use crate::files;
 use crate::listener::Listener;
 use crate::plan::{Behavior, inapplicable, plan};
 use crate::report::{Report, Run, Status, Verdict};
+use crate::schedule::Schedule;
+use crate::selector::Selector;
+use crate::situation::Situation;
 use crate::trial::trial;
 use crate::warnings::warnings;
 
@@ -24,6 +30,10 @@ const MAX_INCONCLUSIVE: usize = 3;
 const JOBS: usize = 3;
 /// Fewer faults do not repay the check that concurrent runs are safe.
 const MANY_FAULTS: usize = 12;
+/// The default number of schedules.
+const SCHEDULES: usize = 15;
+/// By default, only the first schedule of each theme starts after this time.
+const PROMPT: Duration = Duration::from_secs(100);
 
 /// Reported when a run with a fault starts.
 #[derive(Clone, Debug)]
@@ -62,14 +72,19 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
         .map(|it| &it.0)
         .unique()
         .count();
-    let mut jobs = 1;
+    let (mut jobs, situations) = (1, situations(&baseline));
     let runs = match second.outcome.disagreement(baseline.expected(), logs) {
         Some(problem) => vec![baseline.reconcile(second, &problem)?],
         None => {
-            let (faults, inapplicable) = select(&baseline)?;
+            let (faults, schedules, inapplicable) = select(&baseline)?;
+            let faults = faults.iter().map(Disturbance::Fault);
+            let faults = faults
+                .chain(schedules.iter().map(Disturbance::Schedule))
+                .collect_vec();
             jobs = match experiment.jobs {
                 Some(jobs) => jobs.clamp(1, faults.len()),
-                None if may_run_concurrently(experiment, &faults)
+                None if faults.len() >= MANY_FAULTS
+                    && may_run_concurrently(experiment)
                     && baseline.is_isolated(JOBS, &second) =>
                 {
                     JOBS
@@ -83,7 +98,11 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
         let qualification = run.fault.as_ref().zip(run.reason.as_ref());
         warnings.extend(qualification.map(|(fault, reason)| format!("{fault}: {reason}")));
     }
+    let is_reached = |situation: &Situation| runs.iter().any(|it| it.reached.contains(situation));
+    let (reached, not_reached): (Vec<_>, Vec<_>) = situations.into_iter().partition(is_reached);
     Ok(Report {
+        reached: reached.iter().map(Situation::to_string).collect(),
+        not_reached: not_reached.iter().map(Situation::to_string).collect(),
         verdict: Verdict::of(&runs, experiment.require_complete),
         partitions,
         expected_records,
@@ -98,15 +117,71 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
 }
 
 /// Shell commands and a fixed address suggest resources that all runs share.
-fn may_run_concurrently(experiment: &Experiment, faults: &[Fault]) -> bool {
-    faults.len() >= MANY_FAULTS
-        && experiment.setup.is_none()
-        && experiment.verify.is_none()
-        && experiment.listen.is_none()
+fn may_run_concurrently(experiment: &Experiment) -> bool {
+    experiment.setup.is_none() && experiment.verify.is_none() && experiment.listen.is_none()
 }
 
-/// The faults to inject, and an untested run for each selector that matches none.
-fn select(baseline: &Baseline<'_>) -> Result<(Vec<Fault>, Vec<Run>)> {
+/// The situations that can occur in the application.
+fn situations(baseline: &Baseline<'_>) -> Vec<Situation> {
+    use Situation::*;
+    let (trace, has_input) = (&baseline.first.trace, !baseline.input.records.is_empty());
+    let (has_group, has_transactions) = (trace.has_joined, trace.has_sent(Step::EndTxn));
+    let sends = trace.steps.keys().any(|it| *it != Step::Fetch);
+    let has_files = !files::snapshot(&files::state(baseline.first.directory.path())).is_empty();
+    let fixed = [
+        (Handover, has_group),
+        (Return, has_group),
+        (Survivor, has_group),
+        (Zombie, has_group || has_transactions),
+        (Orphan, has_transactions),
+        (AfterAbort, has_transactions),
+        (LargerRetry, has_input),
+        (InputInFlight, has_input && sends),
+        (SeveralFaults, true),
+        (InterruptedRestore, !trace.state_topics().is_empty()),
+        (
+            LostDir,
+            has_files && has_input && baseline.context().experiment.verify.is_none(),
+        ),
+    ];
+    let writes = trace.produced.keys().cloned().map(FaultedWrite);
+    fixed
+        .into_iter()
+        .filter(|it| it.1)
+        .map(|it| it.0)
+        .chain(writes)
+        .collect()
+}
+
+/// The schedules that the user has given, and the seeded ones.
+fn schedules(baseline: &Baseline<'_>, behavior: &Behavior) -> Vec<Schedule> {
+    let (experiment, trace) = (baseline.context().experiment, &baseline.first.trace);
+    let (only, skip) = (&experiment.only, &experiment.skip);
+    let is_replay = only.iter().any(|it| it.schedule.is_some());
+    let is_selected = only.is_empty()
+        || only.iter().any(Selector::is_seeded_schedules)
+        || (experiment.loses_dir && !is_replay);
+    let count = match experiment.schedules {
+        _ if skip.iter().any(Selector::is_seeded_schedules) => 0,
+        Some(count) => count,
+        None if !is_selected => 0,
+        None => SCHEDULES,
+    };
+    let ingredients = Ingredients {
+        faults: plan(behavior, experiment.seed, &[], skip),
+        topics: trace.produced.keys().cloned().collect(),
+        state_topics: trace.state_topics(),
+        records: baseline.input.records.len() - baseline.input.table,
+        loses_dir: experiment.loses_dir,
+    };
+    let given = only.iter().filter_map(|it| it.schedule.clone());
+    let all = given.chain(ingredients.schedules(experiment.seed, count));
+    all.filter(|schedule| skip.iter().all(|it| it.schedule.as_ref() != Some(schedule)))
+        .collect()
+}
+
+/// The faults and schedules to run, and an untested run for each selector that matches none.
+fn select(baseline: &Baseline<'_>) -> Result<(Vec<Fault>, Vec<Schedule>, Vec<Run>)> {
     let (experiment, trace) = (baseline.context().experiment, &baseline.first.trace);
     let is_checked =
         |topic: &String| experiment.verify.is_some() || experiment.outputs.contains(topic);
@@ -135,7 +210,8 @@ fn select(baseline: &Baseline<'_>) -> Result<(Vec<Fault>, Vec<Run>)> {
     let (seed, only, skip) = (experiment.seed, &experiment.only, &experiment.skip);
     let faults = plan(&behavior, seed, only, skip);
     let inapplicable = inapplicable(&behavior, seed, only, skip).into_iter();
-    if faults.is_empty() {
+    let schedules = schedules(baseline, &behavior);
+    if faults.is_empty() && schedules.is_empty() {
         let reasons = inapplicable.map(|(selector, reason)| format!("{selector} ({reason})"));
         return Err(Error::Setup(match reasons.format(", ").to_string() {
             reasons if reasons.is_empty() => "--skip leaves no fault to inject".to_owned(),
@@ -143,12 +219,12 @@ fn select(baseline: &Baseline<'_>) -> Result<(Vec<Fault>, Vec<Run>)> {
         }));
     }
     let runs = inapplicable.map(|(selector, reason)| Run::inapplicable(selector, reason));
-    Ok((faults, runs.collect()))
+    Ok((faults, schedules, runs.collect()))
 }
 
 fn run_all(
     baseline: &Baseline<'_>,
-    faults: &[Fault],
+    faults: &[Disturbance<'_>],
     jobs: usize,
     progress: &(dyn Fn(Progress) + Sync),
 ) -> Vec<Run> {
@@ -156,11 +232,12 @@ fn run_all(
     // Such an application could be wrong without any fault, which would otherwise be blamed on the first that restarts it.
     let has_uncommitted =
         context.profile.tracking == Tracking::Fetches && !context.experiment.outputs.is_empty();
-    let restart = has_uncommitted.then(|| trial(baseline, None));
+    let restart = has_uncommitted.then(|| trial(baseline, Disturbance::Restart));
     let restart = restart.filter(|it| it.status != Status::Passed);
     let results: Vec<OnceLock<Run>> = vec![OnceLock::new(); faults.len()];
     let finished = || results.iter().filter_map(OnceLock::get);
-    let run_or_skip = |fault: &Fault| {
+    let run_or_skip = |fault: Disturbance<'_>| {
+        let untested = fault.report(Status::Untested, None);
         let count = |status| {
             restart
                 .iter()
@@ -178,19 +255,45 @@ fn run_all(
             progress(Progress {
                 finished: finished().count(),
                 planned: faults.len(),
-                fault: fault.to_string(),
+                fault: untested.fault.unwrap_or_default(),
             });
-            return trial(baseline, Some(fault));
+            return trial(baseline, fault);
         };
-        Run::new(Some(fault), Status::Untested, Some(reason))
+        Run {
+            reason: Some(reason),
+            ..untested
+        }
+    };
+    let is_schedule = |it: &&Disturbance<'_>| matches!(it, Disturbance::Schedule(_));
+    let required = match context.experiment.schedules {
+        Some(_) => faults.len(),
+        None => {
+            let given = context
+                .experiment
+                .only
+                .iter()
+                .filter(|it| it.schedule.is_some());
+            faults.len()
+                - faults
+                    .iter()
+                    .filter(is_schedule)
+                    .skip(given.count() + THEMES.len())
+                    .count()
+        }
+    };
+    let is_due = |index: &usize| {
+        *index < required
+            || (*index < faults.len()
+                && context.started.elapsed() < PROMPT
+                && !context.is_out_of_time())
     };
     let next = AtomicUsize::new(0);
-    let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|it| *it < faults.len());
+    let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(is_due);
     thread::scope(|scope| {
         for _ in 0..jobs {
             scope.spawn(|| {
                 while let Some(index) = take() {
-                    results[index].get_or_init(|| run_or_skip(&faults[index]));
+                    results[index].get_or_init(|| run_or_skip(faults[index]));
                 }
             });
         }

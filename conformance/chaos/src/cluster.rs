@@ -16,12 +16,13 @@ use fencepost_wire::{
     Connection, ErrorCode, GroupMember, InitProducerId, Marker, Producer, TopicPartition,
     TransactionResult,
 };
-use kafka_protocol::messages::ApiKey;
+use kafka_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, GroupId};
 use tempfile::TempDir;
 
 use crate::compare::Output;
 use crate::error::{Error, Result};
 use crate::experiment::Experiment;
+use crate::traffic::Member;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const PRODUCE_VERSION: i16 = 9;
@@ -208,6 +209,22 @@ impl Cluster {
         // The response is CONCURRENT_TRANSACTIONS, and the abort goes on without a retry.
         self.connection
             .init_producer_id(4, InitProducerId::plain(id))?;
+        Ok(())
+    }
+
+    /// Removes one member from its group, as its session timeout would. It may have left already.
+    pub(crate) fn evict(&mut self, member: &Member) -> Result<()> {
+        if member.is_classic {
+            let mut leaving = GroupMember::unknown();
+            leaving.member_id.clone_from(&member.id);
+            self.connection.leave_group(&member.group, &leaving)?;
+        } else {
+            let leave = ConsumerGroupHeartbeatRequest::default()
+                .with_group_id(GroupId(member.group.clone().into()))
+                .with_member_id(member.id.clone().into())
+                .with_member_epoch(-1);
+            self.connection.call(0, &leave)?;
+        }
         Ok(())
     }
 

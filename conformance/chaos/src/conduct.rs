@@ -41,9 +41,14 @@ impl Conduct {
         !self.open.is_empty()
     }
 
-    pub(crate) fn deliver(&mut self, partition: &PartitionId, next_offset: i64) {
+    pub(crate) fn is_open(&self, transactional_id: &str) -> bool {
+        self.open.contains_key(transactional_id)
+    }
+
+    /// Returns the offset up to which the partition had been fetched before.
+    pub(crate) fn deliver(&mut self, partition: &PartitionId, next_offset: i64) -> i64 {
         let delivered = self.delivered.entry(partition.clone()).or_default();
-        *delivered = next_offset.max(*delivered);
+        std::mem::replace(delivered, next_offset.max(*delivered))
     }
 
     /// Takes note of a request that the broker has processed.

@@ -45,7 +45,12 @@ pub struct Experiment {
     pub only: Vec<Selector>,
     /// The faults to leave out.
     pub skip: Vec<Selector>,
-    /// Selects the positions of faults in the input.
+    /// The number of seeded schedules, which follow the single faults. By default 5, and up to 15 in the first 100 s, or
+    /// none if [`Self::only`] selects other faults.
+    pub schedules: Option<usize>,
+    /// Whether schedules also delete what the application has added to `{dir}`.
+    pub loses_dir: bool,
+    /// Selects the schedules, and the positions of faults in the input.
     pub seed: u64,
     /// Whether to continue after a violation.
     pub keep_going: bool,
@@ -88,6 +93,8 @@ impl Experiment {
             listen: None,
             only: Vec::new(),
             skip: Vec::new(),
+            schedules: None,
+            loses_dir: false,
             seed: 0,
             keep_going: false,
             require_complete: false,

@@ -127,6 +127,13 @@ impl Kind {
         )
     }
 
+    pub(crate) fn starts_instance(self) -> bool {
+        matches!(
+            self,
+            Self::Takeover | Self::PendingOffsets | Self::Rebalance
+        )
+    }
+
     /// Whether the application cannot know if its request was applied.
     pub(crate) fn hides_response(self) -> bool {
         matches!(
@@ -168,11 +175,21 @@ pub(crate) struct Fault {
     /// `None` for a fault that is not tied to a request.
     pub(crate) step: Option<Step>,
     pub(crate) position: Position,
-    /// Restricts the fault to a Produce for this topic. Clients write their topics in any order, so a replay names one.
+    /// Restricts the fault to a Produce, or in a schedule to a Fetch, for this topic.
+    /// Clients write their topics in any order, so a replay names one.
     pub(crate) topic: Option<String>,
 }
 
 impl Fault {
+    pub(crate) fn new(kind: Kind, step: Option<Step>) -> Self {
+        Self {
+            kind,
+            step,
+            position: Position::Usual,
+            topic: None,
+        }
+    }
+
     /// Every kind at every request where it can occur, with an example of each position that a plan can give it.
     pub(crate) fn catalogue() -> Vec<Self> {
         let mut faults = Vec::new();
@@ -180,12 +197,7 @@ impl Fault {
             let steps = Step::ALL.into_iter().filter(|it| kind.applies_at(*it));
             let no_step = (kind == Kind::AbortedInput).then_some(None);
             for step in steps.map(Some).chain(no_step) {
-                let fault = Self {
-                    kind,
-                    step,
-                    position: Position::Usual,
-                    topic: None,
-                };
+                let fault = Self::new(kind, step);
                 let positions = [
                     Position::Usual,
                     Position::First,

@@ -40,6 +40,19 @@ pub(crate) fn quoted(lines: &[String]) -> String {
     lines.iter().map(|it| format!("\n  | {it:.300}")).join("")
 }
 
+/// What is directly in a directory.
+pub(crate) fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    fs::read_dir(directory)?.map_ok(|it| it.path()).collect()
+}
+
+/// Removes a file or a directory tree. It follows no link.
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata()?.is_dir() {
+        true => fs::remove_dir_all(path),
+        false => fs::remove_file(path),
+    }
+}
+
 /// The size and modification time of every file below a directory. Files that disappear meanwhile are left out.
 pub(crate) fn snapshot(directory: &Path) -> Vec<(PathBuf, u64, Option<SystemTime>)> {
     let mut files = Vec::new();

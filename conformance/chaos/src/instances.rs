@@ -18,6 +18,8 @@ use crate::process::{ProcessGroup, ProcessTree, Tripwire};
 use crate::traffic::{Details, Message, Tap};
 
 struct Instance {
+    /// Its `{instance}`, which differs from those of the other running instances.
+    slot: usize,
     processes: ProcessTree,
     /// The frames that have arrived since it was paused; `None` while it runs.
     paused: Option<Vec<Message>>,
@@ -83,17 +85,17 @@ impl<'a> Instances<'a> {
         }
         let state = self.state();
         fs::create_dir_all(&state)?;
+        let is_free = |slot: &usize| self.running.values().all(|it| it.slot != *slot);
+        let slot = (0..self.running.len())
+            .find(is_free)
+            .unwrap_or(self.running.len());
         let variables = [
             (
                 "KAFKA_BOOTSTRAP_SERVERS",
                 "{bootstrap}",
                 bootstrap.to_string(),
             ),
-            (
-                "FENCEPOST_INSTANCE",
-                "{instance}",
-                self.running.len().to_string(),
-            ),
+            ("FENCEPOST_INSTANCE", "{instance}", slot.to_string()),
             ("FENCEPOST_DIR", "{dir}", state.display().to_string()),
         ];
         let mut words = experiment.command.iter().map(|word| {
@@ -121,6 +123,7 @@ impl<'a> Instances<'a> {
         self.running.insert(
             instance,
             Instance {
+                slot,
                 processes,
                 paused: None,
                 is_terminating: false,
@@ -134,6 +137,11 @@ impl<'a> Instances<'a> {
     /// The numbers of the running instances, oldest first.
     pub(crate) fn running(&self) -> Vec<usize> {
         self.running.keys().copied().collect()
+    }
+
+    /// The number of the instance that was started last.
+    pub(crate) fn newest(&self) -> usize {
+        self.started.max(1)
     }
 
     pub(crate) fn is_running(&self, instance: usize) -> bool {

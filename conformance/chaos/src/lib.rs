@@ -1,7 +1,7 @@
 //! Tests an unmodified Kafka application for exactly-once processing. This is the library behind `fencepost chaos`.
 //!
 //! Runs without faults establish the application's requests and its expected results. Each further run starts a new broker,
-//! injects one fault at one request, and compares the committed output and the result of the user's verification command.
+//! injects one fault or a schedule of several, and compares the committed output and the result of the user's verification command.
 //!
 //! ```no_run
 //! use fencepost_chaos::{Experiment, Verdict};
@@ -26,6 +26,7 @@ mod context;
 mod discovery;
 mod error;
 mod experiment;
+mod explore;
 mod fault;
 mod files;
 mod hook;
@@ -39,8 +40,10 @@ mod plan;
 mod process;
 mod progress;
 mod report;
+mod schedule;
 mod selector;
 mod session;
+mod situation;
 mod trace;
 mod traffic;
 mod trial;

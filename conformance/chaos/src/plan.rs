@@ -76,12 +76,7 @@ impl Behavior {
 fn applicable(behavior: &Behavior, seed: u64) -> Vec<Fault> {
     let mut faults = Vec::new();
     for (kind, ..) in KINDS {
-        let at = |step| Fault {
-            kind,
-            step,
-            position: Position::Usual,
-            topic: None,
-        };
+        let at = |step| Fault::new(kind, step);
         if kind == Kind::AbortedInput && behavior.steps.contains(&Step::Fetch) {
             faults.push(at(None));
         }

@@ -1,5 +1,6 @@
 //! The result of a test.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde::Serialize;
@@ -7,7 +8,9 @@ use tempfile::TempDir;
 
 use crate::fault::Fault;
 use crate::files;
+use crate::schedule::Schedule;
 use crate::selector::Selector;
+use crate::situation::Situation;
 use crate::trace::Event;
 use crate::violation::Violation;
 
@@ -29,7 +32,11 @@ pub struct Report {
     pub complete: bool,
     /// The number of concurrent runs.
     pub jobs: usize,
-    /// One run per selected fault.
+    /// The situations that at least one run has reached.
+    pub reached: Vec<String>,
+    /// Those that could occur in this application, and that no run has reached.
+    pub not_reached: Vec<String>,
+    /// One run per selected fault or schedule.
     pub runs: Vec<Run>,
     /// Wall-clock time.
     pub seconds: f64,
@@ -84,7 +91,7 @@ pub enum Status {
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Run {
-    /// The fault's name, which is also a [`Selector`]. `None` if the application failed without one.
+    /// The name of the fault or the schedule, which is also a [`Selector`]. `None` if the application failed without one.
     pub fault: Option<String>,
     /// The selector that repeats only this run. After a failure, it also names the topic that the fault hit.
     pub selector: Option<String>,
@@ -108,6 +115,8 @@ pub struct Run {
     pub logs: Vec<String>,
     /// Wall-clock time.
     pub seconds: f64,
+    #[serde(skip)]
+    pub(crate) reached: BTreeSet<Situation>,
 }
 
 impl Run {
@@ -125,6 +134,16 @@ impl Run {
             directory: None,
             logs: Vec::new(),
             seconds: 0.0,
+            reached: BTreeSet::new(),
+        }
+    }
+
+    pub(crate) fn scheduled(schedule: &Schedule, status: Status, reason: Option<String>) -> Self {
+        Self {
+            fault: Some(schedule.to_string()),
+            selector: Some(schedule.to_string()),
+            description: "these actions happen one after another",
+            ..Self::new(None, status, reason)
         }
     }
 

@@ -6,9 +6,12 @@ use std::str::FromStr;
 use itertools::Itertools;
 
 use crate::fault::{Fault, KINDS, Position, Step, USUAL};
+use crate::schedule::{SCHEDULE, Schedule};
 
 /// Selects the faults whose names have all of its parts: a kind (`kill`), a request (`EndTxn`) and a position (`default`,
 /// `first`, `to`, `record`), as in `kill@EndTxn` or `kill@Produce:first`.
+///
+/// `schedule` selects the seeded schedules, and `schedule:ACTION+ACTION` is the one with these actions.
 #[derive(Clone, Debug)]
 pub struct Selector {
     text: String,
@@ -16,6 +19,7 @@ pub struct Selector {
     position: Option<Position>,
     /// The topic after `:on=`.
     topic: Option<String>,
+    pub(crate) schedule: Option<Schedule>,
 }
 
 fn parts(name: &str) -> impl Iterator<Item = &str> {
@@ -30,6 +34,10 @@ impl Selector {
             (is_usual && wanted == USUAL)
                 || parts(&name).any(|it| it == wanted || it.split('=').next() == Some(wanted))
         })
+    }
+
+    pub(crate) fn is_seeded_schedules(&self) -> bool {
+        self.text == SCHEDULE
     }
 
     pub(crate) fn names(&self, step: Step) -> bool {
@@ -66,13 +74,15 @@ impl FromStr for Selector {
         };
         let record = value("record=").and_then(|it| it.parse().ok());
         let record = record.filter(|it| *it > 0).map(Position::Record);
+        let actions = text.split_once(':').filter(|it| it.0 == SCHEDULE);
         let selector = Self {
+            schedule: actions.map(|it| it.1.parse()).transpose()?,
             text: text.to_owned(),
             position: value("to=").map(Position::Topic).or(record),
             topic: value("on="),
         };
         let all = Fault::catalogue();
-        if !selector.select(all.clone()).is_empty() {
+        if text == SCHEDULE || actions.is_some() || !selector.select(all.clone()).is_empty() {
             return Ok(selector);
         }
         let kind = parts(text).next();
@@ -86,7 +96,7 @@ impl FromStr for Selector {
             Step::ALL.iter().format(", "),
         );
         Err(format!(
-            "expected KIND, REQUEST or KIND@REQUEST; the kinds are {kinds}; the requests are {steps:?}"
+            "expected KIND, REQUEST, KIND@REQUEST or {SCHEDULE}; the kinds are {kinds}; the requests are {steps:?}"
         ))
     }
 }

@@ -1,9 +1,11 @@
 //! Keeps the application running and supplied with input, as a process supervisor and an upstream producer would.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use fencepost::types::IsolationLevel;
+use fencepost_broker::node::FaultCommand;
 use fencepost_conformance::recording::RecordedRequest;
 use itertools::Itertools;
 use tempfile::TempDir;
@@ -13,11 +15,13 @@ use crate::compare::{Output, compared};
 use crate::context::{self, Context, Subscriptions, Timeouts, Tracking};
 use crate::error::Error;
 use crate::error::Result;
+use crate::files;
 use crate::hook::{Finished, Shell};
-use crate::input::Schedule;
+use crate::input::Waves;
 use crate::instances::Instances;
 use crate::outcome::{Observation, Outcome, Verification};
 use crate::progress::Progress;
+use crate::situation::Situation;
 use crate::trace::Trace;
 use crate::traffic::{Body, Message};
 use crate::upstream::{Prelude, Upstream};
@@ -45,6 +49,10 @@ pub(crate) struct Session<'a> {
     pub(crate) reserved_waves: usize,
     /// The number of records that `--setup` has written to the output topics.
     pub(crate) initial_output: usize,
+    /// When the markers that a fault delays are released.
+    pub(crate) markers_due: Option<Instant>,
+    /// What `--setup` has created in `{dir}`.
+    initial_files: Vec<PathBuf>,
     output_before_restart: Vec<Output>,
     restart_at: Option<Instant>,
     last_start: Instant,
@@ -58,7 +66,7 @@ pub(crate) struct Session<'a> {
 
 impl<'a> Session<'a> {
     /// Starts the broker and runs `--setup`. The application starts with the first call of [`Self::next`].
-    pub(crate) fn new(context: Context<'a>, waves: Schedule, prelude: Prelude) -> Result<Self> {
+    pub(crate) fn new(context: Context<'a>, waves: Waves, prelude: Prelude) -> Result<Self> {
         let (experiment, input) = (context.experiment, context.input);
         let directory = context::directory(experiment)?;
         let mut cluster = Cluster::start(experiment, input.partitions, directory.path())?;
@@ -85,6 +93,8 @@ impl<'a> Session<'a> {
             progress: Progress::new(),
             reserved_waves: 0,
             initial_output: 0,
+            markers_due: None,
+            initial_files: Vec::new(),
             output_before_restart: Vec::new(),
             restart_at: Some(now),
             last_start: now,
@@ -96,6 +106,7 @@ impl<'a> Session<'a> {
         if let Some(script) = &experiment.setup {
             session.setup = Some(session.shell().run("setup", script)?.require_success()?);
             session.initial_output = session.read(IsolationLevel::ReadUncommitted)?.len();
+            session.initial_files = files::entries(&session.instances.state())?;
             session.progress = Progress::new();
         }
         session.send_wave()?;
@@ -109,6 +120,15 @@ impl<'a> Session<'a> {
         }
         if Instant::now() >= self.next_poll {
             self.poll()?;
+        }
+        if self
+            .markers_due
+            .take_if(|it| *it <= Instant::now())
+            .is_some()
+        {
+            self.cluster.control.operate(FaultCommand::LetGo)?;
+            self.trace
+                .note(self.instances.newest(), "sees the delayed marker arrive");
         }
         if self.wants_input() {
             self.send_wave()?;
@@ -192,6 +212,12 @@ impl<'a> Session<'a> {
             && ends.all(|it| is_tracked(&it.0.0) || self.progress.has_reached(it))
     }
 
+    /// Whether it has processed the input so far.
+    pub(crate) fn is_ready(&self) -> bool {
+        self.has_consumed()
+            && (self.tracked().is_some() || self.silence() >= self.context.profile.pace)
+    }
+
     pub(crate) fn is_caught_up(&self) -> bool {
         self.upstream.waves_left() == 0 && self.has_consumed()
     }
@@ -235,9 +261,8 @@ impl<'a> Session<'a> {
 
     /// Sends records after the end of the input.
     pub(crate) fn extend_input(&mut self) -> Result<()> {
-        let newest = self.instances.running().last().copied();
         self.trace
-            .note(newest.unwrap_or(1), "is offered more input");
+            .note(self.instances.newest(), "is offered more input");
         self.upstream.extend(&mut self.cluster)?;
         self.progress.reset_timer();
         Ok(())
@@ -279,8 +304,22 @@ impl<'a> Session<'a> {
         self.instances.kill(instance);
         self.progress.remove(instance);
         self.trace.note(instance, note);
-        // Saves the wait for `session.timeout.ms`.
-        self.cluster.control.expire_sessions()?;
+        self.trace.end(instance);
+        // Saves the wait for `session.timeout.ms`. A surviving instance must keep its membership, and with it its state.
+        let members = self
+            .trace
+            .details()
+            .members
+            .remove(&instance)
+            .unwrap_or_default();
+        if self.instances.running().is_empty() || members.is_incomplete {
+            self.cluster.control.expire_sessions()?;
+        } else {
+            members
+                .known
+                .iter()
+                .try_for_each(|it| self.cluster.evict(it))?;
+        }
         self.awaits_orphans = (!self.instances.running().is_empty()).then(Instant::now);
         if self.awaits_orphans.is_none() {
             self.restart_at = Some(Instant::now() + RESTART_BACKOFF * self.progress.exits.min(10));
@@ -289,6 +328,17 @@ impl<'a> Session<'a> {
             self.output_before_restart = self.read(IsolationLevel::ReadCommitted)?;
         }
         self.poll()
+    }
+
+    /// Deletes what the application has added to `{dir}`. No instance may be running.
+    pub(crate) fn lose_dir(&mut self) -> Result<()> {
+        for path in files::entries(&self.instances.state())? {
+            if !self.initial_files.contains(&path) {
+                files::remove(&path)?;
+                self.trace.reached.insert(Situation::LostDir);
+            }
+        }
+        Ok(())
     }
 
     /// Kills the newest instance, or starts one if none is running.
@@ -472,14 +522,12 @@ impl<'a> Session<'a> {
         let first_fetch = running.last().and_then(|it| self.trace.first_fetch.get(it));
         let is_idle = first_fetch
             .is_some_and(|it| self.progress.since.max(*it).elapsed() >= self.timeouts.idle);
-        let is_ready = self.has_consumed()
-            && (self.tracked().is_some() || self.silence() >= self.context.profile.pace);
         // Only the last wave waits for a commit that comes on a timer.
         let is_waiting_for_timer = !self.context.profile.is_atomic
             && self.upstream.waves_left() > 1
             && self.has_fetched()
             && self.silence() >= TIMER_COMMIT;
         self.upstream.waves_left() > self.reserved_waves
-            && (is_ready || is_idle || is_waiting_for_timer || self.progress.exits > 1)
+            && (self.is_ready() || is_idle || is_waiting_for_timer || self.progress.exits > 1)
     }
 }

@@ -14,8 +14,9 @@ use serde::Serialize;
 use crate::conduct::Conduct;
 use crate::context::Subscriptions;
 use crate::experiment::Experiment;
-use crate::fault::Step;
-use crate::traffic::{Body, Details, Message};
+use crate::fault::{Fault, Kind, Step};
+use crate::situation::Situation;
+use crate::traffic::{Body, Delivered, Details, Message};
 
 /// A request of the application, or something that happened to it.
 #[derive(Clone, Debug, Serialize)]
@@ -75,6 +76,10 @@ pub(crate) struct Trace {
     /// The topic of the Produce that got the fault.
     pub(crate) faulted_topic: Option<String>,
     pub(crate) exit_status: Option<ExitStatus>,
+    pub(crate) reached: BTreeSet<Situation>,
+    /// The instances that have received the records of each input partition, in turn.
+    consumers: BTreeMap<PartitionId, Vec<usize>>,
+    ended: BTreeSet<usize>,
 }
 
 impl Trace {
@@ -127,6 +132,15 @@ impl Trace {
         self.has_resumed || lookups.into_iter().any(is_sent)
     }
 
+    /// The topics that the application both writes and reads.
+    pub(crate) fn state_topics(&self) -> Vec<String> {
+        self.produced
+            .keys()
+            .filter(|it| self.has_fetched(it) || self.details().listed.contains(*it))
+            .cloned()
+            .collect()
+    }
+
     pub(crate) fn has_restarted(&self) -> bool {
         self.events.iter().any(|it| it.instance > 1)
     }
@@ -167,7 +181,7 @@ impl Trace {
         let instance = message.instance;
         if let Body::Delivery(all) = &message.body {
             all.iter()
-                .for_each(|it| self.conduct.deliver(&it.partition, it.next_offset));
+                .for_each(|it| self.deliver(instance, it, experiment));
         }
         match &message.body {
             Body::Join(_) => self.has_joined = true,
@@ -195,6 +209,11 @@ impl Trace {
             Body::Response(code) => {
                 let request = self.pending.remove(&message.exchange?)?;
                 self.conduct.observe(instance, &request, *code);
+                self.reached.extend(
+                    self.conduct
+                        .continued_after_abort
+                        .then_some(Situation::AfterAbort),
+                );
                 let index = self.index_of(message)?;
                 self.events[index].response = Some(match code {
                     0 => "ok".to_owned(),
@@ -204,6 +223,51 @@ impl Trace {
             }
         }
         None
+    }
+
+    fn deliver(&mut self, instance: usize, batches: &Delivered, experiment: &Experiment) {
+        let known = self
+            .conduct
+            .deliver(&batches.partition, batches.next_offset);
+        if !batches.has_records || !experiment.inputs.contains(&batches.partition.0) {
+            return;
+        }
+        if batches.first_offset < known && known < batches.next_offset {
+            self.reached.insert(Situation::LargerRetry);
+        }
+        let consumers = self.consumers.entry(batches.partition.clone()).or_default();
+        if consumers.last() != Some(&instance) {
+            let is_handover = consumers.last().is_some_and(|it| !self.ended.contains(it));
+            self.reached
+                .extend(is_handover.then_some(Situation::Handover));
+            self.reached
+                .extend(consumers.contains(&instance).then_some(Situation::Return));
+            consumers.push(instance);
+        }
+    }
+
+    /// Takes note of an instance that has exited or was killed.
+    pub(crate) fn end(&mut self, instance: usize) {
+        self.ended.insert(instance);
+        let has_orphan = self
+            .owners
+            .iter()
+            .any(|(id, owner)| *owner == instance && self.conduct.is_open(id));
+        self.reached.extend(has_orphan.then_some(Situation::Orphan));
+        let has_survivor = self.busy.contains(&instance) && !self.busy.is_subset(&self.ended);
+        self.reached
+            .extend(has_survivor.then_some(Situation::Survivor));
+    }
+
+    /// Takes note of a fault that has fired.
+    pub(crate) fn reach_with(&mut self, fault: &Fault) {
+        let is_restoring = fault.step == Some(Step::Fetch) && fault.topic.is_some();
+        self.reached
+            .extend(is_restoring.then_some(Situation::InterruptedRestore));
+        self.reached
+            .extend((fault.kind == Kind::Takeover).then_some(Situation::Zombie));
+        self.reached
+            .extend(self.faulted_topic.clone().map(Situation::FaultedWrite));
     }
 
     fn learn(&mut self, instance: usize, request: &RecordedRequest, experiment: &Experiment) {

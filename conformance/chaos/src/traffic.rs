@@ -1,6 +1,6 @@
 //! Hands the requests and responses that reach a proxy to the run's thread, which decides when each goes on.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -8,7 +8,10 @@ use bytes::Bytes;
 use fencepost_conformance::recording::{
     Fetched, Interceptor, PartitionId, RecordedRequest, RecordedResponse, Sent,
 };
-use kafka_protocol::messages::{ApiKey, MetadataRequest, RequestHeader, TxnOffsetCommitRequest};
+use kafka_protocol::messages::{
+    ApiKey, ConsumerGroupHeartbeatRequest, JoinGroupRequest, ListOffsetsRequest, MetadataRequest,
+    RequestHeader, SyncGroupRequest, TxnOffsetCommitRequest,
+};
 use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
 use crate::fault::Step;
@@ -39,6 +42,7 @@ pub(crate) enum Body {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Delivered {
     pub(crate) partition: PartitionId,
+    pub(crate) first_offset: i64,
     pub(crate) next_offset: i64,
     /// False if the batches are only markers.
     pub(crate) has_records: bool,
@@ -48,6 +52,7 @@ impl Delivered {
     fn of(fetched: &Fetched) -> Option<Self> {
         Some(Self {
             partition: fetched.at.clone(),
+            first_offset: fetched.batches.first()?.offset,
             next_offset: fetched.batches.last()?.last + 1,
             has_records: fetched.batches.iter().any(|it| it.marker.is_none()),
         })
@@ -61,8 +66,51 @@ pub(crate) struct Details {
     pub(crate) versions: BTreeSet<(i16, i16)>,
     /// The topics of Metadata requests.
     pub(crate) looked_up: BTreeSet<String>,
+    /// The topics of ListOffsets requests. An application need not fetch a changelog that it finds empty.
+    pub(crate) listed: BTreeSet<String>,
     /// Whether a TxnOffsetCommit had no group generation.
     pub(crate) lacks_generation: bool,
+    /// The group members of each instance.
+    pub(crate) members: BTreeMap<usize, Members>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Members {
+    pub(crate) known: BTreeSet<Member>,
+    /// Whether a consumer has joined, and has not used its member ID yet.
+    pub(crate) is_incomplete: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Member {
+    pub(crate) group: String,
+    pub(crate) id: String,
+    /// False under KIP-848.
+    pub(crate) is_classic: bool,
+}
+
+impl Member {
+    fn of(api_key: i16, version: i16, frame: &Bytes) -> Option<Self> {
+        let api = ApiKey::try_from(api_key).ok()?;
+        let (group, id) = match api {
+            ApiKey::JoinGroup => {
+                decode::<JoinGroupRequest>(version, frame).map(|it| (it.group_id, it.member_id))
+            }
+            ApiKey::SyncGroup => {
+                decode::<SyncGroupRequest>(version, frame).map(|it| (it.group_id, it.member_id))
+            }
+            ApiKey::ConsumerGroupHeartbeat => {
+                decode::<ConsumerGroupHeartbeatRequest>(version, frame)
+                    .map(|it| (it.group_id, it.member_id))
+            }
+            _ => None,
+        }?;
+        Some(Self {
+            group: group.to_string(),
+            id: id.to_string(),
+            is_classic: api != ApiKey::ConsumerGroupHeartbeat,
+        })
+    }
 }
 
 impl Message {
@@ -151,10 +199,21 @@ impl Interceptor for Tap {
         }
         let mut details = self.details.lock().unwrap_or_else(PoisonError::into_inner);
         details.versions.insert((api_key, version));
-        if api_key == ApiKey::Metadata as i16 {
+        if let Some(member) = Member::of(api_key, version, frame) {
+            let members = details.members.entry(self.instance).or_default();
+            members.is_incomplete = member.id.is_empty();
+            members
+                .known
+                .extend((!members.is_incomplete).then_some(member));
+        } else if api_key == ApiKey::Metadata as i16 {
             let topics = decode::<MetadataRequest>(version, frame).and_then(|it| it.topics);
             let names = topics.into_iter().flatten().filter_map(|it| it.name);
             details.looked_up.extend(names.map(|it| it.to_string()));
+        } else if api_key == ApiKey::ListOffsets as i16 {
+            let topics = decode::<ListOffsetsRequest>(version, frame)
+                .into_iter()
+                .flat_map(|it| it.topics);
+            details.listed.extend(topics.map(|it| it.name.to_string()));
         } else if api_key == ApiKey::TxnOffsetCommit as i16 {
             let request = decode::<TxnOffsetCommitRequest>(version, frame);
             details.lacks_generation |= request.is_some_and(|it| it.generation_id < 0);

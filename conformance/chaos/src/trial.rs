@@ -1,30 +1,32 @@
 //! One fault's verdict, with the checks that keep a slow or nondeterministic application from being blamed for it.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use itertools::Itertools;
 
 use crate::advice;
-use crate::attempt::{Attempt, Conditions, attempt};
+use crate::attempt::{Attempt, Conditions, Disturbance, attempt};
 use crate::baseline::Baseline;
 use crate::context::{Context, MARGIN, Tracking};
 use crate::discovery::discover;
 use crate::error::{Error, Result};
 use crate::experiment::Comparison;
-use crate::fault::Fault;
 use crate::inject::is_racy;
 use crate::input::Order;
 use crate::outcome::Outcome;
 use crate::report::{Run, Status};
+use crate::schedule::Schedule;
 use crate::upstream::Prelude;
 use crate::violation::{Violation, ViolationKind};
 
-/// Without a fault, the application is only restarted.
-pub(crate) fn trial(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Run {
+/// No smaller schedule is tried after this time.
+const SHRINK_TIME: Duration = Duration::from_secs(40);
+
+pub(crate) fn trial(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Run {
     let start = Instant::now();
-    let result = match run_and_check(baseline, fault) {
+    let result = match run_and_check(baseline, disturbance) {
         // Another socket can take the broker's port while it restarts.
-        Err(Error::Start(_)) => run_and_check(baseline, fault),
+        Err(Error::Start(_)) => run_and_check(baseline, disturbance),
         result => result,
     };
     let mut run = result.unwrap_or_else(|error| {
@@ -32,15 +34,15 @@ pub(crate) fn trial(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Run {
             Error::OutOfTime => Status::Untested,
             _ => Status::Inconclusive,
         };
-        Run::new(fault, status, Some(error.to_string()))
+        disturbance.report(status, Some(error.to_string()))
     });
     run.seconds = start.elapsed().as_secs_f64();
     run
 }
 
-fn run_and_check(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> {
+fn run_and_check(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Result<Run> {
     let (context, mut expected) = (baseline.context(), baseline.expected());
-    let conditions = Conditions::disturbed(context, fault);
+    let mut conditions = Conditions::disturbed(context, disturbance);
     let mut result = attempt(context, expected, conditions.clone())?;
     let shifted;
     if result.status == Status::Failed && conditions.prelude == Prelude::Aborted {
@@ -48,20 +50,28 @@ fn run_and_check(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> 
         shifted = discover(context, Prelude::Gap)?;
         if shifted.1.is_some() || shifted.0.outcome.failure().is_some() {
             let reason = "the application or --verify fails on gaps in the input's offsets, even without aborted records";
-            return Ok(Run::new(fault, Status::Untested, Some(reason.to_owned())));
+            return Ok(disturbance.report(Status::Untested, Some(reason.to_owned())));
         }
         if shifted.0.outcome.disagreement(expected, 0).is_some() {
             expected = &shifted.0.outcome;
             result = attempt(context, expected, conditions.clone())?;
         }
     }
+    let reached = result.observation.trace.reached.clone();
+    let shrunk;
+    if let Disturbance::Schedule(schedule) = disturbance {
+        shrunk = shrink(context, expected, schedule, &mut result);
+        conditions = Conditions::disturbed(context, Disturbance::Schedule(&shrunk));
+    }
+    let disturbance = conditions.disturbance;
     let confirmation = confirm(context, expected, conditions, &mut result);
-    let mut run = Run::new(fault, result.status, result.reason);
+    let mut run = disturbance.report(result.status, result.reason);
+    run.reached = reached;
     run.violations = result.violations;
     match confirmation {
         Ok(()) => advice::diagnose(
             &mut run,
-            fault,
+            &disturbance.faults(),
             &result.observation,
             &baseline.first,
             context.experiment,
@@ -72,7 +82,9 @@ fn run_and_check(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> 
         run.violations = Violation::paired_by_key(run.violations);
     }
     if !matches!(run.status, Status::Passed | Status::Untested) {
-        if let Some(fault) = fault {
+        // The group decides which instance gets which partition.
+        run.is_racy = matches!(disturbance, Disturbance::Schedule(_));
+        if let Disturbance::Fault(fault) = disturbance {
             let trace = &result.observation.trace;
             let is_ambiguous = fault.target().is_none() && baseline.first.trace.produced.len() > 1;
             if is_ambiguous {
@@ -88,6 +100,35 @@ fn run_and_check(baseline: &Baseline<'_>, fault: Option<&Fault>) -> Result<Run> 
     Ok(run)
 }
 
+/// Returns a smaller schedule that fails too, and replaces `result` with its run. One that the user has given stays as it is.
+fn shrink(
+    context: Context<'_>,
+    expected: &Outcome,
+    schedule: &Schedule,
+    result: &mut Attempt,
+) -> Schedule {
+    let is_proven =
+        |it: &Attempt| it.status == Status::Failed && !it.has_timed_out && it.doubt.is_none();
+    let mut given = context
+        .experiment
+        .only
+        .iter()
+        .filter_map(|it| it.schedule.as_ref());
+    if !is_proven(result) || given.contains(schedule) {
+        return schedule.clone();
+    }
+    let start = Instant::now();
+    schedule.clone().shrink(|smaller| {
+        let conditions = Conditions::disturbed(context, Disturbance::Schedule(smaller));
+        let run =
+            (start.elapsed() < SHRINK_TIME).then(|| attempt(context, expected, conditions).ok());
+        run.flatten()
+            .filter(is_proven)
+            .map(|it| *result = it)
+            .is_some()
+    })
+}
+
 /// Repeats a run that made no progress with a longer timeout. Then checks that the application passes, in time, without the fault.
 fn confirm(
     context: Context<'_>,
@@ -97,6 +138,10 @@ fn confirm(
 ) -> Result<()> {
     let conclusive = context.timeouts().conclusive;
     let prelude = conditions.prelude.without_fault();
+    let calm = match conditions.disturbance {
+        Disturbance::Schedule(schedule) => Some(schedule.calm()),
+        Disturbance::None | Disturbance::Restart | Disturbance::Fault(_) => None,
+    };
     if failed
         .violations
         .iter()
@@ -138,7 +183,11 @@ fn confirm(
         .map(|it| &it.0)
         .unique()
         .count();
-    for control in controls(context, failed, prelude) {
+    // The results may depend on the batches in which a schedule sends the input.
+    let calm = calm
+        .iter()
+        .map(|it| Conditions::disturbed(context, Disturbance::Schedule(it)));
+    for control in calm.chain(controls(context, failed, prelude)) {
         let control = attempt(context, expected, control)?.observation;
         if let Some(problem) = control.outcome.disagreement(expected, partitions) {
             return Err(Error::Setup(problem));
@@ -154,7 +203,7 @@ fn confirm(
 }
 
 /// A fault may change the order in which the application meets its partitions. Kafka promises none, so the control runs vary it.
-fn controls(context: Context<'_>, failed: &Attempt, prelude: Prelude) -> Vec<Conditions<'static>> {
+fn controls<'a>(context: Context<'_>, failed: &Attempt, prelude: Prelude) -> Vec<Conditions<'a>> {
     let mut usual = Conditions {
         prelude,
         ..Conditions::undisturbed(context)

@@ -8,7 +8,7 @@ use itertools::Itertools;
 
 use crate::cluster::Cluster;
 use crate::error::Result;
-use crate::input::{Input, InputRecord, Schedule};
+use crate::input::{Input, InputRecord, Waves};
 
 /// The number of records in the aborted transaction.
 const ABORTED: usize = 10;
@@ -35,7 +35,7 @@ impl Prelude {
 #[derive(Debug)]
 pub(crate) struct Upstream<'a> {
     input: &'a Input,
-    waves: Schedule,
+    waves: Waves,
     pub(crate) waves_sent: usize,
     pub(crate) records_sent: usize,
     /// The offset after the last record of each partition.
@@ -49,7 +49,7 @@ pub(crate) struct Upstream<'a> {
 impl<'a> Upstream<'a> {
     pub(crate) fn start(
         input: &'a Input,
-        waves: Schedule,
+        waves: Waves,
         prelude: Prelude,
         cluster: &mut Cluster,
     ) -> Result<Self> {

@@ -90,6 +90,7 @@ pub(crate) fn warnings(context: Context<'_>, run: &Observation, second: &Trace) 
         (context.profile.needs_offsets, "the application does not start at the earliest offset, so offset 0 was committed for its group before each run".to_owned()),
         (!inputs.is_empty() && !context.input.repeats_a_key(), "no key repeats in the input, so lost state per key cannot show".to_owned()),
         (has_files && !has_changelog && !inputs.is_empty() && experiment.verify.is_none(), "the application writes files under {dir}, which only --verify can check".to_owned()),
+        (has_files && !inputs.is_empty() && experiment.verify.is_none() && !experiment.loses_dir, "the application keeps files under {dir}, which all instances share and no fault deletes; if they are on a local disk, pass --lose-dir".to_owned()),
         (is_unobserved, "no request marks the application's external writes, so faults fall between them only by chance; try other values of --seed".to_owned()),
         (is_unobserved && commits_plainly, "an asynchronous or automatic offset commit that precedes its external write is found only if kill@OffsetCommit stops the application between the two; check that it writes first".to_owned()),
         (experiment.comparison == Comparison::Distinct, "duplicates were ignored (--compare distinct), so a pass shows at-least-once output".to_owned()),

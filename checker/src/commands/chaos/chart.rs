@@ -6,9 +6,9 @@ use fencepost_chaos::{Event, Run};
 
 use fencepost_model::export::{self, Chart, Note, Response, Step};
 
-/// Up to `length` events around the fault, each with its index in the run.
+/// Up to `length` events around the last fault, each with its index in the run.
 fn excerpt(run: &Run, length: usize) -> impl Iterator<Item = (usize, &Event)> + Clone {
-    let fault = run.events.iter().position(|it| it.is_fault).unwrap_or(0);
+    let fault = run.events.iter().rposition(|it| it.is_fault).unwrap_or(0);
     run.events
         .iter()
         .enumerate()

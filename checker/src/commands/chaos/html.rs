@@ -38,6 +38,15 @@ pub(super) fn report(result: &Report, args: &Chaos) -> String {
         }
         h2 { "Faults" }
         (matrix(result))
+        @if result.runs.iter().any(report::is_schedule) {
+            h2 { "Schedules" }
+            table { @for (index, run) in runs().filter(|it| report::is_schedule(it.1)) {
+                tr { td { (badge(index, run, "")) } td { small { (report::name(run)) } } }
+            } }
+        }
+        @for (title, situations) in [("Reached", &result.reached), ("Not reached", &result.not_reached)] {
+            @if !situations.is_empty() { h2 { (title) } ul { @for situation in situations { li { (situation) } } } }
+        }
         @for (reason, faults) in untested {
             details { summary { (faults.len()) " untested: " (reason) } p { (faults.join(", ")) } }
         }
@@ -93,7 +102,12 @@ fn matrix(result: &Report) -> Markup {
         "EndTxn",
         "OffsetCommit",
     ];
-    let all: Vec<_> = result.runs.iter().map(coordinates).collect();
+    let runs = result
+        .runs
+        .iter()
+        .enumerate()
+        .filter(|it| !report::is_schedule(it.1));
+    let all: Vec<_> = runs.clone().map(|it| coordinates(it.1)).collect();
     let requests = REQUESTS
         .into_iter()
         .filter(|request| all.iter().any(|it| it.1 == *request));
@@ -104,16 +118,11 @@ fn matrix(result: &Report) -> Markup {
         }
     }
     let cell = |kind, request| {
-        let runs = result.runs.iter().zip(&all).enumerate();
-        html! {
-            @for (index, (run, (.., position))) in runs.filter(|(_, (_, it))| (it.0, it.1) == (kind, request)) {
-                a class=(report::status(run.status)) href=[has_section(run).then(|| format!("#run-{index}"))]
-                    title=(run.reason.as_deref().unwrap_or(run.description)) {
-                    (report::status(run.status))
-                    @if !position.is_empty() { " " small { (position) } }
-                }
-            }
-        }
+        let runs = runs
+            .clone()
+            .zip(&all)
+            .filter(|(_, it)| (it.0, it.1) == (kind, request));
+        html! { @for ((index, run), (.., position)) in runs { (badge(index, run, position)) } }
     };
     html! {
         div.scroll { table {
@@ -122,6 +131,16 @@ fn matrix(result: &Report) -> Markup {
                 tr { th scope="row" { (kind) } @for request in requests.clone() { td { (cell(kind, request)) } } }
             }
         } }
+    }
+}
+
+fn badge(index: usize, run: &Run, position: &str) -> Markup {
+    html! {
+        a class=(report::status(run.status)) href=[has_section(run).then(|| format!("#run-{index}"))]
+            title=(run.reason.as_deref().unwrap_or(run.description)) {
+            (report::status(run.status))
+            @if !position.is_empty() { " " small { (position) } }
+        }
     }
 }
 

@@ -64,7 +64,7 @@ fn bar(
     }: &Progress,
 ) -> String {
     let filled = "#".repeat(20 * finished / planned);
-    format!("[{filled:<20}] {finished}/{planned} {fault}")
+    format!("[{filled:<20}] {finished}/{planned} {fault:.48}")
 }
 
 fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
@@ -99,6 +99,8 @@ fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
     experiment.verify = args.verify.clone();
     experiment.listen = args.listen;
     experiment.seed = args.seed.unwrap_or(experiment.seed);
+    experiment.schedules = args.schedules.map(usize::from);
+    experiment.loses_dir = args.lose_dir;
     experiment.require_complete = args.require_complete;
     experiment.partitions = args.partitions;
     experiment.only = args.fault.clone();

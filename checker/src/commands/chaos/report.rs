@@ -24,6 +24,10 @@ pub(super) fn name(run: &Run) -> &str {
     run.fault.as_deref().unwrap_or("without a fault")
 }
 
+pub(super) fn is_schedule(run: &Run) -> bool {
+    name(run).starts_with("schedule:")
+}
+
 pub(super) fn text(report: &Report, args: &Chaos) -> String {
     let mut text = String::new();
     let mut untested: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -36,10 +40,19 @@ pub(super) fn text(report: &Report, args: &Chaos) -> String {
     }
     for (reason, faults) in untested {
         let faults = match faults.len() {
-            ..=LISTED => faults.join(", "),
+            ..=LISTED if faults.concat().len() < 400 => faults.join(", "),
             many => several(many, "fault"),
         };
         text += &format!("untested: {faults} ({reason})\n");
+    }
+    if report.verdict == Verdict::ExactlyOnce {
+        text.extend(report.reached.iter().map(|it| format!("reached: {it}\n")));
+        text.extend(
+            report
+                .not_reached
+                .iter()
+                .map(|it| format!("not reached: {it}\n")),
+        );
     }
     text.extend(report.warnings.iter().map(|it| format!("warning: {it}\n")));
     if args.require_complete && report.verdict == Verdict::Inconclusive {
@@ -145,6 +158,8 @@ pub(super) fn command(args: &Chaos) -> String {
         selection.extend(names.map(|it| format!(" --{name} {it}")));
     }
     selection.extend(args.jobs.map(|it| format!(" --jobs {it}")));
+    selection.extend(args.schedules.map(|it| format!(" --schedules {it}")));
+    selection.extend(args.lose_dir.then_some(" --lose-dir"));
     selection.extend(args.keep_going.then_some(" --keep-going"));
     command_with(&selection, args)
 }

@@ -1,9 +1,6 @@
 //! The fault in which a commit succeeds while one of its partitions has no marker, as when that partition's leader is slow.
 
-use std::time::Duration;
-
-use fencepost_broker::node::FaultCommand;
-use fencepost_conformance::recording::PartitionId;
+use std::time::{Duration, Instant};
 
 use super::{Fired, fired_if, once_applied};
 use crate::error::Result;
@@ -12,28 +9,25 @@ use crate::session::Session;
 use crate::traffic::Message;
 
 /// Long enough for the application to act on its commit, and far below any client's default timeout.
-const DELAY: Duration = Duration::from_secs(2);
+pub(super) const DELAY: Duration = Duration::from_secs(2);
 
-/// Delays the marker of the partition that `write` adds to. Without a partition, that is the one with the group's offsets.
+/// Delays the marker of the topic, or of one partition of it, that `write` adds to. Without a topic, that is the one with the
+/// group's offsets. Returns once the transaction has committed; the session releases the marker later.
 pub(super) fn delay(
     session: &mut Session<'_>,
     write: Message,
-    partition: Option<PartitionId>,
+    target: Option<(String, Option<i32>)>,
+    delay: Duration,
 ) -> Result<Fired> {
-    let (topic, partition) = match &partition {
-        Some((topic, partition)) => (topic.as_str(), Some(*partition)),
-        None => ("__consumer_offsets", None),
-    };
-    session.cluster.control.delay_markers(topic, partition)?;
+    let (topic, partition) = target.unwrap_or(("__consumer_offsets".to_owned(), None));
+    // An earlier marker would block the commit.
+    session.run_until(|it| it.markers_due.is_none())?;
+    session.cluster.control.delay_markers(&topic, partition)?;
     let instance = write.instance;
     write.forward();
     let fired = commit_without_marker(session, instance)?;
-    session.cluster.control.operate(FaultCommand::LetGo)?;
-    if fired.is_ok() {
-        session
-            .trace
-            .note(instance, format!("its delayed marker reaches {topic}"));
-    }
+    let delay = if fired.is_ok() { delay } else { Duration::ZERO };
+    session.markers_due = Some(Instant::now() + delay);
     Ok(fired)
 }
 
@@ -54,11 +48,7 @@ fn commit_without_marker(session: &mut Session<'_>, instance: usize) -> Result<F
         if is_abort || applied.is_err() {
             break;
         }
-        // Input usually waits for committed offsets. The next transaction should meet the undecided one.
-        if session.upstream.waves_left() > session.reserved_waves {
-            session.send_wave()?;
-        }
-        return session.run_for(DELAY).map(Ok);
+        return Ok(Ok(()));
     }
     fired_if(false, "the transaction did not commit")
 }

@@ -1,5 +1,6 @@
 //! How each fault is injected, and the evidence that it has fired.
 
+mod actions;
 mod handover;
 mod marker;
 mod processing;
@@ -12,11 +13,13 @@ use fencepost::error_code::ErrorCode;
 use fencepost_broker::testing::InjectedError;
 use fencepost_conformance::recording::Sent;
 
+pub(crate) use actions::perform;
+
 use crate::context::Context;
 use crate::error::Result;
 use crate::experiment::Experiment;
 use crate::fault::{Fault, Kind, Position, Step};
-use crate::input::Schedule;
+use crate::input::Waves;
 use crate::session::Session;
 use crate::traffic::{Body, Message};
 
@@ -60,7 +63,7 @@ pub(crate) fn is_racy(fault: &Fault, experiment: &Experiment) -> bool {
 }
 
 /// The waves of a run's input.
-pub(crate) fn waves(context: Context<'_>, fault: Option<&Fault>) -> Schedule {
+pub(crate) fn waves(context: Context<'_>, fault: Option<&Fault>) -> Waves {
     let input = context.input;
     let count = match fault {
         Some(fault) if kills_repeatedly(fault, context.experiment) => processing::KILLS + 1,
@@ -83,15 +86,7 @@ pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired,
     };
     let seen = Cell::new(0);
     let is_wanted = |session: &Session<'_>, it: &Message| {
-        let is_step = match step {
-            Step::Fetch => it.delivers(&session.context.experiment.inputs),
-            _ => it.step() == Some(step) && !it.is_abort(),
-        };
-        let is_on_topic = |topic: &String| it.batches().iter().any(|it| it.at.0 == *topic);
-        let needs_batch = fault.kind == Kind::DelayedMarker && step == Step::Produce;
-        is_step
-            && (!needs_batch || batch(it, fault).is_some_and(|it| it.transactional))
-            && fault.topic.as_ref().is_none_or(is_on_topic)
+        is_target(session, fault, step, it)
             && is_due(
                 session,
                 &fault.position,
@@ -113,16 +108,46 @@ pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired,
         ));
     };
     let first_affected = session.upstream.barriers.last().copied().unwrap_or(0);
-    session
-        .trace
-        .fault(request.instance, fault.description(), Some(&request));
-    session.trace.faulted_topic = batch(&request, fault).map(|it| it.at.0.clone());
+    note_fault(session, fault, &request);
     session.reserved_waves = 1;
-    session.progress.reset_timer();
-    let fired = inject_at(session, fault, step, request)?;
+    let hold = match step {
+        _ if session.context.experiment.require_complete => HOLD_COMPLETE,
+        Step::EndTxn => HOLD_END_TXN,
+        _ => HOLD_OTHER,
+    };
+    let fired = inject_at(session, fault, step, request, hold)?;
+    if fired.is_ok() {
+        session.trace.reach_with(fault);
+    }
+    // Input that arrives during the outage makes the retried batch differ from the first.
+    if matches!(fault.position, Position::Record(_)) {
+        session.send_wave()?;
+    }
     session.reserved_waves = 0;
     session.progress.reset_timer();
     Ok((fired, first_affected))
+}
+
+/// Whether the fault can hit this frame, apart from its position.
+fn is_target(session: &Session<'_>, fault: &Fault, step: Step, frame: &Message) -> bool {
+    if step == Step::Fetch {
+        let inputs = &session.context.experiment.inputs[..];
+        return frame.delivers(fault.topic.as_ref().map_or(inputs, std::slice::from_ref));
+    }
+    let is_on_topic = |topic: &String| frame.batches().iter().any(|it| it.at.0 == *topic);
+    let needs_batch = fault.kind == Kind::DelayedMarker && step == Step::Produce;
+    frame.step() == Some(step)
+        && !frame.is_abort()
+        && (!needs_batch || batch(frame, fault).is_some_and(|it| it.transactional))
+        && fault.topic.as_ref().is_none_or(is_on_topic)
+}
+
+fn note_fault(session: &mut Session<'_>, fault: &Fault, request: &Message) {
+    session
+        .trace
+        .fault(request.instance, fault.description(), Some(request));
+    session.trace.faulted_topic = batch(request, fault).map(|it| it.at.0.clone());
+    session.progress.reset_timer();
 }
 
 /// The batch of a Produce request that the fault is aimed at.
@@ -165,6 +190,7 @@ fn inject_at(
     fault: &Fault,
     step: Step,
     request: Message,
+    default_hold: Duration,
 ) -> Result<Fired> {
     match fault.kind {
         Kind::AbortedInput => unreachable!("aborted input has no step"),
@@ -183,12 +209,18 @@ fn inject_at(
         Kind::HeldResponse => {
             let original = request.body.clone();
             withhold(session, request, |session, response| {
-                hold(session, step, &original, response)
+                hold(session, default_hold, &original, response)
             })
         }
         Kind::DelayedMarker => {
-            let partition = batch(&request, fault).map(|it| it.at.clone());
-            marker::delay(session, request, partition)
+            let partition = batch(&request, fault).map(|it| (it.at.0.clone(), Some(it.at.1)));
+            let fired = marker::delay(session, request, partition, marker::DELAY)?;
+            // Input usually waits for committed offsets. The next transaction should meet the undecided one.
+            if fired.is_ok() && session.upstream.waves_left() > session.reserved_waves {
+                session.send_wave()?;
+            }
+            session.run_until(|it| it.markers_due.is_none())?;
+            Ok(fired)
         }
         Kind::DelayedKill => kill_later(session, &request),
         Kind::TransactionTimeout if !session.expirable_transactions()?.is_empty() => {
@@ -334,15 +366,10 @@ fn delay_abort(session: &mut Session<'_>, instance: usize) -> Result<()> {
 /// Holds a response, and those to its retries, until the application gives the request up.
 fn hold(
     session: &mut Session<'_>,
-    step: Step,
+    default: Duration,
     original: &Body,
     response: Message,
 ) -> Result<Fired> {
-    let default = match step {
-        _ if session.context.experiment.require_complete => HOLD_COMPLETE,
-        Step::EndTxn => HOLD_END_TXN,
-        _ => HOLD_OTHER,
-    };
     let (limit, start) = (
         session.context.experiment.hold.unwrap_or(default),
         Instant::now(),
@@ -409,8 +436,12 @@ fn terminate(session: &mut Session<'_>, step: Step, request: Message) -> Result<
             request.forward();
         }
     }
-    session.run_until(|it| has_exited(it) || start.elapsed() > GRACE)?;
-    if !has_exited(session) {
+    await_exit(session, instance, start)
+}
+
+fn await_exit(session: &mut Session<'_>, instance: usize, sigterm: Instant) -> Result<()> {
+    session.run_until(|it| !it.instances.is_running(instance) || sigterm.elapsed() > GRACE)?;
+    if session.instances.is_running(instance) {
         session.kill(instance, "is killed: it has not exited after SIGTERM")?;
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 mod json;
 mod record;
-mod schedule;
+mod waves;
 
 use std::collections::HashMap;
 use std::time::SystemTime;
@@ -15,7 +15,7 @@ use itertools::Itertools;
 
 use crate::error::{Error, Result};
 pub use record::InputRecord;
-pub(crate) use schedule::{Order, Schedule};
+pub(crate) use waves::{Order, Waves};
 
 /// The event time between two records without a timestamp.
 const INTERVAL_MS: i64 = 10_000;

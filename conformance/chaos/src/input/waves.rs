@@ -7,7 +7,7 @@ use itertools::Itertools;
 use super::Input;
 
 /// The indices of each wave's records. The order within a partition never changes.
-pub(crate) type Schedule = VecDeque<Vec<usize>>;
+pub(crate) type Waves = VecDeque<Vec<usize>>;
 
 /// The order of partitions in a control run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub(crate) enum Order {
 
 impl Input {
     /// The table, then about `count` waves. The record at the index `isolated` gets a wave of its own.
-    pub(crate) fn waves(&self, count: usize, isolated: Option<usize>) -> Schedule {
+    pub(crate) fn waves(&self, count: usize, isolated: Option<usize>) -> Waves {
         let length = self.records.len() - self.table;
         // Related records often come in pairs, or in other small groups. State survives a wave only if a group is split.
         let periods: &[usize] = match length / count {
@@ -37,9 +37,9 @@ impl Input {
     /// Cuts the input at `barriers`, and sends the waves from the index `first` on one partition at a time.
     ///
     /// Between two barriers, an application can meet the partitions in any order. These are the two extremes.
-    pub(crate) fn by_partition(&self, barriers: &[usize], first: usize, order: Order) -> Schedule {
+    pub(crate) fn by_partition(&self, barriers: &[usize], first: usize, order: Order) -> Waves {
         const MAX_PARTS: usize = 4;
-        let mut schedule = Schedule::new();
+        let mut schedule = Waves::new();
         for wave in self.cut(barriers.iter().copied().chain([self.table])) {
             if wave[0] < first.max(self.table) {
                 schedule.push_back(wave);
@@ -58,7 +58,7 @@ impl Input {
         schedule
     }
 
-    fn cut(&self, cuts: impl Iterator<Item = usize>) -> Schedule {
+    pub(crate) fn cut(&self, cuts: impl Iterator<Item = usize>) -> Waves {
         let end = self.records.len();
         let cuts = cuts.chain([0, end]).map(|it| it.min(end)).sorted().dedup();
         cuts.tuple_windows()
@@ -79,7 +79,7 @@ mod tests {
         for _ in 0..200 {
             let records = InputRecord::sample(rng.u32(1..30));
             let input = Input::new(&records, &topics[..rng.usize(1..=2)], rng.i32(1..6)).unwrap();
-            let logs = |schedule: Schedule| {
+            let logs = |schedule: Waves| {
                 assert!(schedule.iter().all(|it| !it.is_empty()));
                 let indices = schedule.into_iter().flatten();
                 indices.into_group_map_by(|it| &input.records[*it].0)
