@@ -239,6 +239,7 @@ fn await_effects(
     let linger = session.timeouts.linger;
     if is_wrong(ending) {
         session.restart("is killed")?;
+        session.recall_second_instance()?;
         *ending = finish(session, expected, linger, true)?;
     }
     let is_incomplete = is_wrong(ending) && may_complete(&ending.outcome.difference(expected));
@@ -324,7 +325,11 @@ fn finish(
                 session.timeouts.stall = session.timeouts.conclusive;
             }
         }
+        let is_caught_up = session.is_caught_up();
         session.restart("is killed: no progress")?;
+        if is_caught_up {
+            session.recall_second_instance()?;
+        }
     }
     let (was_caught_up, may_trail) = (session.is_caught_up(), may_trail(session)?);
     let has_fetched = session.upstream.waves_left() == 0

@@ -172,6 +172,7 @@ fn schedules(baseline: &Baseline<'_>, behavior: &Behavior) -> Vec<Schedule> {
         topics: trace.produced.keys().cloned().collect(),
         state_topics: trace.state_topics(),
         records: baseline.input.records.len() - baseline.input.table,
+        producers: trace.owners.len(),
         loses_dir: experiment.loses_dir,
     };
     let given = only.iter().filter_map(|it| it.schedule.clone());

@@ -22,6 +22,8 @@ pub(crate) struct Ingredients {
     /// Those that it also reads, such as changelogs.
     pub(crate) state_topics: Vec<String>,
     pub(crate) records: usize,
+    /// The number of its transactional producers.
+    pub(crate) producers: usize,
     pub(crate) loses_dir: bool,
 }
 
@@ -128,7 +130,9 @@ impl Ingredients {
             let skip = |fault: &Fault| match (self.records, fault.step) {
                 (_, Some(Step::InitProducerId)) => rng.usize(..3) / 2,
                 (0, _) => rng.usize(..3),
-                _ => rng.usize(..4) / 3,
+                // Each producer sends one such request per batch.
+                _ if self.producers > 1 => rng.usize(..self.producers.min(4)),
+                _ => rng.usize(..6) / 5,
             };
             actions.extend(
                 fault
@@ -201,6 +205,13 @@ impl Ingredients {
             .unique()
             .filter(|it| theme.includes(*it));
         let kind = rng.choice(kinds.collect_vec())?;
+        // Client libraries absorb many of the other errors.
+        let is_abortable = theme == Theme::Errors && self.has(Kind::AbortableError) && rng.bool();
+        let kind = if is_abortable {
+            Kind::AbortableError
+        } else {
+            kind
+        };
         faults.retain(|it| it.kind == kind);
         let fault = rng.choice(faults)?;
         if kind == Kind::DelayedMarker && !self.state_topics.is_empty() && rng.u8(..4) > 0 {
@@ -238,6 +249,7 @@ mod tests {
                 topics: vec!["out".to_owned(), "log".to_owned()],
                 state_topics: vec!["log".to_owned()],
                 records: rng.usize(..50),
+                producers: rng.usize(..3),
                 loses_dir: rng.bool(),
             };
             let schedules = ingredients.schedules(seed, 6);

@@ -35,6 +35,8 @@ pub(crate) struct Instances<'a> {
     broker: SocketAddr,
     running: BTreeMap<usize, Instance>,
     started: usize,
+    /// Whether two instances have run side by side.
+    pub(crate) has_paired: bool,
     stops_at_commit: bool,
     sender: Sender<Message>,
     messages: Receiver<Message>,
@@ -56,6 +58,7 @@ impl<'a> Instances<'a> {
             broker,
             running: BTreeMap::new(),
             started: 0,
+            has_paired: false,
             stops_at_commit: false,
             sender,
             messages,
@@ -66,6 +69,7 @@ impl<'a> Instances<'a> {
     /// Starts an instance, and returns its number.
     pub(crate) fn start(&mut self) -> Result<usize> {
         self.started += 1;
+        self.has_paired |= !self.running.is_empty();
         let instance = self.started;
         let tripwire = Arc::<Tripwire>::default();
         let tap = Tap {

@@ -351,6 +351,15 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
+    /// Follows [`Self::restart`] when results are missing. They may wait in the files of a second instance that has not come back.
+    pub(crate) fn recall_second_instance(&mut self) -> Result<()> {
+        let has_files = !files::snapshot(&self.instances.state()).is_empty();
+        if self.instances.has_paired && has_files && self.instances.running().is_empty() {
+            self.start_instance()?;
+        }
+        Ok(())
+    }
+
     /// The transactional IDs with an open transaction that can time out.
     pub(crate) fn expirable_transactions(&mut self) -> Result<Vec<String>> {
         let mut open = self.cluster.open_transactions()?;
