@@ -113,7 +113,7 @@ pub(crate) struct Attempt {
 
 /// The application had to be restarted because it made no progress.
 struct Stall {
-    /// The error that its client library had passed on to it.
+    /// The error that its client library had passed on to it, if it went on consuming.
     error: Option<String>,
 }
 
@@ -319,6 +319,9 @@ fn finish(
         if running.len() < 2 {
             let errors = &session.trace.conduct.surfaced_errors;
             let error = running.first().and_then(|it| errors.get(it)).cloned();
+            // A process that has stopped fetching may be stuck in its client library, for example while it exits.
+            let is_consuming = !session.upstream.ends.is_empty() && session.has_fetched();
+            let error = error.filter(|_| is_consuming);
             stall = Some(Stall { error });
             if session.is_caught_up() {
                 // Output that is still missing after this wait counts as lost.
@@ -466,7 +469,7 @@ fn status(
         Err(reason) => (Status::Untested, Some(reason)),
         Ok(()) if ending.stall.is_some() && ending.is_caught_up => {
             let reason = format!(
-                "there was no progress for {} s without an abortable or fatal error, so suspect the client library; \
+                "there was no progress for {} s, and no sign of an ignored error, so suspect the client library; \
                  nothing was lost after a restart",
                 stall.as_secs()
             );

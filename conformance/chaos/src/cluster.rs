@@ -223,7 +223,7 @@ impl Cluster {
                 .with_group_id(GroupId(member.group.clone().into()))
                 .with_member_id(member.id.clone().into())
                 .with_member_epoch(-1);
-            self.connection.call(0, &leave)?;
+            self.connection.call_unvalidated(0, &leave)?;
         }
         Ok(())
     }

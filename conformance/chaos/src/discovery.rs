@@ -239,6 +239,7 @@ impl Obstacle {
                 let partitions = trace.fetched.keys().map(|(topic, it)| format!("{topic}-{it}"));
                 format!("consumed only {}; see --partitions", partitions.format(", "))
             }
+            Self::NeverQuiet if error.is_some() => "kept repeating its writes".to_owned(),
             Self::NeverQuiet => format!(
                 "kept writing to {:?} after its input had ended. Leave a topic of periodic records out of --output; \
                  if the application is only slow, raise --stall-timeout",

@@ -77,7 +77,7 @@ impl Verdict {
 pub enum Status {
     /// The fault fired, and the output is as expected.
     Passed,
-    /// The output is as expected, but only after a restart. No error had reached the application, so its client library is suspect.
+    /// The output is as expected, but only after a restart. Nothing shows an ignored error, so the client library is suspect.
     Hung,
     /// There is a violation.
     Failed,

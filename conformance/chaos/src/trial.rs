@@ -192,7 +192,10 @@ fn confirm(
         if let Some(problem) = control.outcome.disagreement(expected, partitions) {
             return Err(Error::Setup(problem));
         }
-        if failed.has_timed_out && control.progress.longest_gap * MARGIN > conclusive {
+        // An application that holds input back spends its gaps waiting for the next wave.
+        let is_slow =
+            !context.profile.leaves_input && control.progress.longest_gap * MARGIN > conclusive;
+        if failed.has_timed_out && is_slow {
             return Err(Error::Setup(
                 "the application has slowed down even without faults; raise --stall-timeout"
                     .to_owned(),

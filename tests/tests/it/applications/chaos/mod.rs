@@ -30,9 +30,9 @@ enum Application {
 const BUGS: [(Application, &str, &str, &str); 12] = [
     (Python, "no-rewind", "abortable-error@TxnOffsetCommit", "offsets-past-aborted-work"),
     (Python, "resend-after-timeout", "held-response@EndTxn", "duplicate-output"),
-    (Python, "offsets-after-commit", "kill@EndTxn:default", "offsets-outside-transaction"),
     (Go, "read-uncommitted", "aborted-input", "aborted-input"),
     (Go, "ignore-send-errors", "abortable-error@Produce:default", "lost-output"),
+    (Python, "offsets-after-commit", "kill@EndTxn:default", "offsets-outside-transaction"),
     (Go, "state-after-abort", "abortable-error@Produce:default", "offsets-past-aborted-work"),
     (Python, "auto-commit", "delayed-kill", "offsets-outside-transaction"),
     (Python, "off-by-one", "kill", "duplicate-output"),
@@ -42,7 +42,7 @@ const BUGS: [(Application, &str, &str, &str); 12] = [
     (Java, "no-group-fencing", "takeover@Produce", "duplicate-output"),
 ];
 /// The bugs up to here are found within seconds.
-const QUICK: usize = 5;
+const QUICK: usize = 4;
 
 impl Application {
     /// `None` if its runtime is absent.
@@ -129,14 +129,17 @@ fn faults_beyond_the_budget_are_untested() {
     let Some(go) = Go.command() else { return };
     // Its 55 faults then take over 55 s.
     let command = script(r#"sleep 1; exec "$@""#, &go);
-    let (report, stderr) =
-        Fixture::copier().run("--progress --jobs 1 --hold 1s --budget 30s", &command, 0);
+    let (report, stderr) = Fixture::copier().run(
+        "--progress --jobs 1 --hold 1s --budget 30s --schedules 2",
+        &command,
+        0,
+    );
     assert!(!runs(&report, "passed").is_empty(), "{report:#}");
     assert_eq!(report["complete"], false);
     let last = report["runs"].as_array().unwrap().last().unwrap();
     assert_eq!(last["status"], "untested");
     assert_eq!(last["reason"], "the time budget is used up");
-    assert!(stderr.contains("] 1/55 "), "{stderr}");
+    assert!(stderr.contains("] 1/57 "), "{stderr}");
 }
 
 #[test]

@@ -1,96 +1,38 @@
-//! A correct and a buggy join, windowed aggregation, SQLite sink and outbox.
+//! Generated applications of many shapes, with and without a planted bug.
+
+use std::process::Command;
 
 use fencepost_tests::cpu;
-use serde_json::Value;
+use fencepost_tests::program::program;
 
-use super::fixture::{Fixture, STATEFUL_FAULTS, assert_mentions, for_each, python, runs};
+use super::fixture::{Fixture, STATEFUL_FAULTS, python};
 
-/// The program, and its options. `{program}` stands for its command.
-type Shape = (&'static str, &'static str);
-
-const JOIN: Shape = ("join", "--input input --input payments --output output");
-const WINDOW: Shape = ("window", "--input input --output output");
-const SINK: Shape = ("sink", "--input input --verify {program}' dump'");
-const OUTBOX: Shape = ("outbox", "--output output --setup {program}' fill'");
-
-fn run((name, topics): Shape, argument: &str, options: &str, code: i32) -> Option<Value> {
-    let mut command = python("python", &format!("shapes-python/{name}.py"))?;
-    let program = shlex::try_join(command.iter().map(String::as_str)).unwrap();
-    let topics = topics.replace("{program}", &shlex::try_quote(&program).unwrap());
-    command.extend(argument.split(' ').map(String::from));
-    let options = format!("{topics} --stall-timeout 20s {options}");
-    Some(Fixture::new().run(&options, &command, code).0)
-}
-
-fn assert_fails(shape: Shape, argument: &str, options: &str, evidence: &[&str]) {
-    if let Some(report) = run(shape, argument, options, 1) {
-        assert_mentions(runs(&report, "failed")[0], evidence);
-    }
+fn assert_score(options: &str) {
+    let Some(score) = python("python", &format!("generated/score.py {options}")) else {
+        return;
+    };
+    let mut command = Command::new(&score[0]);
+    let output = command.args(&score[1..]).arg(program()).output().unwrap();
+    print!("{}", String::from_utf8_lossy(&output.stdout));
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
 }
 
 #[test]
-fn the_buggy_version_of_each_shape_fails_where_the_correct_one_passes() {
+fn a_sample_of_generated_applications_gets_the_right_verdicts() {
     let _cores = cpu::reserve(1);
-    #[rustfmt::skip]
-    let cases = [
-        (JOIN, "kill@EndTxn:default", ["lost-output", "changelog"]),
-        (WINDOW, "kill@EndTxn:default", ["lost-output", "changelog"]),
-        (SINK, "delayed-kill@OffsetCommit:default", ["duplicated line", "same database transaction"]),
-        (OUTBOX, "kill@EndTxn:default", ["duplicate-output", "same Kafka transaction"]),
-    ];
-    for_each(&cases, |(shape, fault, evidence)| {
-        let options = format!("--fault {fault} --require-complete");
-        for_each(&[true, false], |is_buggy| match is_buggy {
-            true => assert_fails(*shape, "buggy", &options, evidence),
-            false => drop(run(*shape, "correct", &options, 0)),
-        });
-    });
+    assert_score("--quick --jobs 7");
 }
 
 #[test]
 #[ignore = "nightly"]
-fn finds_an_offset_commit_that_precedes_its_write() {
-    let options = "--fault kill@OffsetCommit:default";
-    let evidence = [
-        "missing line",
-        r#""is_racy":true"#,
-        "the results are checked",
-    ];
-    assert_fails(SINK, "buggy commit-first", options, &evidence);
-    if let Some(report) = run(SINK, "correct", options, 0) {
-        assert_mentions(&report["warnings"], &["only by chance", "asynchronous"]);
-    }
-}
-
-#[test]
-#[ignore = "nightly"]
-fn finds_bugs_between_two_external_writes() {
-    run(SINK, "silent", "--fault Fetch", 0);
-    assert_fails(
-        SINK,
-        "split silent",
-        "--fault kill@Fetch",
-        &["duplicated line"],
-    );
-    let at_least_once = "--compare distinct --fault kill@EndTxn:default,kill@Produce:default";
-    assert_fails(
-        OUTBOX,
-        "early",
-        at_least_once,
-        &["lost-output", "Mark a row"],
-    );
-    run(OUTBOX, "buggy", at_least_once, 0);
-}
-
-#[test]
-#[ignore = "nightly"]
-fn passes_each_correct_shape_under_every_fault() {
+fn generated_applications_get_the_right_verdicts() {
     let seed = std::env::var("FENCEPOST_SEED").unwrap_or("0".to_owned());
-    for (shape, min_passed) in [(JOIN, 60), (WINDOW, 60), (SINK, 15), (OUTBOX, 30)] {
-        if let Some(report) = run(shape, "correct", &format!("--jobs 3 --seed {seed}"), 0) {
-            assert!(runs(&report, "passed").len() >= min_passed, "{report:#}");
-        }
-    }
+    let rounds = std::env::var("FENCEPOST_CHAOS_ROUNDS").unwrap_or("20".to_owned());
+    assert_score(&format!("--seed {seed} --correct {rounds} --jobs 2"));
 }
 
 #[test]

@@ -83,14 +83,17 @@ fn advice_follows_from_the_requests() {
 #[test]
 #[ignore = "nightly"]
 fn a_commit_that_only_the_second_run_sees_is_late() {
-    let Some(sink) = python("python", "shapes-python/sink.py") else {
+    let Some(sink) = python("python", "generated/application.py copy") else {
         return;
     };
     let dump = shlex::try_join(sink.iter().map(String::as_str)).unwrap() + " dump";
     let dump = shlex::try_quote(&dump).unwrap();
     let options =
         format!("--input input --verify {dump} --stall-timeout 20s --fault aborted-input");
-    let command = script(r#"mkdir started && exec "$@" silent; exec "$@""#, &sink);
+    let command = script(
+        r#"mkdir started && exec "$@" stored-offsets; exec "$@" upsert"#,
+        &sink,
+    );
     let warnings = Fixture::new().run(&options, &command, 0).0["warnings"].to_string();
     assert!(
         warnings.contains(" late, ") && !warnings.contains("no offset commit"),
