@@ -53,7 +53,8 @@ pub use directory::{Replica, init, init_shard, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
 pub use recovery::{
-    DATA_LOSS_MARKER, LastEntry, contents, differ_by_recovery, inspect, recover, set_cluster_id,
+    DATA_LOSS_MARKER, DATA_LOSS_TERM, LastEntry, contents, differ_by_recovery, inspect, recover,
+    set_cluster_id,
 };
 pub use sharding::{
     CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, shard_of_producer,

@@ -25,6 +25,8 @@ const TERM_GAP: u64 = 1000;
 
 /// The name of a topic that tells the next leader that records may be lost. No client can create or see it.
 pub const DATA_LOSS_MARKER: &str = "#data-loss";
+/// The key in that topic's config for the recovery's term. Every later term has appended only after the loss.
+pub const DATA_LOSS_TERM: &str = "term";
 
 /// The end of a member's log. Of two members of one cluster, the greater has every committed entry that the other has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,7 +133,7 @@ pub fn recover(
         id: Uuid::from_u64_pair(disk.random(), disk.random()),
         name: DATA_LOSS_MARKER.to_owned(),
         partitions: 1,
-        config: BTreeMap::new(),
+        config: [(DATA_LOSS_TERM.to_owned(), term.to_string())].into(),
     };
     let position = last_position(&mut log)?;
     let payloads = [

@@ -13,9 +13,11 @@ use uuid::Uuid;
 use super::offset_limits;
 use crate::metadata_log::shard_record::Truncation;
 use crate::state::State;
+use crate::state::losses::Loss;
+use crate::state::recovery::epoch_of_term;
 use crate::state::router::Router;
 use crate::state::shard_message::{ShardMessage, Truncations};
-use crate::state::topics::OFFSETS_TOPIC;
+use crate::state::topics::{OFFSETS_TOPIC, Topics};
 use crate::state::topology::LeaderId;
 
 #[derive(Debug, Default)]
@@ -119,7 +121,7 @@ impl Reporter {
     }
 }
 
-/// Those in the journal, and one for each loss that is not there yet. Its partitions accept no records, so it has their current ends.
+/// Those in the journal, and one for each loss that is not there yet.
 fn own_truncations(state: &State) -> Truncations {
     let (topics, own) = (&state.replicas.topics, state.config.topology.shard());
     let own_topics = topics.iter().filter(|(name, topic)| {
@@ -131,12 +133,10 @@ fn own_truncations(state: &State) -> Truncations {
             .registry()
             .truncations(own, topic.id)
             .to_vec();
-        let end = |partition| {
-            let replica = topics.get(&TopicPartition::new(name, partition));
-            replica.map_or(0, |replica| replica.log().end_offset().get())
-        };
-        for id in topics.losses.of(topic.id) {
+        for (&id, loss) in topics.losses.of(topic.id) {
             if truncations.iter().all(|known| known.id != id) {
+                let end =
+                    |partition| end_after(topics, &TopicPartition::new(name, partition), loss);
                 let ends = (0..topic.partition_count()).map(end).collect();
                 truncations.push(Truncation { id, ends });
             }
@@ -144,4 +144,14 @@ fn own_truncations(state: &State) -> Truncations {
         (!truncations.is_empty()).then_some((topic.id, truncations))
     });
     truncated.collect()
+}
+
+/// The log end offset just after a loss. Abort markers may have followed, at offsets where another backup has records.
+fn end_after(topics: &Topics, at: &TopicPartition, loss: &Loss) -> i64 {
+    let end = match loss {
+        Loss::Recovery(Some(term)) => topics.next_epoch_start(at, epoch_of_term(*term)),
+        Loss::Recovery(None) => topics.epoch_start(at),
+        Loss::Topics(_) => None,
+    };
+    end.map_or(0, |offset| offset.get())
 }

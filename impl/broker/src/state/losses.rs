@@ -1,17 +1,25 @@
 //! The topics of this shard that may have lost records, as long as groups on any shard may have offsets beyond their ends.
 //!
 //! The journal records each loss as a topic named [`DATA_LOSS_MARKER`]. The keys of its config are the IDs of the affected topics.
-//! `fencepost cluster recover` writes one without a config, which stands for all topics.
+//! `fencepost cluster recover` writes one without any, which stands for all topics, and with its term.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencepost_cluster::DATA_LOSS_MARKER;
+use fencepost_cluster::{DATA_LOSS_MARKER, DATA_LOSS_TERM};
 use fencepost_storage::{Metadata, MetadataImage};
 use uuid::Uuid;
 
-/// The affected topics, by the topic ID of the marker.
+#[derive(Debug)]
+pub(crate) enum Loss {
+    /// The logs of all topics may lack their ends since a recovery in this term, which an earlier release did not record.
+    Recovery(Option<i32>),
+    /// These topics have lost all their records.
+    Topics(BTreeSet<Uuid>),
+}
+
+/// By the topic ID of the marker.
 #[derive(Debug, Default)]
-pub(crate) struct Losses(BTreeMap<Uuid, BTreeSet<Uuid>>);
+pub(crate) struct Losses(BTreeMap<Uuid, Loss>);
 
 impl Losses {
     /// Removes the markers from the image.
@@ -21,7 +29,15 @@ impl Losses {
             .extract_if(.., |_, topic| topic.name == DATA_LOSS_MARKER);
         let losses = markers.map(|(id, marker)| {
             let topics = marker.config.keys().filter_map(|key| key.parse().ok());
-            (id, topics.collect())
+            let topics = BTreeSet::from_iter(topics);
+            let term = marker
+                .config
+                .get(DATA_LOSS_TERM)
+                .and_then(|term| term.parse().ok());
+            match topics.is_empty() {
+                true => (id, Loss::Recovery(term)),
+                false => (id, Loss::Topics(topics)),
+            }
         });
         Self(losses.collect())
     }
@@ -35,7 +51,7 @@ impl Losses {
             partitions: 1,
             config: config.collect(),
         };
-        self.0.insert(marker, topics);
+        self.0.insert(marker, Loss::Topics(topics));
         entry
     }
 
@@ -57,11 +73,11 @@ impl Losses {
         self.of(topic).next().is_some()
     }
 
-    /// The IDs of the losses that affect a topic.
-    pub(crate) fn of(&self, topic: Uuid) -> impl Iterator<Item = Uuid> {
-        let losses = self.0.iter();
-        let affecting =
-            losses.filter(move |(_, topics)| topics.is_empty() || topics.contains(&topic));
-        affecting.map(|(marker, _)| *marker)
+    /// The losses that affect a topic, with their IDs.
+    pub(crate) fn of(&self, topic: Uuid) -> impl Iterator<Item = (&Uuid, &Loss)> {
+        self.0.iter().filter(move |(_, loss)| match loss {
+            Loss::Recovery(_) => true,
+            Loss::Topics(topics) => topics.contains(&topic),
+        })
     }
 }
