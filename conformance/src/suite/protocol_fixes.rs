@@ -1,5 +1,7 @@
 //! A broker with `transaction.protocol.fixes.enable=true` is compared with the repaired rules, because it differs from Kafka on purpose.
 
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
 use fencepost_wire::{Connection, Endpoint};
@@ -11,6 +13,15 @@ const BROKER_RESOURCE: i8 = 4;
 
 /// Whether the broker describes the setting as true. Other brokers do not know it, and may reject or lack DescribeConfigs.
 pub(super) fn are_enabled(bootstrap: &Endpoint, timeout: Duration) -> bool {
+    // The timeout applies to each read, so a peer that sends its response slowly could hold this thread for much longer.
+    let (endpoint, (sender, result)) = (bootstrap.clone(), mpsc::channel());
+    thread::spawn(move || sender.send(describes_as_true(&endpoint, timeout)));
+    result
+        .recv_timeout(timeout.saturating_mul(3))
+        .unwrap_or(false)
+}
+
+fn describes_as_true(bootstrap: &Endpoint, timeout: Duration) -> bool {
     let describe = || {
         let mut connection = Connection::connect(bootstrap, timeout).ok()?;
         // A broker describes only itself, and its advertised address may not be the bootstrap address.
