@@ -1,9 +1,12 @@
 //! Adapts a model to stateright's server: states as facts, actions as sentences, paths as sequence charts.
 
+use crate::presentation::conditions;
+use fencepost_model::actor_model::is_checked;
 use fencepost_model::export::{Chart, svg};
 use fencepost_model::model::Model;
 use fencepost_model::traces::{Execution, readable};
-use stateright::Path;
+use fencepost_spec::extended::PROPERTIES;
+use stateright::{Path, Property};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,14 +15,14 @@ use std::{fmt, slice};
 /// Marks a record for which a property fails. The page's script looks for it.
 const BLAMED: &str = " ◀";
 
-/// It declares no properties to stateright: violations are part of each state's text.
+/// On our own pages it declares no properties to stateright, because violations are part of each state's text.
 #[derive(Clone)]
 pub(crate) struct Adapter<M> {
     model: Arc<M>,
     title: String,
     drawn: Arc<AtomicBool>,
-    /// Whether actions are short labels instead of sentences.
-    has_labels: bool,
+    /// Whether it is shown on stateright's page, with short labels instead of sentences, and with the invariants.
+    is_standalone: bool,
 }
 
 /// A state whose `Debug` form, which stateright serves, lists its facts.
@@ -73,13 +76,13 @@ impl<M: Model> Adapter<M> {
             model: Arc::new(model),
             title,
             drawn: Arc::default(),
-            has_labels: false,
+            is_standalone: false,
         }
     }
 
-    pub(crate) fn with_labels(self) -> Self {
+    pub(crate) fn standalone(self) -> Self {
         Self {
-            has_labels: true,
+            is_standalone: true,
             ..self
         }
     }
@@ -87,6 +90,10 @@ impl<M: Model> Adapter<M> {
     /// Whether this model or a clone has drawn a chart.
     pub(crate) fn has_drawn(&self) -> bool {
         self.drawn.load(Ordering::Relaxed)
+    }
+
+    fn holds<const BIT: u32>(&self, facts: &Facts<M>) -> bool {
+        self.model.violations(&facts.state) & 1 << BIT == 0
     }
 
     fn wrap(&self, state: M::State) -> Facts<M> {
@@ -112,8 +119,16 @@ impl<M: Model> stateright::Model for Adapter<M> {
         Some(self.wrap(self.model.next_state(&from.state, action)?))
     }
 
+    fn properties(&self) -> Vec<Property<Self>> {
+        let conditions = conditions!(fn(&Self, &Facts<M>) -> bool);
+        let ids = PROPERTIES.iter().map(|row| row.id);
+        ids.filter(|id| self.is_standalone && is_checked(*id))
+            .map(|id| Property::always(id.name(), conditions[id.bit().trailing_zeros() as usize]))
+            .collect()
+    }
+
     fn format_action(&self, action: &M::Action) -> String {
-        if !self.has_labels {
+        if !self.is_standalone {
             return M::sentence(action, false);
         }
         let line = M::line(action);

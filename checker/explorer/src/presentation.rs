@@ -7,6 +7,15 @@ use fencepost_spec::extended::Id;
 use stateright::{Model, Path, Property};
 use std::fmt::Debug;
 
+/// `Self::holds` for each bit of a property mask. stateright takes function pointers, which cannot capture an index.
+macro_rules! conditions {
+    ($pointer:ty) => {
+        conditions!($pointer: 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)
+    };
+    ($pointer:ty: $($index:literal)+) => { [$(Self::holds::<$index> as $pointer),+] };
+}
+pub(crate) use conditions;
+
 /// A path to show, which is a counterexample or another trace.
 pub(crate) struct Exhibit {
     /// The index of each action among those of its state.
@@ -114,11 +123,7 @@ impl<M: Model<State: Clone + PartialEq + Debug, Action: Clone + Debug>> Model fo
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        // stateright takes function pointers, which cannot capture an index. There is one for each bit of a property mask.
-        macro_rules! conditions {
-            ($($index:literal)+) => { [$(Self::holds::<$index> as fn(&Self, &M::State) -> bool),+] };
-        }
-        let conditions = conditions!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31);
+        let conditions = conditions!(fn(&Self, &M::State) -> bool);
         let named = self.properties.iter().zip(conditions);
         named
             .map(|((name, _), condition)| Property::always(name, condition))

@@ -63,7 +63,7 @@ impl Server {
         if let Source::Extended(entry) = target.scenario.source {
             let Some(id) = property.or(expected.first().copied()) else {
                 let model = Adapter::new(ExtendedWorld::build(entry, target), target.title());
-                return Self::start(listener, model.with_labels(), Vec::new());
+                return Self::start(listener, model.standalone(), Vec::new());
             };
             let trace = crate::counterexample::counterexample(target, id)?;
             return Self::of_trace(listener, &trace, &replay(&trace)?);
@@ -105,7 +105,7 @@ impl Server {
         }];
         with_model!(trace.target, |model| Self::start(
             listener,
-            Adapter::new(model, trace.target.title()).with_labels(),
+            Adapter::new(model, trace.target.title()).standalone(),
             exhibits
         ))
     }
