@@ -194,7 +194,9 @@ fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
         lines.push("Production code: not checked, because this binary has none. `fencepost prove` checks it.".to_owned());
     }
     let verdict = match report.verdict {
-        Verdict::Proved => "PROVED: S1, S2, S3, S4, S5, S8, S14 and exactly-once offsets (EO)",
+        Verdict::Proved => {
+            "PROVED: S1, S2, S3, S4, S5, S8, S14 and exactly-once offsets (EO). Liveness is not, so S1 allows a marker that is owed for ever"
+        }
         Verdict::NotInductive => "NOT PROVED: the invariant is not inductive",
         Verdict::NotRefined if !report.production.is_empty() => {
             "NOT PROVED: production code does not refine the abstract protocol"

@@ -6,7 +6,7 @@ use crate::model::{self, MUTANTS, Model, Source, Target};
 use crate::{builtin_traces, input};
 use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::mutants;
-use fencepost_spec::scenario::{self, RuleSet};
+use fencepost_spec::scenario::{self, RuleSet, TRUNK};
 use fencepost_spec::trace::{Line, Parts, TraceFile, Unreadable};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
@@ -127,7 +127,11 @@ impl Trace {
             "{property}_{}{}_{}{}",
             mutant.unwrap_or_default(),
             self.target.scenario.name.replace('-', "_"),
-            self.target.rules.name(),
+            match self.target.rules_name() {
+                TRUNK => TRUNK,
+                // Traces of `tv2-fixed` keep their released names.
+                _ => self.target.rules.name(),
+            },
             self.loop_start().map_or("", |_| "_lasso")
         )
     }

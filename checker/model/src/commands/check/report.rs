@@ -5,7 +5,7 @@ use super::fault_sampling::{self, CombinationCoverage};
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
 use crate::exit::Failure;
-use crate::model::{Model, Target, with_model};
+use crate::model::{Model, Source, Target, with_model};
 use crate::modes::{How, Method, Observations, Observed, Symmetry, Uncovered};
 use crate::plan::properties::Checked;
 use crate::program;
@@ -131,9 +131,13 @@ impl Report {
         runs.iter()
             .flat_map(|run| &run.observed.seen)
             .for_each(|it| seen.join(it));
+        // Scenarios with extended faults record no coverage.
+        let is_extended =
+            |run: &RunReport| matches!(run.target.scenario.source, Source::Extended(_));
         let is_unknown = runs
             .iter()
-            .any(|run| run.observed.resumed || run.engine.is_some());
+            .any(|run| run.observed.resumed || run.engine.is_some())
+            || runs.iter().all(is_extended);
         let mut warnings = warnings::of_scenarios(runs.iter().map(|run| run.target));
         for run in &runs {
             let warning = run.comparison.warning();
@@ -144,7 +148,14 @@ impl Report {
         for run in &runs {
             let model = run.target.scenario.kind.name();
             let flags = run.observed.ignored_flags.iter();
-            ignored.extend(flags.map(|flag| format!("{flag} has no effect on the {model} model")));
+            let scope = if is_extended(run) {
+                " with extended faults"
+            } else {
+                ""
+            };
+            ignored.extend(
+                flags.map(|flag| format!("{flag} has no effect on the {model} model{scope}")),
+            );
         }
         if args.profile != CheckProfile::Default && !args.is_of_all() {
             ignored.insert("--profile has no effect on named scenarios".to_owned());
