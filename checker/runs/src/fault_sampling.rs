@@ -322,9 +322,9 @@ mod tests {
     }
 
     #[test]
-    fn an_unrestricted_walk_injects_more_faults_than_the_sampling_limit() {
+    fn most_unrestricted_walks_inject_more_faults_than_the_sampling_limit() {
         let crowd = watched("crowd", RuleSet::Tv2);
-        let exceeding = (0..5).filter(|walk| {
+        let exceeding = (0..100).filter(|walk| {
             let seed = Random::new(0, *walk).number();
             let one = Simulation { seed, ..walks(1) };
             let (_, injected) = crowd
@@ -332,8 +332,7 @@ mod tests {
                 .expect("the model has at most 64 properties");
             injected.count() > AT_ONCE
         });
-        // A fault can end a walk early.
-        assert!(exceeding.count() >= 3);
+        assert!(exceeding.count() > 50);
     }
 
     #[test]
