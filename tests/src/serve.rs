@@ -6,7 +6,7 @@ use std::thread::sleep;
 
 pub use fencepost_conformance::suite::Serve;
 
-use crate::crashes::{Fault, FaultTarget};
+use crate::crashes::{Trouble, Troubled};
 use crate::port::free_address;
 use crate::program::program;
 
@@ -20,29 +20,29 @@ pub fn restartable(arguments: &[&str]) -> Serve {
     Serve::start_at(program(), arguments, data, free_address()).expect("the broker starts")
 }
 
-impl FaultTarget for Serve {
+impl Troubled for Serve {
     fn address(&self) -> SocketAddr {
         self.address()
     }
 
-    fn inject(&mut self, fault: Fault) -> Result<(), String> {
-        let mut inject = || -> io::Result<()> {
-            match fault {
-                Fault::Kill => {
+    fn meet(&mut self, trouble: Trouble) -> Result<(), String> {
+        let mut meets = || -> io::Result<()> {
+            match trouble {
+                Trouble::Kill => {
                     self.kill()?;
                     self.restart()
                 }
-                Fault::Pause(time) => {
+                Trouble::Pause(time) => {
                     self.pause()?;
                     sleep(time);
                     self.resume()
                 }
-                Fault::ClockStep(millis) => {
+                Trouble::ClockStep(millis) => {
                     self.kill()?;
                     self.restart_with(&["--set", &format!("clock.offset.ms={millis}")])
                 }
             }
         };
-        inject().map_err(|problem| problem.to_string())
+        meets().map_err(|problem| problem.to_string())
     }
 }

@@ -15,7 +15,7 @@ pub use unmarked::Transaction;
 
 /// A fault of a single broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub enum Trouble {
     /// SIGKILL and a restart.
     Kill,
     /// SIGSTOP, and SIGCONT after this time.
@@ -24,7 +24,7 @@ pub enum Fault {
     ClockStep(i64),
 }
 
-impl Fault {
+impl Trouble {
     /// Its name in a history.
     const fn name(self) -> &'static str {
         match self {
@@ -36,7 +36,7 @@ impl Fault {
 }
 
 /// A broker that keeps its address and its data through faults.
-pub trait FaultTarget {
+pub trait Troubled {
     /// The client address.
     fn address(&self) -> SocketAddr;
 
@@ -44,7 +44,7 @@ pub trait FaultTarget {
     ///
     /// # Errors
     /// If the broker does not recover.
-    fn inject(&mut self, fault: Fault) -> Result<(), String>;
+    fn meet(&mut self, trouble: Trouble) -> Result<(), String>;
 }
 
 /// Injects each fault once every producer has ended `transactions` more, then checks the history.
@@ -55,15 +55,15 @@ pub trait FaultTarget {
 /// # Panics
 /// If a client or the broker fails, or a producer stalls for a minute.
 pub fn run(
-    broker: &mut dyn FaultTarget,
-    faults: &[Fault],
+    broker: &mut dyn Troubled,
+    troubles: &[Trouble],
     transactions: usize,
 ) -> Result<Report, Missing> {
     let mut load = Load::start(&broker.address().to_string())?;
-    for fault in faults {
+    for trouble in troubles {
         load.await_transactions(transactions);
-        load.record_fault(fault.name());
-        broker.inject(*fault).expect("the broker recovers");
+        load.record_fault(trouble.name());
+        broker.meet(*trouble).expect("the broker recovers");
     }
     load.await_transactions(transactions);
     load.finish(|| broker.address())
