@@ -28,10 +28,6 @@ const STATES: [State; 8] = [
 
 pub(super) fn handle(mut cx: RequestContext<'_>, is_handing_over: bool) -> Handled {
     let request: ListTransactionsRequest = cx.decode()?;
-    if is_handing_over {
-        let code = ResponseError::CoordinatorLoadInProgress.code();
-        return cx.respond(&ListTransactionsResponse::default().with_error_code(code));
-    }
     let (states, ids) = (&request.state_filters, &request.producer_id_filters);
     let parse = |name: &StrBytes| {
         STATES
@@ -43,7 +39,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, is_handing_over: bool) -> Handl
         .filter(|name| parse(name).is_none())
         .cloned()
         .collect();
-    cx.submit_to_coordinator(Request::ListTransactions(ListTransactions {
+    let list = ListTransactions {
         states: (!states.is_empty()).then(|| states.iter().filter_map(parse).unique().collect()),
         producer_ids: (!ids.is_empty()).then(|| {
             ids.iter()
@@ -51,7 +47,11 @@ pub(super) fn handle(mut cx: RequestContext<'_>, is_handing_over: bool) -> Handl
                 .collect()
         }),
         longer_than_ms: (request.duration_filter >= 0).then_some(request.duration_filter),
-    }));
+    };
+    match is_handing_over {
+        true => cx.reject(ResponseError::CoordinatorLoadInProgress),
+        false => cx.submit_to_coordinator(Request::ListTransactions(list)),
+    }
     let pattern = request.transactional_id_pattern.clone().unwrap_or_default();
     let access = cx.access.clone();
     cx.respond_to_one(move |outcome| {
