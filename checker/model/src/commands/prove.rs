@@ -195,7 +195,7 @@ fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
     }
     let verdict = match report.verdict {
         Verdict::Proved => {
-            "PROVED: S1, S2, S3, S4, S5, S8, S14 and exactly-once offsets (EO). Liveness is not, so S1 allows a marker that is owed for ever"
+            "PROVED: S1, S2, S3, S4, S5, S8, S14 and exactly-once offsets (EO). That an owed marker is eventually written is only checked within bounds"
         }
         Verdict::NotInductive => "NOT PROVED: the invariant is not inductive",
         Verdict::NotRefined if !report.production.is_empty() => {

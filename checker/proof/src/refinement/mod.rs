@@ -21,7 +21,7 @@ use fencepost_search::Fingerprint;
 use fencepost_spec::properties::{self, Id};
 use fencepost_spec::trace::Line;
 use fencepost_spec::types::TransactionalId;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world::{Action, World};
 use mapping::Mapping;
 use serde::Serialize;
 use simulation::{ImageId, Simulation};
@@ -131,10 +131,12 @@ fn breadth_first(
         counts.states += 1;
         candidates.clear();
         world.candidates(&state, &mut candidates);
+        let mut is_terminal = true;
         for (candidate, action) in candidates.iter().enumerate() {
             if !world.take_into(&state, action, &mut next, |_| ()) {
                 continue;
             }
+            is_terminal = false;
             if assumptions::excludes(action) {
                 counts.excluded += 1;
                 continue;
@@ -150,19 +152,26 @@ fn breadth_first(
             let followed = simulation.follow((&state, image), (&next, known));
             let next_image = followed.map_err(failure)?;
             if known.is_none() {
-                agrees_with_the_theorems(world, &next).map_err(failure)?;
+                agrees_with_the_theorems(properties::violated(world, &next)).map_err(failure)?;
                 images.insert(fingerprint, next_image);
                 edges.push(edge);
                 queue.push_back((Box::new(next.clone()), next_image));
             }
+        }
+        // The theorems allow a marker to be owed, but an execution must not end without it.
+        if is_terminal && let Some(&edge) = parent.checked_sub(1).map(|at| &edges[at]) {
+            let violated = properties::violated_terminally(world, &state);
+            agrees_with_the_theorems(violated).map_err(|mismatch| Failure {
+                trace: trace(world, &edges, edge),
+                mismatch,
+            })?;
         }
     }
     Ok(())
 }
 
 /// Guards against a theorem or a mapping that is weaker than the model's property.
-fn agrees_with_the_theorems(world: &World, state: &State) -> Result<(), Mismatch> {
-    let violated = properties::violated(world, state);
+fn agrees_with_the_theorems(violated: u32) -> Result<(), Mismatch> {
     let first = PROPERTIES.into_iter().find(|it| violated & it.bit() != 0);
     first.map_or(Ok(()), |it| {
         Err(Mismatch::Property {

@@ -79,18 +79,19 @@ fn violates_a_theorem(mutant: &Mutant, scenario: &str, has_group: bool) -> bool 
         .plans
         .iter()
         .filter(|it| (it.rules, it.scenario) == (RuleSet::Tv2, scenario));
-    let mut violated = Vec::from_iter(plans.filter_map(|plan| match plan.expect {
+    let violated = Vec::from_iter(plans.filter_map(|plan| match plan.expect {
         Expect::Killed(id) => Some(id),
         _ => None,
     }));
-    // The model's S1 also has a liveness clause, which a transaction that never completes violates.
-    if violated.contains(&Id::L2) {
-        violated.retain(|id| *id != Id::S1);
-    }
     // With a group, S6 is violated by skipped or repeated input.
     violated
         .iter()
         .any(|id| PROPERTIES.contains(id) || (*id == Id::S6 && has_group))
+}
+
+fn never_completes(mutant: &Mutant) -> bool {
+    let is_stuck = |plan: &mutants::Plan| matches!(plan.expect, Expect::Killed(Id::L2));
+    mutant.plans.iter().any(is_stuck)
 }
 
 /// Runs every mutant in each of its scenarios, whatever the catalogue expects there. The mapping must expose a bug by itself:
@@ -112,6 +113,8 @@ fn no_mutant_that_violates_a_theorem_refines_the_correct_protocol() {
             let (result, _) = search(&protocol, &tried, TransactionalId(0), limit);
             match result.failure.map(|it| it.mismatch) {
                 Some(Mismatch::Guard { .. } | Mismatch::State { .. }) => {}
+                // Omitting a step refines any protocol, so only the terminal state can show it.
+                Some(Mismatch::Property { property: "S1" }) if never_completes(mutant) => {}
                 None if !must_fail => {}
                 found => missed.push(format!("{} in {name}: {found:?}", mutant.id)),
             }
@@ -174,7 +177,9 @@ fn walk(protocol: &Protocol, world: &World, random: &mut Random) -> Result<(), (
         let (action, next) = enabled.swap_remove(choice);
         trace.push(action);
         let followed = simulation.follow((&state, image), (&next, None));
-        let checked = followed.and_then(|it| agrees_with_the_theorems(world, &next).map(|()| it));
+        let checked = followed.and_then(|it| {
+            agrees_with_the_theorems(properties::violated(world, &next)).map(|()| it)
+        });
         image = checked.map_err(|mismatch| {
             let lines = Vec::from_iter(trace.iter().map(|it| Line::from(it).to_string()));
             let text = format!(
