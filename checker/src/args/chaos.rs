@@ -103,8 +103,8 @@ pub(crate) struct Chaos {
     /// The longest delay of a held response [default: 35s for EndTxn, otherwise 3s; 70s with --require-complete].
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub hold: Option<Duration>,
-    /// The minimum time that counts as no progress. A tenth of it is allowed for writes after the last request. For a relay,
-    /// set it above the longest lease or retry delay: missing records are then a violation [default: 75s].
+    /// The minimum time that counts as no progress. A tenth of it is allowed for writes after the last request. Set it above
+    /// the longest lease or retry delay: a stall, or a relay's missing records, are then a violation [default: 75s].
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub stall_timeout: Option<Duration>,
     /// Set a broker setting (repeatable), such as transaction.version=1.

@@ -289,12 +289,19 @@ fn doubt(
         .iter()
         .any(|it| it.kind == ViolationKind::LostOutput);
     let has_evidence = is_lost && run.trace.conduct.ignored_failed_send;
+    let is_stalled = violations
+        .iter()
+        .any(|it| it.kind == ViolationKind::NoProgress);
+    let is_troubled = ending.is_caught_up || ending.is_failing;
     let text = if is_lost && ending.is_prepared {
         "a prepared transaction is still open, and may hold the missing records; if it is recovered late, raise --stall-timeout"
     } else if experiment.inputs.is_empty() && !experiment.trusts_stall_timeout && !has_evidence {
         "the application has marked records as sent too early, or it retries them later, for example when a lease expires. \
          Set --stall-timeout above its longest lease or retry delay; what is missing after that time is a violation"
-    } else if ending.is_caught_up || ending.is_failing {
+    } else if is_stalled && is_troubled && !experiment.trusts_stall_timeout {
+        "the application keeps exiting, or has stopped committing after an error, but nothing is lost or duplicated. It may be backing \
+         off or waiting for a lock. Set --stall-timeout above its longest delay; a stall of that length is a violation"
+    } else if is_troubled {
         return None;
     } else if ending.has_fetched {
         "the application has fetched its input without an error, and has not committed all of it. If it waits for a full batch, \

@@ -67,7 +67,7 @@ pub struct Experiment {
     /// The minimum time that counts as no progress. A tenth of it is allowed for results that follow the last request.
     pub stall_timeout: Duration,
     /// Whether [`Self::stall_timeout`] is known to exceed the application's leases and retry delays. Only then does waiting prove
-    /// that an application without input has lost records.
+    /// a stall, or that an application without input has lost records.
     pub trusts_stall_timeout: bool,
     /// Broker settings, as `KEY=VALUE`.
     pub broker_settings: Vec<String>,

@@ -15,7 +15,7 @@ use fencepost_tests::program::{program, root};
 use fencepost_tests::setup::{self, folder, install};
 
 use Application::{Go, Java, Python, Streams};
-use fixture::{Fixture, STATEFUL_FAULTS, runs, script};
+use fixture::{Fixture, STATEFUL_FAULTS, assert_mentions, runs, script};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Application {
@@ -75,7 +75,14 @@ fn assert_found(bugs: &[(Application, &str, &str, &str)]) {
             };
             command.push(bug.to_owned());
             scope.spawn(move || {
-                let (report, _) = Fixture::copier().run(&format!("--fault {fault}"), &command, 1);
+                let mut options = format!("--fault {fault}");
+                if violation == "no-progress" {
+                    // A stall is a violation only by a deadline that the user has set.
+                    let (report, _) = Fixture::copier().run(&options, &command, 2);
+                    assert_mentions(runs(&report, "inconclusive")[0], &["--stall-timeout"]);
+                    options += " --stall-timeout 20s";
+                }
+                let (report, _) = Fixture::copier().run(&options, &command, 1);
                 let violations = runs(&report, "failed")[0]["violations"].as_array().unwrap();
                 assert!(
                     violations.iter().any(|it| it["kind"] == violation),
