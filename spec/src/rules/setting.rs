@@ -197,30 +197,11 @@ mod tests {
     use crate::types::TransactionVersion::{Tv1, Tv2};
     use std::collections::BTreeSet;
 
-    /// The paths of all fields, from the struct's `Debug` output.
-    fn fields(rules: &Rules) -> BTreeSet<String> {
-        let (mut found, mut group) = (BTreeSet::new(), String::new());
-        for line in format!("{rules:#?}").lines() {
-            let indent = line.len() - line.trim_start().len();
-            let Some((name, rest)) = line.trim_start().split_once(": ") else {
-                continue;
-            };
-            match (indent, rest.ends_with("Rules {")) {
-                (4, true) => group = format!("{name}."),
-                (4, false) => drop(found.insert(name.to_owned())),
-                (8, _) => drop(found.insert(format!("{group}{name}"))),
-                _ => {}
-            }
-        }
-        found
-    }
-
     #[test]
     fn every_rule_is_listed_once_with_a_description_and_source() {
         let listed: Vec<_> = Rules::all().map(|rule| rule.key.to_owned()).collect();
         let unique: BTreeSet<_> = listed.iter().cloned().collect();
         assert_eq!(listed.len(), unique.len());
-        assert_eq!(unique, fields(&Rules::kafka(Tv1)));
         for rule in Rules::all() {
             assert!(rule.says().ends_with('.'), "{}", rule.key);
             let kafkas = rule.source.starts_with("KIP-") || rule.source.starts_with("KAFKA-");

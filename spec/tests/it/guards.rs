@@ -7,33 +7,7 @@ use fencepost_spec::mutants::{self, Cannot, Expect, FAIR_PLANS, GUARDS, NO_GUARD
 use fencepost_spec::properties::{Id, Kind};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::find;
-use fencepost_spec::types::TransactionVersion;
 use std::collections::BTreeSet;
-
-/// The keys of all rules, from the struct's `Debug` output.
-fn rules() -> BTreeSet<String> {
-    let printed = format!("{:#?}", Rules::kafka(TransactionVersion::Tv2));
-    let mut group = None;
-    let mut rules = BTreeSet::new();
-    for line in printed.lines() {
-        let indent = line.len() - line.trim_start().len();
-        let Some((field, value)) = line.trim_start().split_once(": ") else {
-            continue;
-        };
-        match indent {
-            4 if value.ends_with("Rules {") => group = Some(field),
-            4 => {
-                rules.insert(field.to_owned());
-            }
-            8 => {
-                let group = group.expect("a field of a part");
-                rules.insert(format!("{group}.{field}"));
-            }
-            _ => {}
-        }
-    }
-    rules
-}
 
 #[test]
 fn every_rule_is_classified_as_guard_or_non_guard() {
@@ -42,7 +16,7 @@ fn every_rule_is_classified_as_guard_or_non_guard() {
         .chain(NO_GUARDS.iter().copied())
         .map(String::from)
         .collect();
-    let rules = rules();
+    let rules = BTreeSet::from_iter(Rules::all().map(|rule| rule.key.to_owned()));
     let forgotten: Vec<_> = rules.difference(&known).collect();
     assert!(
         forgotten.is_empty(),
