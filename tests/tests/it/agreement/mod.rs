@@ -24,6 +24,7 @@ fn round(seed: u64, states: u64) {
         properties::agree(subject, &explorer);
         conditions::agree(subject, &explorer, &mut random);
     }
+    properties::shards_divide_the_runs(&built_in);
     generated
         .iter()
         .for_each(properties::conform_names_idle_faults);

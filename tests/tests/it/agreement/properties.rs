@@ -93,11 +93,42 @@ fn files_show_the_verdict(subject: &Subject) {
         let replayed = fencepost(&["replay", text(&violation["saved"])]);
         assert_eq!(code(&replayed), 0, "{replayed:?}");
     }
-    let stopped = json(&subject.run(&["check", "--json", "--max-states", "1"]));
-    assert!(
-        stopped["ok"] == false && stopped["runs"][0]["incomplete"].is_string(),
-        "{stopped}"
+    for limit in ["--max-states", "--max-memory"] {
+        let stopped = json(&subject.run(&["check", "--json", limit, "1"]));
+        assert!(
+            stopped["ok"] == false && stopped["runs"][0]["incomplete"].is_string(),
+            "{limit}: {stopped}"
+        );
+    }
+}
+
+/// Together, the shards of a command have each of its runs once, with the same result.
+pub(super) fn shards_divide_the_runs(subjects: &[Subject]) {
+    let names = subjects.iter().map(|subject| &*subject.scenario);
+    let mut command = Vec::from_iter(
+        ["check", "--json", "--threads", "1"]
+            .into_iter()
+            .chain(names),
     );
+    command.extend(["--max-states", &subjects[0].limit]);
+    let runs = |shard: &&str| {
+        let report = json(&fencepost(&[&command[..], &["--shard", shard]].concat()));
+        let summary = |run: &Value| {
+            let violations = list(&run["violations"]).iter();
+            let ids = Vec::from_iter(violations.map(|violation| &violation["property"]));
+            format!(
+                "{} {} {} {ids:?}",
+                run["scenario"], run["rules"], run["distinct"]
+            )
+        };
+        Vec::from_iter(list(&report["runs"]).iter().map(summary))
+    };
+    let mut whole = runs(&"1/1");
+    let mut parts = Vec::from_iter(["1/3", "2/3", "3/3"].iter().flat_map(runs));
+    whole.sort();
+    parts.sort();
+    assert!(whole.len() >= subjects.len());
+    assert_eq!(parts, whole);
 }
 
 fn mutants_finds_what_check_finds(subject: &Subject) {
