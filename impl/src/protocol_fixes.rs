@@ -1,6 +1,6 @@
-//! The repairs of Kafka 4.4.0's defects that `transaction.protocol.fixes.enable` selects.
+//! The repairs of Kafka 4.4.0's defects that a broker has by default, and those that `transaction.protocol.fixes.enable` adds.
 
-/// A broker has all or none. They are separate so that each can be compared with its rule in the model.
+/// They are separate so that each can be compared with its rule in the model. The `Default` value has none, like Kafka.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct ProtocolFixes {
@@ -28,19 +28,19 @@ pub struct ProtocolFixes {
 }
 
 impl ProtocolFixes {
-    /// Every fix, or none.
+    /// A broker's fixes with this value of the setting. Those that cannot fail a working client do not depend on it.
     #[must_use]
-    pub const fn all(enabled: bool) -> Self {
+    pub const fn of_setting(enabled: bool) -> Self {
         Self {
             completion_stays_pending: enabled,
             guard_only_for_tv1: enabled,
             bump_needs_mapping: enabled,
-            ongoing_compares_epoch: enabled,
-            sequence_follows_state: enabled,
-            log_last_epoch: enabled,
+            ongoing_compares_epoch: true,
+            sequence_follows_state: true,
+            log_last_epoch: true,
             entry_version_follows_epoch: enabled,
             late_commit_is_abortable: enabled,
-            last_bump_can_be_retried: enabled,
+            last_bump_can_be_retried: true,
         }
     }
 }

@@ -85,8 +85,32 @@ impl Deviation {
         met.map(|(_, deviation)| deviation).collect()
     }
 
+    /// The fixes that every broker has.
+    #[doc(hidden)]
+    pub fn default_fixes() -> impl Iterator<Item = Self> {
+        protocol_fixes::BY_DEFAULT.iter().map(|&(rule, _)| Self {
+            rule,
+            reason: "Kafka rejects a healthy producer without these, and Fencepost does not",
+        })
+    }
+
+    /// One line of a report for each reason.
+    #[doc(hidden)]
+    pub fn describe(deviations: &[Self]) -> String {
+        let groups = deviations.chunk_by(|a, b| a.reason == b.reason);
+        let line = |group: &[Self]| {
+            let rules = Vec::from_iter(group.iter().map(|deviation| deviation.rule));
+            format!(
+                "  compared under {}: {}\n",
+                rules.join(", "),
+                group[0].reason
+            )
+        };
+        groups.map(line).collect()
+    }
+
     fn setting(&self) -> Setting {
-        Setting::read(self.rule).expect("a rule of the model")
+        protocol_fixes::setting(self.rule)
     }
 }
 
@@ -120,7 +144,17 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
         reason: "`transaction.protocol.fixes.enable` selects it together with the fixes of this run",
     });
     let is_missing = |deviation: &Deviation| !protocol_fixes::is_in_effect(deviation.rule, &rules);
-    applying.chain(further).filter(is_missing).collect()
+    let all = applying.chain(further).chain(Deviation::default_fixes());
+    all.filter(is_missing).collect()
+}
+
+/// Whether a deviation may remove one of the run's known violations.
+pub(super) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
+    let remedy = entry.cause(rules).and_then(|cause| cause.remedy);
+    deviations(entry, rules).iter().any(|deviation| {
+        let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
+        !is_default_fix || remedy.is_none_or(|remedy| remedy.contains(deviation.rule))
+    })
 }
 
 /// The scenario under Fencepost's rules. A trace of it records them.

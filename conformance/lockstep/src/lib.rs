@@ -56,7 +56,9 @@ pub use offsets_model::run_offsets_case;
 pub use product::{Options, run, run_all, run_case};
 pub use properties::PropertyVerdicts;
 #[doc(hidden)]
-pub use protocol_fixes::{are_enabled as has_protocol_fixes, enable_protocol_fixes};
+pub use protocol_fixes::{
+    are_enabled as has_protocol_fixes, enable_default_fixes, enable_protocol_fixes,
+};
 #[doc(hidden)]
 pub use reachable::{reachable_offsets_states, reachable_states};
 pub use replay::{ReplayError, out_of_sight, replay};

@@ -1,7 +1,7 @@
 //! Breadth-first search of the product of model and production.
 
 use super::compare::{applied, takes_snapshots};
-use super::deviations::{deviations, implemented, implemented_world};
+use super::deviations::{implemented, implemented_world, may_repair};
 use super::divergence::Location;
 use super::hidden;
 use super::keep_prepared::ADAPTED;
@@ -53,7 +53,7 @@ pub fn run_all(
     }))
 }
 
-/// Runs one scenario under one rule set, with Fencepost's [`deviations()`] from it.
+/// Runs one scenario under one rule set, with Fencepost's [deviations](crate::deviations()) from it.
 pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
     let began = Instant::now();
     let mut lockstep = Lockstep::new(implemented_world(entry, rules));
@@ -71,7 +71,7 @@ pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run 
     expected.extend(product.rejects_keep_prepared().then_some(Id::S7));
     let complete = outcome.as_ref().is_ok_and(|complete| *complete);
     // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
-    let reaches_all = complete && !product.is_cut() && deviations(entry, rules).is_empty();
+    let reaches_all = complete && !product.is_cut() && !may_repair(entry, rules);
     let seconds = began.elapsed().as_secs_f64();
     let divergence = outcome.err().map(|found| {
         let found = *found;

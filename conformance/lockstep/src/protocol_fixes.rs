@@ -1,4 +1,4 @@
-//! `transaction.protocol.fixes.enable`: the model's rule for each of production's fixes.
+//! The model's rule for each of production's protocol fixes.
 
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost_spec::rules::{Rules, Setting};
@@ -7,23 +7,27 @@ const GUARD_ONLY_FOR_TV1: &str = "repair.guard_only_for_tv1=on";
 
 type Switch = fn(&mut ProtocolFixes) -> &mut bool;
 
-/// The fixes beyond those of `tv2-fixed`, as `--rule` takes them.
-pub(crate) const FURTHER: &[(&str, Switch)] = &[
-    ("repair.bump_needs_mapping=on", |fixes| {
-        &mut fixes.bump_needs_mapping
-    }),
+/// The fixes that a broker has whatever its settings, as `--rule` takes them.
+pub(crate) const BY_DEFAULT: &[(&str, Switch)] = &[
     ("init.ongoing_compares_epoch=on", |fixes| {
         &mut fixes.ongoing_compares_epoch
+    }),
+    ("log.log_last_epoch=on", |fixes| &mut fixes.log_last_epoch),
+    ("repair.last_bump_can_be_retried=on", |fixes| {
+        &mut fixes.last_bump_can_be_retried
     }),
     ("repair.sequence_follows_state=on", |fixes| {
         &mut fixes.sequence_follows_state
     }),
-    ("log.log_last_epoch=on", |fixes| &mut fixes.log_last_epoch),
+];
+
+/// What `transaction.protocol.fixes.enable` adds, besides F2 and F4.
+pub(crate) const FURTHER: &[(&str, Switch)] = &[
+    ("repair.bump_needs_mapping=on", |fixes| {
+        &mut fixes.bump_needs_mapping
+    }),
     ("repair.entry_version_follows_epoch=on", |fixes| {
         &mut fixes.entry_version_follows_epoch
-    }),
-    ("repair.last_bump_can_be_retried=on", |fixes| {
-        &mut fixes.last_bump_can_be_retried
     }),
     (
         "end_txn.cell=tv2:complete_abort:commit:retry:TRANSACTION_ABORTABLE",
@@ -31,18 +35,25 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
     ),
 ];
 
-/// Gives the model every rule of the setting.
+/// Gives the model the fixes that a broker has by default.
+#[doc(hidden)]
+pub fn enable_default_fixes(rules: &mut Rules) {
+    for (rule, _) in BY_DEFAULT {
+        setting(rule).apply(rules);
+    }
+}
+
+/// Gives the model the fixes of a broker with the setting.
 #[doc(hidden)]
 pub fn enable_protocol_fixes(rules: &mut Rules) {
-    let further = FURTHER.iter().map(|(setting, _)| *setting);
+    enable_default_fixes(rules);
+    let further = FURTHER.iter().map(|(rule, _)| *rule);
     let f2_and_f4 = [
         "log.refused_completion_clears_pending=off",
         GUARD_ONLY_FOR_TV1,
     ];
-    for setting in further.chain(f2_and_f4) {
-        Setting::read(setting)
-            .expect("a rule of the model")
-            .apply(rules);
+    for rule in further.chain(f2_and_f4) {
+        setting(rule).apply(rules);
     }
 }
 
@@ -53,21 +64,39 @@ pub fn are_enabled(rules: &Rules) -> bool {
         && (!rules.produce.compare_guard || is_in_effect(GUARD_ONLY_FOR_TV1, rules))
 }
 
-/// The fixes that production needs to follow these rules.
+/// The fixes that production needs to follow these rules, which may be Kafka's in a saved trace.
 pub(crate) fn of(rules: &Rules) -> ProtocolFixes {
-    if !are_enabled(rules) {
-        return ProtocolFixes::all(false);
-    }
-    let mut fixes = ProtocolFixes::all(true);
-    for (setting, switch) in FURTHER {
-        *switch(&mut fixes) = is_in_effect(setting, rules);
+    let has_setting = are_enabled(rules);
+    let mut fixes = ProtocolFixes::of_setting(has_setting);
+    for (rule, switch) in BY_DEFAULT.iter().chain(FURTHER) {
+        *switch(&mut fixes) &= is_in_effect(rule, rules);
     }
     fixes
 }
 
-pub(crate) fn is_in_effect(setting: &str, rules: &Rules) -> bool {
-    let setting = Setting::read(setting).expect("a rule of the model");
+pub(crate) fn setting(rule: &str) -> Setting {
+    Setting::read(rule).expect("a rule of the model")
+}
+
+pub(crate) fn is_in_effect(rule: &str, rules: &Rules) -> bool {
+    let setting = setting(rule);
     let value = setting.rule.value(rules);
     // `end_txn.cell` lists all its overrides.
     value.split(',').any(|part| part == setting.value())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use fencepost_spec::types::TransactionVersion;
+
+    #[test]
+    fn lockstep_gives_production_the_fixes_of_a_broker() {
+        let mut rules = Rules::kafka(TransactionVersion::Tv2);
+        assert_eq!(of(&rules), ProtocolFixes::default());
+        enable_default_fixes(&mut rules);
+        assert_eq!(of(&rules), ProtocolFixes::of_setting(false));
+        enable_protocol_fixes(&mut rules);
+        assert_eq!(of(&rules), ProtocolFixes::of_setting(true));
+    }
 }

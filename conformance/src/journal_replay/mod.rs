@@ -19,7 +19,7 @@ use std::fmt::Display;
 use std::hash::Hash;
 use std::time::Instant;
 
-use fencepost_lockstep::Deviation;
+use fencepost_lockstep::{Deviation, enable_default_fixes};
 use fencepost_spec::cluster::{Cluster, Entry as ClusterEntry};
 use fencepost_spec::journal::Node;
 use fencepost_spec::journal::catalogue::Entry;
@@ -91,18 +91,23 @@ impl Replay {
 pub fn replay(entry: &Entry, rules: RuleSet, paths: u64) -> Replay {
     let mut model = entry.node(rules, None);
     let is_stepwise = std::mem::take(&mut model.scenario.stepwise);
+    add_default_fixes(&mut model);
     let responding = responding(&model);
+    let mut replay = run(&model, paths, |seed| SingleNodePath::new(&responding, seed));
+    if is_stepwise {
+        replay.deviations.insert(0, Deviation::RUN_TO_COMPLETION);
+    }
     Replay {
         scenario: entry.name,
         rules: rules.name(),
-        deviations: Vec::from_iter(is_stepwise.then_some(Deviation::RUN_TO_COMPLETION)),
-        ..run(&model, paths, |seed| SingleNodePath::new(&responding, seed))
+        ..replay
     }
 }
 
 /// As [`replay`], for a scenario of the cluster model.
 pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Replay {
-    let model = Cluster::new(entry, rules, None);
+    let mut model = Cluster::new(entry, rules, None);
+    add_default_fixes(&mut model.leader);
     let responding = responding(&model.leader);
     Replay {
         scenario: entry.name,
@@ -114,7 +119,8 @@ pub fn replay_cluster(entry: &ClusterEntry, rules: RuleSet, paths: u64) -> Repla
 /// As [`replay`], for a scenario of the shards model.
 #[doc(hidden)]
 pub fn replay_shards(entry: &ShardsEntry, rules: RuleSet, paths: u64) -> Replay {
-    let model = Shards::new(entry, rules, None);
+    let mut model = Shards::new(entry, rules, None);
+    enable_default_fixes(&mut model.world.rules);
     Replay {
         scenario: entry.name,
         rules: rules.name(),
@@ -128,6 +134,8 @@ pub fn replay_shards_trace(
     model: &Shards,
     actions: &[ShardsAction],
 ) -> Result<(), (usize, String)> {
+    let model = &mut model.clone();
+    enable_default_fixes(&mut model.world.rules);
     let mut brokers = ShardsPath::new(model, 0).map_err(|it| (0, it))?;
     let mut state = model.initial();
     for (agreed, action) in actions.iter().enumerate() {
@@ -139,6 +147,11 @@ pub fn replay_shards_trace(
         state = next;
     }
     Ok(())
+}
+
+fn add_default_fixes(model: &mut Node) {
+    enable_default_fixes(&mut model.rules.protocol);
+    enable_default_fixes(&mut model.world.rules);
 }
 
 /// The same node, responding even if the error is retriable or the client no longer waits, as the broker does.
@@ -160,6 +173,7 @@ where
     let mut replay = Replay {
         reachable_states: graph.states(),
         reachable_transitions: graph.transitions.len(),
+        deviations: Deviation::default_fixes().collect(),
         ..Replay::default()
     };
     for path in select(&graph, max_paths) {

@@ -1,11 +1,14 @@
 //! Events other than requests: restarts, elapsed time, topic deletion and membership changes.
 
+use std::collections::HashSet;
+
 use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::partition::Partition;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{Action, State};
 
+use super::repairs::with_last_epochs_logged;
 use super::{DATA_PARTITIONS, Oracle};
 
 /// A clock step that exceeds the transaction timeout, the producer expiration or the transactional ID expiration.
@@ -35,7 +38,9 @@ impl Oracle {
             actions.extend([Action::Restart(index), Action::Recover(index)]);
         }
         let world = &self.world;
-        let restarted = self.reachable().into_iter().filter_map(|mut state| {
+        let states = self.reachable().into_iter();
+        let states = states.flat_map(|state| [with_last_epochs_logged(state.clone()), state]);
+        let restarted = states.filter_map(|mut state| {
             state.budgets = state
                 .budgets
                 .with(Fault::CoordinatorCrash, 1)
@@ -51,7 +56,7 @@ impl Oracle {
             }
             Some(after)
         });
-        self.states = restarted.collect();
+        self.states = Vec::from_iter(HashSet::<State>::from_iter(restarted));
     }
 
     /// Sets every ID to this epoch, in the log and in memory.

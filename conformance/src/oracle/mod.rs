@@ -4,12 +4,12 @@
 //! in every order. That gives the allowed responses, and the actual response narrows the set. All rules come from the model.
 
 mod events;
-mod false_retry;
 mod marker_race;
+mod repairs;
 mod response;
 
 pub(crate) use events::Elapsed;
-pub(crate) use false_retry::repaired;
+pub(crate) use repairs::{repaired, with_setting};
 pub(crate) use response::{ModelResponse, take_response};
 
 use std::collections::{BTreeMap, HashSet};
@@ -202,11 +202,24 @@ impl Oracle {
         let mut delivered = Vec::new();
         for mut state in self.reachable() {
             state.network.push(*request);
-            let repaired = repaired(&self.world, &state, request);
-            let worlds = std::iter::once(&self.world).chain(&repaired);
-            delivered.extend(worlds.filter_map(|world| world.take_with_cell(&state, &deliver)));
+            delivered.extend(self.outcomes(&state, &deliver));
         }
         delivered
+    }
+
+    /// The state after `action`, and another if the broker may have a repair. Both count as Kafka's cell.
+    fn outcomes(&self, state: &State, action: &Action) -> Vec<(State, Option<Cell>)> {
+        let Some((after, cell)) = self.world.take_with_cell(state, action) else {
+            return Vec::new();
+        };
+        let with_repair = match action {
+            Action::Deliver { message, .. } => repaired(&self.world, state, message),
+            _ => None,
+        };
+        let other = with_repair.and_then(|world| world.take(state, action));
+        let other = other.filter(|other| *other != after);
+        let states = std::iter::once(after).chain(other);
+        states.map(|state| (state, cell)).collect()
     }
 
     /// Keeps the states that could have given a response.
@@ -278,7 +291,7 @@ impl Oracle {
         }
         actions
             .iter()
-            .filter_map(|action| self.world.take_with_cell(state, action))
+            .flat_map(|action| self.outcomes(state, action))
             .collect()
     }
 }

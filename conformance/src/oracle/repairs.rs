@@ -1,19 +1,80 @@
-//! A broker may fence an EndTxn v5 that Kafka 4.4.0 mistakes for a retry (`zombie_abort` in docs/results/kafka-violations.md).
+//! A broker may respond like Kafka 4.4.0, or have the repair of a defect in docs/results/kafka-violations.md.
 
-use fencepost_spec::message::Message;
-use fencepost_spec::rules::Setting;
+use fencepost_lockstep::{enable_default_fixes, enable_protocol_fixes};
+use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::message::{Message, Produce};
+use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::types::{TransactionResult, TransactionalId};
 use fencepost_spec::world::{State, World};
 
-/// The model under the repaired rule, if that changes the response to `request`.
-pub(crate) fn repaired(world: &World, state: &State, request: &Message) -> Option<World> {
-    let Message::EndTxn(request) = request else {
-        return None;
+/// The model with a repair that Fencepost has by default, if that may change the response to `message`.
+pub(crate) fn repaired(world: &World, state: &State, message: &Message) -> Option<World> {
+    let is_affected = match *message {
+        Message::EndTxn(request) => {
+            let is_mistaken = state.coordinators[0].mistakes_for_retry(&world.rules, &request);
+            let repair = |rules: &mut Rules| {
+                let setting = Setting::read("repair.retry_needs_tv2=on");
+                setting.expect("a rule of the model").apply(rules);
+            };
+            return is_mistaken.then(|| changed(world, repair));
+        }
+        Message::InitProducerId(request) => {
+            request.expected.is_some() && stored(state, request.transactional_id?).is_some()
+        }
+        Message::Produce(Produce {
+            partition,
+            identity,
+            sequence,
+            ..
+        })
+        | Message::VerifyAnswer {
+            partition,
+            identity,
+            sequence,
+            ..
+        } => {
+            let entries = &state.partitions.get(usize::from(partition.0))?.verification;
+            entries.iter().any(|entry| {
+                entry.producer_id == identity.producer_id && entry.lowest_sequence < sequence
+            })
+        }
+        _ => false,
     };
-    let is_mistaken = state.coordinators[0].mistakes_for_retry(&world.rules, request);
-    is_mistaken.then(|| {
-        let mut world = world.clone();
-        let repair = Setting::read("repair.retry_needs_tv2=on").expect("a rule of the model");
-        repair.apply(&mut world.rules);
-        world
-    })
+    is_affected.then(|| changed(world, enable_default_fixes))
+}
+
+/// The model with `transaction.protocol.fixes.enable`, if that may change the response. A recording does not show the setting.
+pub(crate) fn with_setting(world: &World, state: &State, message: &Message) -> Option<World> {
+    let is_affected = match *message {
+        Message::EndTxn(request) => {
+            request.result == TransactionResult::Commit
+                && stored(state, request.transactional_id)?.state == TransactionState::CompleteAbort
+        }
+        Message::InitProducerId(request) => {
+            request.expected.is_some() && stored(state, request.transactional_id?).is_none()
+        }
+        _ => false,
+    };
+    is_affected.then(|| changed(world, enable_protocol_fixes))
+}
+
+/// The state if the transaction log has each cached last epoch (KAFKA-20357).
+pub(super) fn with_last_epochs_logged(mut state: State) -> State {
+    let slots = state.coordinators[0].slots.iter();
+    for (logged, slot) in state.log.committed.iter_mut().zip(slots) {
+        if let Some((logged, cached)) = logged.as_mut().zip(slot.metadata) {
+            logged.last_producer_epoch = cached.last_producer_epoch;
+        }
+    }
+    state
+}
+
+fn stored(state: &State, id: TransactionalId) -> Option<TransactionMetadata> {
+    state.coordinators[0].slots.get(usize::from(id.0))?.metadata
+}
+
+fn changed(world: &World, change: impl Fn(&mut Rules)) -> World {
+    let mut world = world.clone();
+    change(&mut world.rules);
+    world
 }

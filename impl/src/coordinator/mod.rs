@@ -125,7 +125,7 @@ impl Coordinator {
 
     /// `transaction.protocol.fixes.enable`: selects the repairs of `docs/results/kafka-violations.md` instead of Kafka's rules.
     pub fn set_protocol_fixes(&mut self, enabled: bool) {
-        self.select_protocol_fixes(ProtocolFixes::all(enabled));
+        self.select_protocol_fixes(ProtocolFixes::of_setting(enabled));
     }
 
     /// The fixes in effect.

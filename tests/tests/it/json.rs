@@ -172,21 +172,30 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
 
 #[test]
 fn conform_compares_every_state_that_check_reaches_under_the_same_rules() {
-    let deviation = "storage.compact_after_replicas=on";
-    for (scenario, list, rule) in [
-        ("smoke", "runs", None),
-        ("compaction-replica", "runs", Some(deviation)),
-        ("replicas-truncation", "runs", None),
-        ("power-cut-pipeline", "journal", None),
+    let default_fix = "init.ongoing_compares_epoch=on";
+    for (scenario, list, first_rule) in [
+        ("smoke", "runs", default_fix),
+        (
+            "compaction-replica",
+            "runs",
+            "storage.compact_after_replicas=on",
+        ),
+        ("replicas-truncation", "runs", default_fix),
+        ("power-cut-pipeline", "journal", default_fix),
     ] {
         let report = json(&fencepost(&[
             "conform", scenario, "--rules", "tv1", "--json",
         ]));
-        let mut check = vec!["check", scenario, "--rules", "tv1", "--json"];
-        check.extend(rule.into_iter().flat_map(|it| ["--rule", it]));
-        let checked = json(&fencepost(&check));
         let run = &report[list][0];
-        assert_eq!(run["deviations"][0]["rule"].as_str(), rule);
+        let deviations = run["deviations"].as_array().expect("a list").iter();
+        let rules = Vec::from_iter(deviations.filter_map(|deviation| deviation["rule"].as_str()));
+        assert_eq!(rules[0], first_rule);
+        let mut check = vec!["check", scenario, "--rules", "tv1", "--json"];
+        // Only the protocol model takes `--rule`. The other two scenarios bump no epoch.
+        if ["smoke", "compaction-replica"].contains(&scenario) {
+            check.extend(rules.iter().flat_map(|rule| ["--rule", rule]));
+        }
+        let checked = json(&fencepost(&check));
         assert!(run["reachable_states"].is_u64(), "{run}");
         assert_eq!(run["reachable_states"], checked["runs"][0]["distinct"]);
         assert_eq!(run["model_states"], run["reachable_states"]);

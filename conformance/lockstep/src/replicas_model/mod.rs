@@ -31,7 +31,8 @@ pub fn replicas_deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
         (has_fault(entry, "unclean-election"), UNCLEAN_ELECTION),
     ];
     let applicable = all.into_iter().filter(|(applies, _)| *applies);
-    applicable.map(|(_, deviation)| deviation).collect()
+    let applicable = applicable.map(|(_, deviation)| deviation);
+    applicable.chain(Deviation::default_fixes()).collect()
 }
 
 fn has_fault(entry: &Entry, name: &str) -> bool {
@@ -46,7 +47,9 @@ fn outruns_followers(entry: &Entry, rules: RuleSet) -> bool {
 }
 
 fn implemented(entry: &Entry, rules: RuleSet) -> Replicas {
-    Replicas::new(entry, rules, None).compacting_after_replicas()
+    let mut model = Replicas::new(entry, rules, None).compacting_after_replicas();
+    crate::enable_default_fixes(&mut model.world.rules);
+    model
 }
 
 #[cfg(test)]

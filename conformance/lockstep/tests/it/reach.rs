@@ -170,7 +170,8 @@ fn production_lacks_the_violations_of_the_kafka_rules_that_it_does_not_follow() 
         ("compaction-replica", "storage.compact_after_replicas=on"),
     ] {
         let rules = deviations(scenario(name), RuleSet::Tv2);
-        assert_eq!(Vec::from_iter(rules.iter().map(|it| it.rule)), [rule]);
+        assert_eq!(rules[0].rule, rule);
+        assert!(Deviation::default_fixes().eq(rules[1..].iter().copied()));
         let when_fixed = deviations(scenario(name).fixed(), RuleSet::Tv2);
         assert!(when_fixed.iter().all(|it| it.rule != rule));
         let run = run_case(scenario(name), RuleSet::Tv2, Options::default());

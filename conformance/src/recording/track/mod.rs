@@ -272,6 +272,11 @@ impl Track {
             Some(fits(&response))
         });
         let mut found = self.advance(world, &mut goal)?;
+        if is_external && self.states.iter().any(|it| moves::overtakes(it, &message)) {
+            // The batches used different connections, so the simplest explanation need not be the true one.
+            found.extend(self.search(world, &self.states, &[Unseen::Reordering], &mut goal)?);
+            found = unique(found);
+        }
         if found.is_empty() && is_external && error == ErrorCode::ConcurrentTransactions.number() {
             // A pending transition whose append then fails leaves no other trace.
             return self.failed(world, &message, error);

@@ -10,7 +10,7 @@ use fencepost_spec::types::{BrokerId, PartitionIndex};
 use fencepost_spec::world::{Action, State, World};
 
 use super::{ID, OFFSETS, OTHERS};
-use crate::oracle::{OUR_ROUND, is_to_coordinator, repaired, take_response};
+use crate::oracle::{OUR_ROUND, is_to_coordinator, repaired, take_response, with_setting};
 
 #[derive(Clone, Copy)]
 pub(super) struct Moves<'a> {
@@ -40,7 +40,8 @@ impl Moves<'_> {
                 }
                 _ => next.extend(self.message(state, message)),
             }
-            if let Some(world) = &repaired(self.world, state, message) {
+            let others = [repaired, with_setting].map(|rules| rules(self.world, state, message));
+            for world in others.iter().flatten() {
                 next.extend(Moves { world, ..self }.message(state, message));
             }
         }
@@ -224,6 +225,23 @@ impl Moves<'_> {
         }
         Some(next)
     }
+}
+
+/// Whether `request` is a batch whose predecessor is still in flight.
+pub(super) fn overtakes(state: &State, request: &Message) -> bool {
+    let Message::Produce(batch) = request else {
+        return false;
+    };
+    let precedes = |other: &Produce| {
+        (other.partition, other.identity) == (batch.partition, batch.identity)
+            && other.sequence < batch.sequence
+    };
+    let mut parked = state.partitions[usize::from(batch.partition.0)]
+        .parked
+        .iter();
+    let mut network = state.network.iter();
+    network.any(|it| matches!(it, Message::Produce(other) if precedes(other)))
+        || parked.any(|it| matches!(&it.request, ParkedRequest::Produce(other) if precedes(other)))
 }
 
 pub(super) fn uncorrelated(mut request: Message) -> Message {

@@ -450,6 +450,25 @@ pub(super) const ALLOWED: &[Allowed] = &[
         covers: |it| it.request.version >= 5 && it.errors("EndTxn", &[0, 48], &[90]),
     },
     Allowed {
+        case: "InitProducerId that expects an old epoch while a transaction is open",
+        kind: Kind::ValidRequest,
+        kafka: "aborts the transaction, and returns CONCURRENT_TRANSACTIONS",
+        fencepost: "PRODUCER_FENCED",
+        reason: "Its sender is fenced, and must not abort its successor's transaction.",
+        covers: |it| {
+            it.errors("InitProducerId", &[51], &[47, 90])
+                && int(&it.request.body["ProducerEpoch"]) >= 0
+        },
+    },
+    Allowed {
+        case: "An epoch bump that is retried after a restart or an election, or at epoch 32766",
+        kind: Kind::ValidRequest,
+        kafka: "PRODUCER_FENCED, or UNKNOWN_SERVER_ERROR at that epoch",
+        fencepost: "returns the bumped epoch",
+        reason: "Its sender is healthy (KAFKA-20357).",
+        covers: |it| it.is_after_restart && it.errors("InitProducerId", &[47, 90], &[0]),
+    },
+    Allowed {
         case: "DescribeQuorum: offsets and the voter's port",
         kind: Kind::LocalValue,
         kafka: "those of the metadata log and the controller",

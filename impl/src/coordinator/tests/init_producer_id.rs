@@ -60,7 +60,7 @@ fn the_next_epoch_by_current_last_and_expected_epoch() {
         metadata.last_producer_epoch = ProducerEpoch::from_wire(last);
         let expected = expected.map(ProducerEpoch::new);
         assert_eq!(
-            next_identity(&metadata, expected, ProtocolFixes::all(false)),
+            next_identity(&metadata, expected, ProtocolFixes::default()),
             identity,
             "{current} {last} {expected:?}"
         );
@@ -68,7 +68,7 @@ fn the_next_epoch_by_current_last_and_expected_epoch() {
 }
 
 #[test]
-fn with_the_fixes_a_bump_to_the_last_usable_epoch_can_be_retried() {
+fn by_default_a_bump_to_the_last_usable_epoch_can_be_retried() {
     use NextIdentity::{Reject, Repeated};
     for (current, expected, identity) in [
         (EXH, EXH - 1, Repeated),
@@ -79,7 +79,7 @@ fn with_the_fixes_a_bump_to_the_last_usable_epoch_can_be_retried() {
         metadata.last_producer_epoch = ProducerEpoch::from_wire(current - 1);
         let expected = Some(ProducerEpoch::new(expected));
         assert_eq!(
-            next_identity(&metadata, expected, ProtocolFixes::all(true)),
+            next_identity(&metadata, expected, ProtocolFixes::of_setting(false)),
             identity
         );
     }

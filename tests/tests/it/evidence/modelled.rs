@@ -125,19 +125,6 @@ impl Run {
                 if let Some((key, response)) = response(&message, &states[1])
                     && let Some(exchange) = in_flight.get_mut(&key).and_then(Vec::pop)
                 {
-                    // A connection's responses are in order, which the model's network does not ensure.
-                    let is_earlier = |other: &Key| {
-                        other
-                            .1
-                            .zip(key.1)
-                            .is_some_and(|(a, b)| (a.0, a.1) == (b.0, b.1) && a.2 < b.2)
-                    };
-                    if in_flight
-                        .iter()
-                        .any(|(other, exchanges)| is_earlier(other) && !exchanges.is_empty())
-                    {
-                        return None;
-                    }
                     recording.answer(exchange, Some(&response));
                 }
             }

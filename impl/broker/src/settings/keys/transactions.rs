@@ -41,7 +41,7 @@ pub(super) const ALL: &[Definition] = &[
         "transaction.protocol.fixes.enable",
         BOOLEAN,
         protocol_fixes,
-        "whether to use the repaired rules where Kafka 4.4.0 rejects a healthy producer or admits a fenced one"
+        "whether to add the repairs of Kafka 4.4.0's protocol that can change an application's errors"
     ),
     millis!(
         "transaction.remove.expired.transaction.cleanup.interval.ms",
