@@ -11,6 +11,12 @@ mod failure;
 mod open_files;
 
 pub use args::Arguments;
+// Mutation testing runs the parts of `conform` and `simulate` one by one.
+#[doc(hidden)]
+pub use commands::{
+    conform_plan::{Comparison, Outcome},
+    simulate::validation::{ModelValidation, ValidationStats},
+};
 
 use fencepost_model::{exit, progress};
 use std::process::ExitCode;

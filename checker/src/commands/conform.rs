@@ -1,29 +1,28 @@
 //! `fencepost conform`: runs the production state machines in lockstep with the model.
 
-use super::conform_selection::{GroupOrReplicas, of_one_producer, selected, selected_others};
+use super::conform_plan::{Comparison, Outcome, of_one_producer, selected};
 use super::{conform_broker, conform_journal, conform_scenarios};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::{self as cases, CaseResult, InProcessReport};
 use fencepost_junit as junit;
-use fencepost_lockstep::{self as lockstep, Deviation, Options, Report, Run};
+use fencepost_lockstep::{self as lockstep, Deviation, Report, Run};
 use fencepost_model::args::Shard;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::parallel::in_order;
 use fencepost_model::select;
 use fencepost_model::traces;
-use fencepost_spec::scenario::{RuleSet, pairs};
+use fencepost_spec::scenario::pairs;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::Path;
-use std::sync::{Mutex, OnceLock};
 use std::thread::available_parallelism;
 
 #[derive(Serialize)]
 struct Json<'a> {
-    runs: Vec<Compared<'a>>,
+    runs: Vec<Compared>,
     journal: Vec<Replay>,
     #[serde(skip_serializing_if = "Option::is_none")]
     walks: Option<Walks>,
@@ -36,15 +35,15 @@ struct Json<'a> {
 
 /// A run, with the size of the model that its `model_states` are a share of.
 #[derive(Serialize)]
-struct Compared<'a> {
+struct Compared {
     #[serde(flatten)]
-    run: &'a Run,
+    run: Run,
     reachable_states: u64,
     /// The rules under which the model ran instead of Kafka's.
     deviations: Vec<Deviation>,
 }
 
-impl Compared<'_> {
+impl Compared {
     fn is_whole(&self) -> bool {
         self.run.model_states == self.reachable_states
     }
@@ -97,40 +96,27 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         return Err(Failure::Usage(message.to_owned()));
     }
     let (args, warnings) = &conform_scenarios::resolve(args)?;
-    let (mut of_protocol, mut of_others) = (selected(args)?, selected_others(args)?);
-    if let Some(shard) = args.shard {
-        let own = shard.select((0..of_protocol.len() + of_others.len()).collect())?;
-        let mut is_own = (0..).map(|index| own.contains(&index));
-        of_protocol.retain(|_| is_own.next() == Some(true));
-        of_others.retain(|_| is_own.next() == Some(true));
-    }
-    let reachable = Reachable::new(&of_protocol, &of_others);
-    let rendered = Mutex::new(Ok(()));
-    let print = |run: &Run| {
-        let compared = reachable.of(run);
-        let printed = if json {
-            Ok(())
-        } else {
-            print_text(&text(&compared))
+    let comparisons = selected(args)?;
+    let print = |outcome: &Outcome<Compared>| {
+        let text = match outcome {
+            Outcome::Lockstep(compared) => {
+                save(args.traces.as_deref(), &compared.run)?;
+                text(compared)
+            }
+            Outcome::Replayed(replay) => conform_journal::text(replay),
         };
-        let saved = save(args.traces.as_deref(), run);
-        if let Ok(mut rendered) = rendered.lock()
-            && rendered.is_ok()
-        {
-            *rendered = printed.and(saved);
-        }
-    };
-    let mut runs = lockstep::run_all(&of_protocol, Options::default(), &print).runs;
-    let run_other = |at: usize| {
-        let (entry, rules) = of_others[at];
-        Ok::<_, Failure>(entry.run(rules)).inspect(print)
+        if json { Ok(()) } else { print_text(&text) }
     };
     let threads = available_parallelism().map_or(1, usize::from);
-    runs.extend(in_order(threads, of_others.len(), run_other, |_| Ok(()))?);
-    let report = Report::of(runs);
-    rendered.into_inner().unwrap_or(Ok(()))?;
-    let compared: Vec<_> = report.runs.iter().map(|it| reachable.of(it)).collect();
-    let journal = conform_journal::run(args, json)?;
+    let work = |at: usize| Ok(compare(comparisons[at]));
+    let (mut compared, mut journal) = (Vec::new(), Vec::new());
+    for outcome in in_order(threads, comparisons.len(), work, print)? {
+        match outcome {
+            Outcome::Lockstep(run) => compared.push(run),
+            Outcome::Replayed(replay) => journal.push(replay),
+        }
+    }
+    let report = Report::of(compared.iter().map(|it| it.run.clone()).collect());
     let replayed = journal.iter().all(|it| it.divergence.is_none());
     let claim = match (replayed, report.runs.is_empty() && !journal.is_empty()) {
         (false, _) => "The broker differs from the model.".to_owned(),
@@ -155,10 +141,13 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let claim = strayed.map_or(claim, |_| "A random walk diverged.".to_owned());
     let passed = cases.as_ref().is_none_or(|it| it.bad.is_empty());
     let must_be_whole = args.names.is_empty() && args.profile != ConformProfile::Pairs;
-    let is_cut = |it: &Compared<'_>| must_be_whole && !it.is_whole();
+    let is_cut = |it: &Compared| must_be_whole && !it.is_whole();
     let ok = report.ok && !compared.iter().any(is_cut) && strayed.is_none() && passed && replayed;
     if let Some(path) = &args.junit {
-        let mut cases: Vec<_> = compared.iter().map(|it| case(it.run, is_cut(it))).collect();
+        let mut cases: Vec<_> = compared
+            .iter()
+            .map(|it| case(&it.run, is_cut(it)))
+            .collect();
         cases.extend(journal.iter().map(conform_journal::case));
         if walks.is_some() {
             let failure = strayed.map(ToString::to_string);
@@ -201,51 +190,22 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::of_report(ok))
 }
 
-/// The number of reachable states of each selected run, counted on the thread that first needs it.
-struct Reachable<'a> {
-    protocol: Vec<(&'a select::Run, OnceLock<u64>)>,
-    others: Vec<(&'a (GroupOrReplicas, RuleSet), OnceLock<u64>)>,
-}
-
-impl<'a> Reachable<'a> {
-    fn new(protocol: &'a [select::Run], others: &'a [(GroupOrReplicas, RuleSet)]) -> Self {
-        Self {
-            protocol: protocol.iter().map(|it| (it, OnceLock::new())).collect(),
-            others: others.iter().map(|it| (it, OnceLock::new())).collect(),
-        }
-    }
-
-    fn of<'r>(&self, run: &'r Run) -> Compared<'r> {
-        let is_run = |scenario: &str, rules: &str| run.scenario == scenario && run.rules == rules;
-        let mut protocol = self
-            .protocol
-            .iter()
-            .filter(|((entry, rules), _)| is_run(entry.name, entry.rules_name(*rules)));
-        let mut others = self
-            .others
-            .iter()
-            .filter(|((entry, rules), _)| is_run(entry.name(), rules.name()));
-        let (reachable_states, mut deviations) = match (protocol.next(), others.next()) {
-            (Some(((entry, rules), count)), _) => (
-                *count.get_or_init(|| lockstep::reachable_states(entry, *rules)),
-                lockstep::deviations(entry, *rules),
-            ),
-            (None, Some(((entry, rules), count))) => (
-                *count.get_or_init(|| entry.reachable_states(*rules)),
-                entry.deviations(*rules),
-            ),
-            (None, None) => unreachable!("every run was selected"),
-        };
-        deviations.extend(Deviation::met_in(run));
-        Compared {
-            run,
-            reachable_states,
-            deviations,
+fn compare(comparison: Comparison) -> Outcome<Compared> {
+    match comparison.run() {
+        Outcome::Replayed(replay) => Outcome::Replayed(replay),
+        Outcome::Lockstep(run) => {
+            let (reachable_states, mut deviations) = comparison.implemented_model();
+            deviations.extend(Deviation::met_in(&run));
+            Outcome::Lockstep(Compared {
+                run,
+                reachable_states,
+                deviations,
+            })
         }
     }
 }
 
-fn share(runs: &[Compared<'_>]) -> String {
+fn share(runs: &[Compared]) -> String {
     let compared: u64 = runs.iter().map(|it| it.run.model_states).sum();
     let reachable: u64 = runs.iter().map(|it| it.reachable_states).sum();
     let rules: BTreeSet<_> = runs
@@ -321,7 +281,7 @@ fn text(
         run,
         reachable_states,
         deviations,
-    }: &Compared<'_>,
+    }: &Compared,
 ) -> String {
     let mut text = format!(
         "{} under {}: {}. {} of {reachable_states} model states, {} steps compared, {} rejections as predicted, {} implementation states, {} \
@@ -340,9 +300,7 @@ fn text(
         run.hidden_states,
         run.seconds
     );
-    for it in deviations {
-        let _ = writeln!(text, "  compared under {}: {}", it.rule, it.reason);
-    }
+    text += &Deviation::describe(deviations);
     let crashes: u64 = run.crash_points.iter().map(|row| row.count).sum();
     let _ = writeln!(
         text,
@@ -423,6 +381,8 @@ fn case(run: &Run, is_cut: bool) -> junit::Case {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use fencepost_lockstep::Options;
+    use fencepost_spec::scenario::RuleSet;
 
     #[test]
     fn bisimilarity_is_claimed_only_if_every_state_was_compared_and_no_response_differed() {
@@ -438,7 +398,7 @@ mod tests {
                 ..Options::default()
             };
             let claim = share(&[Compared {
-                run: &lockstep::run_case(entry, RuleSet::Tv2, options),
+                run: lockstep::run_case(entry, RuleSet::Tv2, options),
                 reachable_states,
                 deviations: Vec::new(),
             }]);

@@ -1,142 +1,212 @@
-//! Which scenarios `fencepost conform` compares in lockstep.
+//! Which runs of the catalogue `fencepost conform` compares with production, and how.
 
-use super::conform_journal;
 use crate::args::{Conform, ConformProfile};
+use fencepost_conformance::journal_replay::{Replay, replay, replay_cluster, replay_shards};
 use fencepost_conformance::suite as cases;
 use fencepost_lockstep::{self as lockstep, Deviation, GroupCase, Options, Run};
+use fencepost_model::args::RulesArg;
 use fencepost_model::exit::Failure;
+use fencepost_model::model::{self, Kind, SCENARIOS, Scenario, Source};
 use fencepost_model::select;
 use fencepost_spec::fault::Fault;
-use fencepost_spec::replicas;
 use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
-use fencepost_spec::scenario::{CATALOGUE, Profile, RuleSet};
+use fencepost_spec::scenario::{Profile, RuleSet};
+
+/// No limit on the number of replayed paths.
+const EXHAUSTIVE: u64 = u64::MAX;
 
 /// The replicas scenarios that would take the default profile past a minute.
 const NIGHTLY_REPLICAS: [&str; 2] = ["replicas-log", "replicas-tombstone"];
 
-/// A scenario of a model other than the protocol's that runs in lockstep.
-#[derive(Clone, Copy)]
-pub(super) enum GroupOrReplicas {
-    Group(GroupCase),
-    Replicas(&'static replicas::Entry),
+/// The replayed scenarios whose every transition fits in the default profile.
+const SMALL: [&str; 7] = [
+    "power-cut",
+    "power-cut-twice",
+    "power-cut-pipeline",
+    "power-cut-offsets",
+    "power-cut-timer",
+    "cluster-stale-leader",
+    "cluster-offsets",
+];
+
+/// Even a sample needs the whole state graph, which only these have time for in the default profile.
+const SMALL_SHARDS: [&str; 4] = [
+    "shards-elections",
+    "shards-pipeline",
+    "shards-offsets",
+    "shards-topic-leaves",
+];
+
+/// A scenario under one rule set.
+#[derive(Clone, Copy, Debug)]
+pub struct Comparison {
+    /// The scenario.
+    pub scenario: Scenario,
+    /// The rule set.
+    pub rules: RuleSet,
+    max_paths: u64,
 }
 
-impl GroupOrReplicas {
-    fn all() -> impl Iterator<Item = Self> {
-        let replicas = replicas::CATALOGUE.iter().map(Self::Replicas);
-        replicas.chain(GroupCase::all().map(Self::Group))
+/// The result of a comparison.
+#[derive(Debug)]
+pub enum Outcome<L = Run> {
+    /// The state machines took each step together with the model.
+    Lockstep(L),
+    /// A node cannot be copied, so new ones replayed the model's paths.
+    Replayed(Replay),
+}
+
+impl Comparison {
+    /// Those of plain `fencepost conform`.
+    pub fn defaults() -> Vec<Self> {
+        of_profile(ConformProfile::Default, RulesArg::All).expect("built-in scenarios")
     }
 
-    fn find(name: &str) -> Option<Self> {
-        Self::all().find(|it| it.name().eq_ignore_ascii_case(name))
-    }
-
-    fn is_in(self, profile: ConformProfile) -> bool {
-        let is_default = match self {
-            Self::Group(_) => true,
-            Self::Replicas(entry) => entry.profile == Profile::Default,
-        };
-        match profile {
-            ConformProfile::Default => is_default && !NIGHTLY_REPLICAS.contains(&self.name()),
-            ConformProfile::Nightly => is_default,
-            ConformProfile::Mutation | ConformProfile::Pairs => false,
+    /// Compares the model with production.
+    pub fn run(self) -> Outcome {
+        let (rules, options) = (self.rules, Options::default());
+        match self.scenario.source {
+            Source::Protocol(entry) | Source::Extended(entry) => {
+                Outcome::Lockstep(lockstep::run_case(entry, rules, options))
+            }
+            Source::Replicas(entry) => {
+                Outcome::Lockstep(lockstep::run_replicas_case(entry, rules, options))
+            }
+            Source::Offsets(_) | Source::ConsumerGroup(_) => {
+                Outcome::Lockstep(self.group_case().run(rules))
+            }
+            Source::Journal(entry) => Outcome::Replayed(replay(entry, rules, self.max_paths)),
+            Source::Cluster(entry) => {
+                Outcome::Replayed(replay_cluster(entry, rules, self.max_paths))
+            }
+            Source::Shards(entry) => Outcome::Replayed(replay_shards(entry, rules, self.max_paths)),
         }
     }
 
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Group(case) => case.name,
-            Self::Replicas(entry) => entry.name,
+    /// For a run in lockstep: the number of reachable states under Fencepost's rules, and those rules.
+    pub(super) fn implemented_model(self) -> (u64, Vec<Deviation>) {
+        let rules = self.rules;
+        match self.scenario.source {
+            Source::Protocol(entry) | Source::Extended(entry) => (
+                lockstep::reachable_states(entry, rules),
+                lockstep::deviations(entry, rules),
+            ),
+            Source::Replicas(entry) => (
+                lockstep::reachable_replicas_states(entry, rules),
+                lockstep::replicas_deviations(entry, rules),
+            ),
+            Source::Offsets(_) | Source::ConsumerGroup(_) => {
+                let case = self.group_case();
+                (case.reachable_states(rules), case.deviations())
+            }
+            Source::Journal(_) | Source::Cluster(_) | Source::Shards(_) => {
+                unreachable!("a replay reports both itself")
+            }
         }
     }
 
-    fn rule_sets(self) -> impl Iterator<Item = RuleSet> {
-        let runs = match self {
-            Self::Group(case) => case.runs,
-            Self::Replicas(entry) => entry.runs,
-        };
-        runs.iter().map(|(rules, _)| *rules)
+    fn group_case(self) -> GroupCase {
+        GroupCase::find(self.scenario.name).expect("lockstep has every scenario of these models")
     }
 
-    pub(super) fn run(self, rules: RuleSet) -> Run {
-        match self {
-            Self::Group(case) => case.run(rules),
-            Self::Replicas(entry) => lockstep::run_replicas_case(entry, rules, Options::default()),
+    fn of_protocol((entry, rules): select::Run) -> Self {
+        Self {
+            scenario: Source::Protocol(entry).into(),
+            rules,
+            max_paths: EXHAUSTIVE,
         }
     }
 
-    pub(super) fn reachable_states(self, rules: RuleSet) -> u64 {
-        match self {
-            Self::Group(case) => case.reachable_states(rules),
-            Self::Replicas(entry) => lockstep::reachable_replicas_states(entry, rules),
-        }
-    }
-
-    pub(super) fn deviations(self, rules: RuleSet) -> Vec<Deviation> {
-        match self {
-            Self::Group(case) => case.deviations(),
-            Self::Replicas(entry) => lockstep::replicas_deviations(entry, rules),
-        }
+    /// The runs of a scenario of another model.
+    fn of(scenario: Scenario, selected: RulesArg, max_paths: u64) -> impl Iterator<Item = Self> {
+        let sets = scenario.rule_sets();
+        let sets = sets.filter(move |rules| selected.sets().contains(rules));
+        sets.map(move |rules| Self {
+            scenario,
+            rules,
+            max_paths,
+        })
     }
 }
 
-/// The selected scenarios of the protocol model.
-pub(super) fn selected(args: &Conform) -> Result<Vec<select::Run>, Failure> {
-    if !args.names.is_empty() {
-        let mut names = args.names.clone();
-        names.retain(|name| {
-            GroupOrReplicas::find(name).is_none() && conform_journal::Entry::find(name).is_none()
-        });
-        return select::runs(&names, args.rules).map_err(of_a_broker);
+/// The comparisons that the arguments select. A named scenario is compared exhaustively.
+pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
+    let mut all = Vec::new();
+    if args.names.is_empty() {
+        all = of_profile(args.profile, args.rules)?;
     }
-    let sets = args.rules.sets();
+    for name in &args.names {
+        let Some(scenario) = model::built_in(name).filter(|it| it.kind != Kind::Protocol) else {
+            let runs = select::runs(std::slice::from_ref(name), args.rules).map_err(of_a_broker)?;
+            all.extend(runs.into_iter().map(Comparison::of_protocol));
+            continue;
+        };
+        let runs = Vec::from_iter(Comparison::of(scenario, args.rules, EXHAUSTIVE));
+        if runs.is_empty() {
+            return Err(select::not_under_these(name, scenario.rule_sets()));
+        }
+        all.extend(runs);
+    }
+    all.sort_by_key(|comparison| comparison.scenario.kind);
+    match args.shard {
+        Some(shard) => shard.select(all),
+        None => Ok(all),
+    }
+}
+
+fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison>, Failure> {
     let named = |cases: &[lockstep::Case]| {
+        let cases = cases.iter().filter(|it| rules.sets().contains(&it.rules));
         cases
-            .iter()
-            .filter(|case| sets.contains(&case.rules))
             .map(|case| {
                 Ok((
-                    args.rules.applied_to(select::scenario(case.scenario)?),
+                    rules.applied_to(select::scenario(case.scenario)?),
                     case.rules,
                 ))
             })
-            .collect()
+            .collect::<Result<Vec<_>, Failure>>()
     };
-    match args.profile {
-        ConformProfile::Default => named(lockstep::DEFAULT),
-        ConformProfile::Mutation => named(lockstep::MUTATION),
-        ConformProfile::Nightly => Ok(CATALOGUE
-            .iter()
-            .filter(|entry| entry.profile == Profile::Default)
-            .flat_map(|entry| select::runs_of(entry, args.rules))
-            .collect()),
-        ConformProfile::Pairs => Ok(pairs::all()
-            .iter()
-            .filter(|entry| entry.strike().is_some_and(of_one_producer))
-            .flat_map(|entry| select::runs_of(entry, args.rules))
-            .collect()),
-    }
+    let runs_of = |entry| select::runs_of(entry, rules);
+    let of_protocol = match profile {
+        ConformProfile::Default => named(lockstep::DEFAULT)?,
+        ConformProfile::Mutation => named(lockstep::MUTATION)?,
+        ConformProfile::Nightly => {
+            let defaults = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
+            let entries = defaults.filter_map(|scenario| scenario.protocol());
+            entries.flat_map(runs_of).collect()
+        }
+        ConformProfile::Pairs => {
+            let pairs = pairs::all().iter();
+            let entries = pairs.filter(|entry| entry.strike().is_some_and(of_one_producer));
+            entries.flat_map(runs_of).collect()
+        }
+    };
+    let others = SCENARIOS.iter().filter_map(|scenario| {
+        Some(Comparison::of(
+            *scenario,
+            rules,
+            max_paths(*scenario, profile)?,
+        ))
+    });
+    let of_protocol = of_protocol.into_iter().map(Comparison::of_protocol);
+    Ok(of_protocol.chain(others.flatten()).collect())
 }
 
-/// The selected scenarios of the offsets, consumer group and replicas models.
-pub(super) fn selected_others(args: &Conform) -> Result<Vec<(GroupOrReplicas, RuleSet)>, Failure> {
-    let sets = args.rules.sets();
-    let runs_of = |entry: GroupOrReplicas| {
-        let runs = entry.rule_sets().map(move |rules| (entry, rules));
-        runs.filter(|(_, rules)| sets.contains(rules))
-    };
-    if args.names.is_empty() {
-        let all = GroupOrReplicas::all().filter(|it| it.is_in(args.profile));
-        return Ok(all.flat_map(runs_of).collect());
+/// The most paths that a profile compares, if it has this scenario of a model other than the protocol's.
+fn max_paths(scenario: Scenario, profile: ConformProfile) -> Option<u64> {
+    let is_replayed = matches!(scenario.kind, Kind::Journal | Kind::Cluster | Kind::Shards);
+    let is_quick = scenario.profile == Profile::Default || SMALL_SHARDS.contains(&scenario.name);
+    match (profile, is_quick) {
+        _ if scenario.kind == Kind::Protocol => None,
+        (ConformProfile::Default, true) if NIGHTLY_REPLICAS.contains(&scenario.name) => None,
+        (ConformProfile::Default, true) if is_replayed && !SMALL.contains(&scenario.name) => {
+            Some(100)
+        }
+        (ConformProfile::Default | ConformProfile::Nightly, true) => Some(EXHAUSTIVE),
+        (ConformProfile::Nightly, false) => is_replayed.then_some(2_000),
+        (ConformProfile::Default, false)
+        | (ConformProfile::Mutation | ConformProfile::Pairs, _) => None,
     }
-    let named = args.names.iter().filter_map(|it| GroupOrReplicas::find(it));
-    if let Some(entry) = named.clone().find(|it| runs_of(*it).next().is_none()) {
-        return Err(Failure::Usage(format!(
-            "scenario `{}` has no run under these rules",
-            entry.name()
-        )));
-    }
-    Ok(named.flat_map(runs_of).collect())
 }
 
 /// A name that is not a scenario may name test cases, which run against a broker.
@@ -170,35 +240,21 @@ pub(super) fn of_one_producer(combination: FaultCombination) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::args::{Arguments, Command};
-    use clap::Parser;
-    use fencepost_model::model::SCENARIOS;
 
-    /// `SCENARIOS` lists every model's, so a new model or scenario fails this until `conform` searches it.
     #[test]
     fn the_nightly_profile_is_exhaustive_on_every_default_run_of_check() {
-        let arguments = Arguments::parse_from(["fencepost", "conform", "--profile", "nightly"]);
-        let Command::Conform(args) = arguments.command else {
-            unreachable!("it is the command");
-        };
-        let protocol = selected(&args).expect("runs").into_iter();
-        let others = selected_others(&args).expect("runs").into_iter();
-        let replays = conform_journal::selected(&args).expect("runs").into_iter();
-        let replays = replays.filter(|it| it.max_paths == conform_journal::EXHAUSTIVE);
-        let exhaustive: Vec<_> = protocol
-            .map(|(entry, rules)| (entry.name, rules))
-            .chain(others.map(|(entry, rules)| (entry.name(), rules)))
-            .chain(replays.map(|it| (it.entry.name(), it.rules)))
-            .collect();
-        let default = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
-        // Lockstep cannot inject the extended faults, and `conform` rejects their scenarios.
-        let (extended, default): (Vec<&_>, Vec<_>) =
-            default.partition(|it| it.entry().is_some_and(|entry| entry.is_extended()));
-        assert!(extended.iter().all(|it| select::scenario(it.name).is_err()));
-        let runs = default
-            .into_iter()
-            .flat_map(|it| it.runs.iter().map(|(rules, _)| (it.name, *rules)));
-        let missing = Vec::from_iter(runs.filter(|it| !exhaustive.contains(it)));
-        assert_eq!(missing, []);
+        let nightly = of_profile(ConformProfile::Nightly, RulesArg::All).expect("runs");
+        let exhaustive = nightly.iter().filter(|run| run.max_paths == EXHAUSTIVE);
+        let exhaustive = Vec::from_iter(exhaustive.map(|run| (run.scenario.name, run.rules)));
+        for scenario in SCENARIOS.iter().filter(|it| it.profile == Profile::Default) {
+            // Lockstep cannot inject the extended faults, and `conform` rejects their scenarios.
+            if matches!(scenario.source, Source::Extended(_)) {
+                assert!(select::scenario(scenario.name).is_err());
+                continue;
+            }
+            for run in scenario.rule_sets().map(|rules| (scenario.name, rules)) {
+                assert!(exhaustive.contains(&run), "{run:?}");
+            }
+        }
     }
 }

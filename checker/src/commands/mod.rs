@@ -7,8 +7,8 @@ mod completions;
 mod conform;
 pub(crate) mod conform_broker;
 mod conform_journal;
+pub(crate) mod conform_plan;
 mod conform_scenarios;
-mod conform_selection;
 mod man;
 mod record;
 mod replay;
@@ -16,7 +16,7 @@ mod replay_impl;
 mod replay_list;
 mod replay_shards;
 mod serve;
-mod simulate;
+pub(crate) mod simulate;
 mod txn;
 mod validate;
 

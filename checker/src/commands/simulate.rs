@@ -2,7 +2,7 @@
 
 mod coverage;
 mod history;
-mod validation;
+pub(crate) mod validation;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -4,19 +4,16 @@
 //! Without arguments, it lists the checks as `CPU_SECONDS NAME`, with a generous time limit. With those two arguments, it runs one
 //! check under that limit, and prints the failure.
 
-#[path = "../../../../checker/src/commands/simulate/validation.rs"]
-mod validation;
-
 use std::cell::{Cell, RefCell};
 use std::fmt::Display;
 use std::process::ExitCode;
 use std::rc::Rc;
 
-use fencepost_conformance::journal_replay::{replay, replay_cluster, replay_shards};
+use fencepost_checker::{Comparison, ModelValidation, Outcome};
 use fencepost_conformance::suite::{self, InProcessRun, loopback::Tamper};
-use fencepost_lockstep::{self as lockstep, GroupCase};
+use fencepost_lockstep as lockstep;
 use fencepost_simulation::{Observer, SharedObserver, cluster, single};
-use fencepost_spec::scenario::{self, Profile, RuleSet};
+use fencepost_spec::scenario;
 use rustix::process::{Resource, Rlimit, setrlimit};
 
 #[global_allocator]
@@ -27,17 +24,6 @@ const MAX_DATA_BYTES: u64 = 6 << 30;
 /// The number of checks into which the sampled scenarios of `conform` are split.
 const SAMPLE_SHARDS: usize = 16;
 const CASES_PER_CHECK: usize = 6;
-/// `conform` replays at least this many paths of each scenario.
-const REPLAYED_PATHS: u64 = 100;
-/// Default `conform` leaves these out.
-const NIGHTLY_REPLICAS: [&str; 2] = ["replicas-log", "replicas-tombstone"];
-/// Default `conform` replays only these.
-const REPLAYED_SHARDS: [&str; 4] = [
-    "shards-elections",
-    "shards-pipeline",
-    "shards-offsets",
-    "shards-topic-leaves",
-];
 
 struct Check {
     name: String,
@@ -64,7 +50,7 @@ fn simulation(nodes: u8, seed: u64) -> Check {
         let outcome = if nodes == 1 {
             let plan = single::Plan::new(seed);
             let model = seed.is_multiple_of(10).then(|| {
-                let model = validation::ModelValidation::keeping(plan.transaction_version());
+                let model = ModelValidation::keeping(plan.transaction_version());
                 Rc::new(RefCell::new(model))
             });
             let outcome = single::simulate(&plan, model.clone().map(|it| -> SharedObserver { it }));
@@ -140,76 +126,16 @@ fn lockstep_walks() -> impl Iterator<Item = Check> {
     sampled.chain([large])
 }
 
-fn failure(run: &lockstep::Run) -> Option<String> {
-    (!run.is_ok()).then(|| match &run.divergence {
-        Some(divergence) => divergence.differences.join("; "),
-        None => format!("{:?} {:?}", run.hidden_reasons, run.properties),
-    })
-}
-
-fn lockstep_searches() -> impl Iterator<Item = Check> {
-    let groups = GroupCase::all().flat_map(|case| {
-        case.runs.iter().map(move |&(rules, _)| {
-            let name = format!("conform {} --rules {}", case.name, rules.name());
-            check(name, 120, move || failure(&case.run(rules)))
-        })
-    });
-    let protocol = lockstep::DEFAULT.iter().map(|case| {
-        let name = format!("conform {} --rules {}", case.scenario, case.rules.name());
-        check(name, 120, move || {
-            let entry = scenario::find(case.scenario).expect("a built-in scenario");
-            let options = lockstep::Options::default();
-            failure(&lockstep::run_case(entry, case.rules, options))
-        })
-    });
-    let replicas = fencepost_spec::replicas::CATALOGUE
-        .iter()
-        .filter(|it| it.profile == Profile::Default && !NIGHTLY_REPLICAS.contains(&it.name));
-    let replicas = replicas.flat_map(|entry| {
-        entry.runs.iter().map(move |&(rules, _)| {
-            let name = format!("conform {} --rules {}", entry.name, rules.name());
-            let options = lockstep::Options::default();
-            check(name, 120, move || {
-                failure(&lockstep::run_replicas_case(entry, rules, options))
-            })
-        })
-    });
-    groups.chain(protocol).chain(replicas)
-}
-
-fn replays() -> Vec<Check> {
-    let mut checks = Vec::new();
-    for entry in fencepost_spec::journal::catalogue::CATALOGUE
-        .iter()
-        .filter(|it| it.profile == Profile::Default)
-    {
-        for &(rules, _) in entry.runs {
-            let name = format!("conform {} --rules {}", entry.name, rules.name());
-            let run = move || replay(entry, rules, REPLAYED_PATHS).divergence;
-            checks.push(check(name, 15, run));
-        }
-    }
-    for entry in fencepost_spec::cluster::CATALOGUE
-        .iter()
-        .filter(|it| it.profile == Profile::Default)
-    {
-        for &(rules, _) in entry.runs {
-            let name = format!("conform {} --rules {}", entry.name, rules.name());
-            let run = move || replay_cluster(entry, rules, REPLAYED_PATHS).divergence;
-            checks.push(check(name, 15, run));
-        }
-    }
-    for entry in fencepost_spec::shards::CATALOGUE
-        .iter()
-        .filter(|it| REPLAYED_SHARDS.contains(&it.name))
-    {
-        for rules in [RuleSet::Tv1, RuleSet::Tv2] {
-            let name = format!("conform {} --rules {}", entry.name, rules.name());
-            let run = move || replay_shards(entry, rules, REPLAYED_PATHS).divergence;
-            checks.push(check(name, 30, run));
-        }
-    }
-    checks
+fn comparison(comparison: Comparison) -> Check {
+    let (scenario, rules) = (comparison.scenario.name, comparison.rules.name());
+    let failure = move || match comparison.run() {
+        Outcome::Replayed(replay) => replay.divergence,
+        Outcome::Lockstep(run) => (!run.is_ok()).then(|| match &run.divergence {
+            Some(divergence) => divergence.differences.join("; "),
+            None => format!("{:?} {:?}", run.hidden_reasons, run.properties),
+        }),
+    };
+    check(format!("conform {scenario} --rules {rules}"), 120, failure)
 }
 
 /// Those that kill the most mutants per second come first. The seeds are those of `.ci/run`.
@@ -225,8 +151,7 @@ fn checks(includes_suite: bool) -> Vec<Check> {
         .chain(seeds(5, 0..20))
         .chain((0..50).map(|seed| sharded_simulation(3, 1, seed)))
         .chain((0..20).map(|seed| sharded_simulation(2, 3, seed)))
-        .chain(replays())
-        .chain(lockstep_searches())
+        .chain(Comparison::defaults().into_iter().map(comparison))
         .collect()
 }
 
