@@ -94,7 +94,7 @@ pub(crate) struct Chaos {
     #[arg(long)]
     pub keep_going: bool,
     /// Concurrent runs. Copies of the application must share no files, ports or databases [default: 3 if a trial shows no
-    /// interference; 1 with --setup, --verify, --listen or few faults].
+    /// interference; 1 with --listen, few faults, or a --setup or --verify without {dir}].
     #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=64))]
     pub jobs: Option<u8>,
     /// Stop after this time, and count the remaining faults as untested [default: 15m].

@@ -108,6 +108,9 @@ fn cause(
         && !has_uncommitted
         && kind_is(|it| it == Kind::Kill)
         && files::snapshot(&files::state(failed.directory.path())).is_empty();
+    let restored_early = (reassigned || restarted)
+        && kind_is(|it| it == Kind::DelayedMarker)
+        && state_topics().any(|it| trace.has_fetched(it));
 
     #[rustfmt::skip]
     let causes = [
@@ -117,6 +120,7 @@ fn cause(
             && inputs.iter().any(|it| trace.read_uncommitted.contains(it))),
         (IgnoresFailedSend, only_lost && conduct.ignored_failed_send),
         (CommitsOnShutdown, lost && kind_is(|it| it == Kind::Sigterm) && commits_plainly && !usual.trace.has_sent(Step::OffsetCommit)),
+        (RestoresTooLittle, is_relay && output && restored_early),
         (RelayRepublishes, is_relay && only_surplus && (restarted || in_doubt)),
         (RelayMarksEarly, is_relay && only_lost),
         (PlainBesideTransaction, plain && transactional),
@@ -129,7 +133,7 @@ fn cause(
         (NoGeneration, only_surplus && reassigned && trace.has_joined && trace.details().lacks_generation),
         (ChangingTransactionalId, only_surplus && reassigned && !trace.has_joined && trace.owners.len() > usual.trace.owners.len()),
         (CommitsUnfetched, (lost || effects) && (conduct.committed_unfetched || usual.trace.conduct.committed_unfetched)),
-        (RestoresTooLittle, output && reassigned && kind_is(|it| it == Kind::DelayedMarker) && state_topics().any(|it| trace.has_fetched(it))),
+        (RestoresTooLittle, output && restored_early),
         (StaleAfterReturn, (surplus || effects) && trace.reached.contains(&Situation::Return) && faults.iter().all(|it| it.step.is_none())),
         (UnfencedWriter, effects && reassigned && !commits),
         (SeparateDatabaseWrite, effects && commits),
@@ -173,7 +177,7 @@ impl Cause {
         match self {
             Self::UnhandledError => "After an abortable error, abort and rewind. After a fatal error, exit, or replace the producer and rewind.",
             Self::LocalState => "The application relies on files under {dir}. Rebuild them from a changelog when they are missing; if {dir} is durable, omit --lose-dir.",
-            Self::RestoresTooLittle => "State was restored while the previous owner's commit had no marker yet. Read the changelog up to its high watermark, not its last stable offset.",
+            Self::RestoresTooLittle => "State was restored while the previous owner's commit had no marker yet. Initialize the producer first, and read the topic up to its high watermark, not its last stable offset.",
             Self::StaleAfterReturn => "A partition came back after another instance had processed it. Discard the position, records and state of a revoked partition, and load them again on assignment.",
             Self::ReadsAbortedInput => "Set isolation.level=read_committed on the consumer.",
             Self::ReadsAbortedState => "The application reads its own topic with read_uncommitted. Restore state with isolation.level=read_committed.",

@@ -57,6 +57,8 @@ pub(crate) struct Conditions<'a> {
     pub(crate) stall: Duration,
     /// The time that an instance gets to finish another's open transaction.
     pub(crate) orphan: Duration,
+    /// Whether missing external effects get the whole stall timeout, because a lease may delay them after a crash.
+    pub(crate) is_patient: bool,
 }
 
 impl<'a> Conditions<'a> {
@@ -68,6 +70,7 @@ impl<'a> Conditions<'a> {
             quiet: context.profile.quiet,
             stall: context.timeouts().stall,
             orphan: Duration::ZERO,
+            is_patient: false,
         }
     }
 
@@ -167,6 +170,19 @@ pub(crate) fn attempt(
         &mut ending,
         may_restart || quiet >= linger,
     )?;
+    let lacks_effects = |it: &Ending| {
+        it.is_caught_up
+            && !it.outcome.wrong_effects(expected).is_empty()
+            && may_complete(&it.outcome.difference(expected))
+    };
+    let is_awaited = conditions.is_patient && lacks_effects(&ending);
+    if is_awaited {
+        let conclusive = session.timeouts.conclusive;
+        session.timeouts.stall = conclusive;
+        session.restart("is killed")?;
+        session.recall_second_instance()?;
+        ending = finish(&mut session, expected, conclusive, true)?;
+    }
     if let Some(problem) = written_input(&session.trace, context.experiment) {
         return Err(Error::Setup(problem));
     }
@@ -188,10 +204,10 @@ pub(crate) fn attempt(
         let run = || discovery::extended(context, expected, conditions.prelude).map(Box::new);
         match (expected.extended.get_or_init(run), before_extension) {
             (Some(extended), _) => ending.outcome.remove_later_results(expected, extended),
-            (None, Some(earlier)) => ending = earlier,
+            (None, Some(earlier)) if !is_awaited => ending = earlier,
             // More input changes the results, and no later attempt offers any.
-            (None, None) if is_extended => return attempt(context, expected, conditions),
-            (None, None) => {}
+            (None, _) if is_extended => return attempt(context, expected, conditions),
+            (None, _) => {}
         }
     }
     let (mut violations, has_timed_out) = violations(&ending, expected, context, conditions.stall);
@@ -211,7 +227,10 @@ pub(crate) fn attempt(
             "{description}, which may explain the other differences; leave this fault out with --skip"
         ));
     }
-    let (status, reason) = status(&violations, &ending, fired, conditions.stall);
+    let (status, mut reason) = status(&violations, &ending, fired, conditions.stall);
+    if is_awaited && status == Status::Failed {
+        reason = Some(rests_on_timeout(context));
+    }
     observation.outcome = ending.outcome;
     Ok(Attempt {
         status,
@@ -256,6 +275,13 @@ fn await_effects(
         ending,
         finish(session, expected, linger, true)?,
     )))
+}
+
+pub(crate) fn rests_on_timeout(context: Context<'_>) -> String {
+    format!(
+        "this rests on a timeout of {} s; if the application has a longer lease or retry delay, raise --stall-timeout",
+        context.timeouts().conclusive.as_secs()
+    )
 }
 
 /// Whether the results of more input could be told from the expected ones.

@@ -116,9 +116,10 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
     })
 }
 
-/// Shell commands and a fixed address suggest resources that all runs share.
+/// A fixed address, or a shell command that does not use the run's own directory, suggests resources that all runs share.
 fn may_run_concurrently(experiment: &Experiment) -> bool {
-    experiment.setup.is_none() && experiment.verify.is_none() && experiment.listen.is_none()
+    let mut commands = experiment.setup.iter().chain(&experiment.verify);
+    commands.all(|command| command.contains("{dir}")) && experiment.listen.is_none()
 }
 
 /// The situations that can occur in the application.

@@ -38,21 +38,24 @@ pub(crate) enum Theme {
     /// Partitions move while a transaction is undecided or its owner is paused.
     Handovers,
     Anything,
+    /// A new process reads its own topic while the last commit to it has no marker.
+    EarlyRestore,
 }
 
-pub(crate) const THEMES: [Theme; 5] = [
+pub(crate) const THEMES: [Theme; 6] = [
     Theme::RoundTrips,
     Theme::Crashes,
     Theme::Errors,
     Theme::Handovers,
     Theme::Anything,
+    Theme::EarlyRestore,
 ];
 
 impl Theme {
     fn includes(self, kind: Kind) -> bool {
         use Kind::*;
         match self {
-            Self::RoundTrips => false,
+            Self::RoundTrips | Self::EarlyRestore => false,
             Self::Crashes => matches!(kind, Kill | DelayedKill),
             Self::Errors => matches!(
                 kind,
@@ -71,6 +74,11 @@ impl Ingredients {
         let mut rng = Rng::with_seed(seed);
         let applies = |theme: &Theme| match theme {
             RoundTrips => self.has(Kind::Rebalance),
+            EarlyRestore => {
+                !self.state_topics.is_empty()
+                    && self.has(Kind::DelayedMarker)
+                    && self.has(Kind::Kill)
+            }
             Crashes | Anything if self.loses_dir => true,
             _ => self.faults.iter().any(|it| theme.includes(it.kind)),
         };
@@ -82,7 +90,10 @@ impl Ingredients {
             .into_iter()
             .cycle()
             .take(count)
-            .map(|it| self.schedule(it, &mut rng));
+            .map(|theme| match theme {
+                EarlyRestore => self.early_restore(&mut rng),
+                _ => self.schedule(theme, &mut rng),
+            });
         schedules
             .filter(|it| it.0.iter().any(Action::disturbs))
             .unique_by(Schedule::to_string)
@@ -91,6 +102,13 @@ impl Ingredients {
 
     fn has(&self, kind: Kind) -> bool {
         self.faults.iter().any(|it| it.kind == kind)
+    }
+
+    fn early_restore(&self, rng: &mut Rng) -> Schedule {
+        let input = (self.records > 0).then(|| Action::Input(self.records.div_ceil(ROUNDS), None));
+        let write = Fault::new(Kind::DelayedMarker, Some(Step::Produce));
+        let delay = Action::Fault(write.on(rng.choice(&self.state_topics).cloned()), 0);
+        Schedule(input.into_iter().chain([delay, Action::Restart]).collect())
     }
 
     fn schedule(&self, theme: Theme, rng: &mut Rng) -> Schedule {
@@ -149,13 +167,13 @@ impl Ingredients {
             }
             let regroups = match theme {
                 Theme::RoundTrips | Theme::Handovers => true,
-                Theme::Crashes | Theme::Errors => false,
+                Theme::Crashes | Theme::Errors | Theme::EarlyRestore => false,
                 Theme::Anything => rng.bool(),
             };
             let loses_dir = match theme {
                 Theme::Crashes => round == ROUNDS / 2,
                 Theme::Anything => rng.u8(..4) == 0,
-                Theme::RoundTrips | Theme::Errors | Theme::Handovers => false,
+                Theme::RoundTrips | Theme::Errors | Theme::Handovers | Theme::EarlyRestore => false,
             };
             if loses_dir && self.loses_dir {
                 actions.extend([Action::Wait, Action::LoseDir]);

@@ -399,8 +399,7 @@ impl<'a> Session<'a> {
         for instance in self.instances.running() {
             self.instances.kill(instance);
             self.progress.remove(instance);
-            self.trace
-                .note(instance, "is killed: the results are checked");
+            self.trace.stop(instance);
         }
         self.cluster.control.expire_sessions()?;
         // An open transaction would hide the committed records after it.

@@ -236,7 +236,8 @@ impl Trace {
             self.reached.insert(Situation::LargerRetry);
         }
         let consumers = self.consumers.entry(batches.partition.clone()).or_default();
-        if consumers.last() != Some(&instance) {
+        // A response may still be on its way to an instance that has ended.
+        if consumers.last() != Some(&instance) && !self.ended.contains(&instance) {
             let is_handover = consumers.last().is_some_and(|it| !self.ended.contains(it));
             self.reached
                 .extend(is_handover.then_some(Situation::Handover));
@@ -244,6 +245,12 @@ impl Trace {
                 .extend(consumers.contains(&instance).then_some(Situation::Return));
             consumers.push(instance);
         }
+    }
+
+    /// Takes note of an instance that was stopped only so that its results can be checked.
+    pub(crate) fn stop(&mut self, instance: usize) {
+        self.ended.insert(instance);
+        self.note(instance, "is killed: the results are checked");
     }
 
     /// Takes note of an instance that has exited or was killed.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use itertools::Itertools;
 
 use crate::advice;
-use crate::attempt::{Attempt, Conditions, Disturbance, attempt};
+use crate::attempt::{Attempt, Conditions, Disturbance, attempt, rests_on_timeout};
 use crate::baseline::Baseline;
 use crate::context::{Context, MARGIN, Tracking};
 use crate::discovery::discover;
@@ -43,6 +43,7 @@ pub(crate) fn trial(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Ru
 fn run_and_check(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Result<Run> {
     let (context, mut expected) = (baseline.context(), baseline.expected());
     let mut conditions = Conditions::disturbed(context, disturbance);
+    conditions.is_patient = true;
     let mut result = attempt(context, expected, conditions.clone())?;
     let shifted;
     if result.status == Status::Failed && conditions.prelude == Prelude::Aborted {
@@ -171,10 +172,7 @@ fn confirm(
         return Err(Error::Setup(doubt));
     }
     if failed.has_timed_out {
-        failed.reason = Some(format!(
-            "this rests on a timeout of {} s; if the application has a longer lease or retry delay, raise --stall-timeout",
-            conclusive.as_secs()
-        ));
+        failed.reason = Some(rests_on_timeout(context));
     }
     let partitions = context
         .input

@@ -300,8 +300,9 @@ class Sink(Pipeline):
 
 def relay_with_position(database: sqlite3.Connection) -> None:
     """Publishes rows exactly once, with its position in the same Kafka transaction."""
+    early = restore(0) if has("restores-before-fencing") else None
     producer = new_producer("relay", "output", "changelog")
-    last = int(restore(0).get("last", 0))
+    last = int((restore(0) if early is None else early).get("last", 0))
     while True:
         rows = database.execute("SELECT id, value FROM rows WHERE id > ? ORDER BY id LIMIT 5", [last]).fetchall()
         if not rows:

@@ -57,6 +57,7 @@ BUGS = [
     ("no-id", "upsert"),
     ("id-from-batch", "upsert polled|timed"),
     ("two-transactions", "position"),
+    ("restores-before-fencing restores-to-stable-offset", "position"),
     ("marks-early", "lease"),
     ("ignores-failed-send", "lease"),
 ]
