@@ -37,6 +37,7 @@ struct Report {
     assumption_names: &'static [&'static str],
     lemmas: Vec<Statement>,
     actions: Vec<String>,
+    definitions: std::collections::BTreeMap<String, Vec<String>>,
     induction: Induction,
     /// Up to the first scenario that fails.
     refinement: Vec<Refinement>,
@@ -85,6 +86,7 @@ pub fn run(
         assumption_names: &assumptions::NAMES,
         lemmas: protocol.lemmas(),
         actions: protocol.actions().map(str::to_owned).collect(),
+        definitions: protocol.definitions(),
         induction,
         refinement,
         production,

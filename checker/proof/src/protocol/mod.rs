@@ -18,6 +18,7 @@ use crate::logic::{Action, FALSE, Formula, Kind, Sort, Symbol, Term};
 use fencepost_spec::rules::Rules;
 use serde::Serialize;
 use state::*;
+use std::collections::BTreeMap;
 
 /// The abstract protocol and its invariant, which is the conjunction of the theorems and the lemmas.
 #[derive(Debug)]
@@ -115,6 +116,19 @@ impl Protocol {
     /// The names of the actions.
     pub fn actions(&self) -> impl Iterator<Item = &str> {
         self.actions.iter().map(|it| it.name.as_str())
+    }
+
+    /// For each action, its guards and then its effects, as `TARGET := VALUE`.
+    pub fn definitions(&self) -> BTreeMap<String, Vec<String>> {
+        let definition = |action: &Action| {
+            let effects = action.assignments.iter().map(|it| {
+                let target = Term::read(it.symbol, it.arguments.clone());
+                format!("{target} := {}", it.value)
+            });
+            let guards = action.guards.iter().map(|guard| format!("require {guard}"));
+            (action.name.clone(), guards.chain(effects).collect())
+        };
+        self.actions.iter().map(definition).collect()
     }
 
     pub(crate) fn invariant(&self) -> impl Iterator<Item = &Formula> {
