@@ -25,6 +25,8 @@ pub struct ProtocolFixes {
     pub late_commit_is_abortable: bool,
     /// An epoch bump to 32766 can be retried, like any earlier one.
     pub last_bump_can_be_retried: bool,
+    /// A delayed copy of an epoch bump does not erase the outcome of a TV1 transaction, whose EndTxn may yet be retried.
+    pub retried_bump_keeps_outcome: bool,
 }
 
 impl ProtocolFixes {
@@ -41,6 +43,7 @@ impl ProtocolFixes {
             entry_version_follows_epoch: enabled,
             late_commit_is_abortable: enabled,
             last_bump_can_be_retried: true,
+            retried_bump_keeps_outcome: true,
         }
     }
 }

@@ -16,6 +16,9 @@ pub(crate) const BY_DEFAULT: &[(&str, Switch)] = &[
     ("repair.last_bump_can_be_retried=on", |fixes| {
         &mut fixes.last_bump_can_be_retried
     }),
+    ("repair.retried_bump_keeps_outcome=on", |fixes| {
+        &mut fixes.retried_bump_keeps_outcome
+    }),
     ("repair.sequence_follows_state=on", |fixes| {
         &mut fixes.sequence_follows_state
     }),

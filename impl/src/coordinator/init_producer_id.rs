@@ -368,7 +368,8 @@ impl Coordinator {
         let expected = request.expected_producer_epoch;
         // Only a request with an expected epoch can be recognised as a retry.
         let before = expected.and(stored.producer_epoch);
-        let (identity, last) = match next_identity(&stored, expected, self.protocol_fixes) {
+        let row = next_identity(&stored, expected, self.protocol_fixes);
+        let (identity, last) = match row {
             NextIdentity::Rotated => (
                 (
                     self.producer_ids.generate(now, effects)?,
@@ -385,15 +386,21 @@ impl Coordinator {
         };
         let next = initialized(&stored, request.timeout(), identity, last, now);
         let producer = next.producer().ok_or(ErrorCode::UnknownServerError)?;
-        let form = ErrorForm::since(4, request.version);
-        let then = Then::AnswerInitProducerId(
-            to,
-            form,
-            InitializedProducer {
-                producer,
-                ongoing: None,
-            },
-        );
+        let response = InitializedProducer {
+            producer,
+            ongoing: None,
+        };
+        // The producer has used the epoch since, so this is a delayed copy. Under TV2 the end would have bumped the epoch again.
+        let has_ended = stored.state != TransactionState::Empty
+            && !stored.client_transaction_version.supports_epoch_bump();
+        if row == NextIdentity::Repeated
+            && has_ended
+            && self.protocol_fixes.retried_bump_keeps_outcome
+        {
+            effects.push(Effect::Reply(to, Response::InitProducerId(Ok(response))));
+            return Ok(());
+        }
+        let then = Then::AnswerInitProducerId(to, ErrorForm::since(4, request.version), response);
         let write = Write {
             now,
             level: self.transaction_version,

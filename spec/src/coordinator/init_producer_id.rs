@@ -58,6 +58,10 @@ impl Coordinator {
         };
         match epoch_row(ctx, request, &metadata) {
             Row::Reject(error) => self.init_response(ctx, request, state, error, None, out),
+            Row::Retry if keeps_outcome(ctx, &metadata) => {
+                let identity = Some(metadata.identity());
+                self.init_response(ctx, request, state, ErrorCode::None, identity, out)
+            }
             Row::Retry => self.init_append(ctx, request, id, metadata.unincremented(), out),
             Row::Bump(last) => self.init_append(ctx, request, id, metadata.incremented(last), out),
             Row::Rotate(last) => {
@@ -382,6 +386,13 @@ fn epoch_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transaction
             settled_row(ctx, request, metadata)
         }
     }
+}
+
+/// Kafka resets the state to Empty, which forgets the outcome. Under TV2 the end has bumped the epoch, so no such copy is a retry.
+fn keeps_outcome(ctx: &Context<'_>, metadata: &TransactionMetadata) -> bool {
+    metadata.state != TransactionState::Empty
+        && metadata.client_version == TransactionVersion::Tv1
+        && ctx.rules.repairs().retried_bump_keeps_outcome
 }
 
 /// Whether the expected epoch, if any, is the client's stored epoch.

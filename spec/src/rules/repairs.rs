@@ -11,6 +11,7 @@ pub(crate) struct Repairs {
     pub sequence_follows_state: bool,
     pub entry_version_follows_epoch: bool,
     pub last_bump_can_be_retried: bool,
+    pub retried_bump_keeps_outcome: bool,
     pub empty_commit: bool,
     pub follower_rejects_requests: bool,
     pub empty_log_starts_at_0: bool,
@@ -53,5 +54,11 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "InitProducerId that expects another epoch than the stored 32766 is a retry or fenced, as at any lower epoch.",
         source: "KIP-360",
         field: |it| Box::new(&mut it.repairs.last_bump_can_be_retried),
+    },
+    Rule {
+        key: "repair.retried_bump_keeps_outcome",
+        description: "A retried epoch bump changes nothing once a TV1 transaction has ended at that epoch, so its EndTxn can still be retried.",
+        source: "KIP-360",
+        field: |it| Box::new(&mut it.repairs.retried_bump_keeps_outcome),
     },
 ];

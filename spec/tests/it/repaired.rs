@@ -1,6 +1,8 @@
 //! Defects of Kafka 4.4.0, each with the rule change that fixes it: the properties then hold within the same bounds.
 
 use super::search::{broken, search, world};
+use fencepost_search::{Checks, Options, run_bfs};
+use fencepost_spec::query::QueryModel;
 use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::{RuleSet, find};
 use fencepost_spec::world::World;
@@ -94,5 +96,25 @@ fn each_repair_removes_its_violation_and_leaves_no_other() {
         };
         assert_eq!(violations("off"), [violation], "{repair}");
         assert_eq!(violations("on"), [""; 0], "{repair}");
+    }
+}
+
+/// KAFKA-17754 violates S7 within the same bounds, so this searches for the symptom.
+#[test]
+fn a_delayed_copy_of_a_bump_fails_a_retried_commit_only_without_its_repair() {
+    let scenario =
+        "P: send p0, 2 transactions;faults: given-up-produce 1, resent-request 2;answers: at once";
+    let symptom = "P EndTxn returns INVALID_TXN_STATE and P1's commit is requested and p0 has a commit marker of P1 \
+        and ever P Bumping";
+    for (value, is_found) in [("off", true), ("on", false)] {
+        let rules = format!(
+            "rule: init.ongoing_compares_epoch=on;rule: repair.retried_bump_keeps_outcome={value}"
+        );
+        let world = world(&format!("{scenario};{rules}"), RuleSet::Tv1);
+        let query = QueryModel::new(world, &symptom.parse().unwrap()).unwrap();
+        let holds = |query: &QueryModel, state: &_| u64::from(query.holds(state));
+        let checks = Checks::new(["symptom"], holds, |_, _| 0).unwrap();
+        let outcome = run_bfs(&query, &checks, &Options::default());
+        assert_eq!(!outcome.violations.is_empty(), is_found, "{value}");
     }
 }

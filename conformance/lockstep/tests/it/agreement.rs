@@ -609,6 +609,15 @@ fn the_setting_removes_kafkas_violations_from_production() {
 }
 
 #[test]
+fn production_keeps_an_outcome_when_a_copy_of_a_bump_arrives() {
+    let text =
+        "P: send p0, 2 transactions;faults: given-up-produce 1, resent-request 1;answers: at once";
+    let runs = [(named(text).expect("a scenario"), RuleSet::Tv1)];
+    let found = run_all(&runs, Options::default(), &|_| {});
+    assert!(found.runs[0].divergence.is_none(), "{}", report(&found));
+}
+
+#[test]
 fn without_the_protocol_fixes_production_diverges_from_each_fix() {
     for text in [
         "like: two.resent-marker;rule: produce.compare_guard=off",

@@ -20,6 +20,7 @@ pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     retried_bump, TV 1: "NONE" => "PRODUCER_FENCED";
     retried_last_bump, TV 1: "NONE" => "UNKNOWN_SERVER_ERROR";
     late_bump, TV 1: "NONE" => "PRODUCER_FENCED";
+    bump_copy, TV 1: "NONE" => "INVALID_TXN_STATE";
     late_duplicate, TV 1: "NONE" => "OUT_OF_ORDER_SEQUENCE_NUMBER";
     expired_id, TV 1: "INVALID_PRODUCER_EPOCH" => "NONE";
     stale_rejection, TV 2: "NONE" => "INVALID_PRODUCER_ID_MAPPING";
@@ -244,6 +245,19 @@ fn late_bump(mut p: Client<'_>, fault: bool) -> String {
         q.begin();
     }
     q.end(Commit)
+}
+
+fn bump_copy(mut p: Client<'_>, fault: bool) -> String {
+    ok(p.init());
+    let mut delayed = p.clone();
+    ok(p.init());
+    p.begin();
+    // The response is lost.
+    p.complete(Commit);
+    if fault {
+        ok(delayed.init());
+    }
+    p.end(Commit)
 }
 
 fn late_duplicate(mut p: Client<'_>, fault: bool) -> String {
