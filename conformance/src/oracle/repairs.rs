@@ -4,19 +4,30 @@ use fencepost_lockstep::{enable_default_fixes, enable_protocol_fixes};
 use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::message::{Message, Produce};
 use fencepost_spec::rules::{Rules, Setting};
-use fencepost_spec::types::{TransactionResult, TransactionalId};
+use fencepost_spec::types::{TransactionResult, TransactionVersion, TransactionalId};
 use fencepost_spec::world::{State, World};
 
 /// The model with a repair that Fencepost has by default, if that may change the response to `message`.
 pub(crate) fn repaired(world: &World, state: &State, message: &Message) -> Option<World> {
     let is_affected = match *message {
         Message::EndTxn(request) => {
-            let is_mistaken = state.coordinators[0].mistakes_for_retry(&world.rules, &request);
-            let repair = |rules: &mut Rules| {
-                let setting = Setting::read("repair.retry_needs_tv2=on");
-                setting.expect("a rule of the model").apply(rules);
+            let metadata = stored(state, request.transactional_id)?;
+            let is_kept = metadata.state == TransactionState::Ongoing && metadata.next.is_some();
+            let settings: &[_] = if is_kept && request.version == TransactionVersion::Tv1 {
+                // KIP-939 does not specify TV1.
+                &[
+                    "end_txn.cell=tv1:ongoing:commit:current:INVALID_TXN_STATE",
+                    "end_txn.cell=tv1:ongoing:abort:current:INVALID_TXN_STATE",
+                ]
+            } else if state.coordinators[0].mistakes_for_retry(&world.rules, &request) {
+                &["repair.retry_needs_tv2=on"]
+            } else {
+                return None;
             };
-            return is_mistaken.then(|| changed(world, repair));
+            let read = |text: &&str| Setting::read(text).expect("a rule of the model");
+            let repair =
+                |rules: &mut Rules| settings.iter().map(read).for_each(|it| it.apply(rules));
+            return Some(changed(world, repair));
         }
         Message::InitProducerId(request) => {
             request.expected.is_some() && stored(state, request.transactional_id?).is_some()
@@ -74,7 +85,9 @@ fn stored(state: &State, id: TransactionalId) -> Option<TransactionMetadata> {
 }
 
 fn changed(world: &World, change: impl Fn(&mut Rules)) -> World {
-    let mut world = world.clone();
-    change(&mut world.rules);
-    world
+    let mut changed = world.clone();
+    change(&mut changed.rules);
+    // It applies to one step, and the original rules must recognize the result of an append that this step begins.
+    changed.rules.log.log_last_epoch = world.rules.log.log_last_epoch;
+    changed
 }

@@ -164,10 +164,10 @@ impl Log {
         ))
     }
 
-    /// Describes a batch that blocked consumers at the last Fetch, and that was written during the recording without appearing in it.
+    /// Describes a batch that blocked consumers at the last Fetch, and that the recording does not show.
     pub(super) fn unexplained_block(&self) -> Option<String> {
         let offset = self.blocked_at?;
-        (offset > self.first_acknowledged? && !self.batches.contains_key(&offset)).then(|| {
+        (!self.batches.contains_key(&offset)).then(|| {
             format!(
                 "a transaction that the recording does not show blocks consumers at offset {offset}; it is another client's, or it hangs"
             )

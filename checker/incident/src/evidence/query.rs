@@ -113,9 +113,9 @@ impl Query {
         let ids = ids.map(|(i, it)| format!("id {i} is {}", it.name));
         let partitions = self.chosen(&self.partitions).into_iter().enumerate();
         let partitions = partitions.map(|(i, it)| format!("p{i} is {}", it.name));
-        let hangs = self
-            .hangs
-            .then(|| format!("{HANGS}: no coordinator has that transaction"));
+        let hangs = self.hangs.then(|| {
+            format!("{HANGS}: assumed here, unless a coordinator still has that transaction")
+        });
         ids.chain(partitions).chain(hangs).collect()
     }
 

@@ -515,7 +515,14 @@ impl Validator {
         if self.ids.contains_key(id) && !open.messages.is_empty() {
             return self.check_response(open, |_, _| observed);
         }
-        if observed.ongoing.is_some() || observed.error != 0 && self.lost.contains(id) {
+        // A new track would not know of the other request, which may bump the epoch.
+        let is_overlapped = self.open.values().any(|other| {
+            matches!(&other.request, RecordedRequest::InitProducerId { id: Some(other), .. } if other == id)
+        });
+        if is_overlapped
+            || observed.ongoing.is_some()
+            || observed.error != 0 && self.lost.contains(id)
+        {
             self.skip(&open.request);
             return Ok(());
         }

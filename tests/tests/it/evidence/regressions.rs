@@ -170,6 +170,84 @@ fn a_consumer_that_makes_no_progress_is_inconclusive() {
     }
 }
 
+fn init(expected: Option<(i64, i16)>, keep_prepared: bool) -> Value {
+    json!({"kind": "init_producer_id", "id": "shop", "expected": expected, "two_phase": true, "keep_prepared": keep_prepared})
+}
+
+fn identity(error: i16, producer: (i64, i16)) -> Value {
+    json!({"kind": "identity", "error": error, "producer": producer})
+}
+
+#[test]
+fn validate_accepts_the_responses_in_which_fencepost_differs_from_kafka() {
+    let add = json!({"kind": "add_partitions", "id": "shop", "producer": (7, 1), "partitions": [("orders", 0)]});
+    let end = |version| json!({"kind": "end_txn", "version": version, "id": "shop", "producer": (7, 1), "commit": true});
+    let (added, none) = (json!({"kind": "plain", "error": 0}), (-1, -1));
+    let bump = init(Some((7, 0)), false);
+    let open = [
+        (init(None, false), identity(0, (7, 0))),
+        (bump.clone(), identity(0, (7, 1))),
+        (add, added),
+    ];
+    let committed = (end(4), identity(0, none));
+    let kept = json!({"kind": "identity", "error": 0, "producer": (7, 2), "ongoing": (7, 1)});
+    let last_bump = (init(Some((7, 32765)), false), identity(0, (7, 32766)));
+    for exchanges in [
+        [
+            &open[..],
+            &[(bump.clone(), identity(90, none)), committed.clone()],
+        ]
+        .concat(),
+        [
+            &open[..],
+            &[committed.clone(), (bump, identity(0, (7, 1))), committed],
+        ]
+        .concat(),
+        [
+            &open[..],
+            &[(init(None, true), kept), (end(4), identity(48, none))],
+        ]
+        .concat(),
+        vec![
+            (init(None, false), identity(0, (7, 32765))),
+            last_bump.clone(),
+            last_bump,
+        ],
+    ] {
+        let mut recording = Recording::default();
+        for (request, response) in &exchanges {
+            recording.exchange(request, response);
+        }
+        let report = validate(&recording.lines.join("\n"), true, false);
+        assert_eq!(report.code, 0, "{exchanges:?}: {}", report.json);
+    }
+}
+
+#[test]
+fn a_recording_may_begin_with_two_concurrent_instances() {
+    let mut recording = Recording::default();
+    let exchanges = [(); 2].map(|()| recording.ask(&init(None, false)));
+    for (epoch, exchange) in (4..).zip(exchanges) {
+        recording.answer(exchange, Some(&identity(0, (7, epoch))));
+    }
+    recording.exchange(&init(Some((7, 5)), false), &identity(0, (7, 6)));
+    assert_eq!(validate(&recording.lines.join("\n"), true, false).code, 0);
+}
+
+#[test]
+fn a_block_by_a_transaction_from_before_the_recording_is_named() {
+    let mut recording = Recording::default();
+    let response = Response {
+        batches: Vec::new(),
+        aborted: Vec::new(),
+        high_watermark: 3,
+        last_stable_offset: 0,
+    };
+    recording.fetch(0, &response);
+    let report = validate(&recording.lines.join("\n"), true, false);
+    assert!(report.mentions("unknown-transaction"), "{}", report.json);
+}
+
 #[test]
 fn partitions_are_compared_by_producer_epoch() {
     let (data, commit, abort) = (

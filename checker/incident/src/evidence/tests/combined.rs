@@ -63,7 +63,7 @@ fn a_transaction_in_several_outputs_is_reported_once() {
             query.names(),
             [
                 "p0 is orders-2",
-                "L1 broken: no coordinator has that transaction"
+                "L1 broken: assumed here, unless a coordinator still has that transaction"
             ],
             "{text}"
         );
