@@ -47,7 +47,11 @@ fn hint(target: Target, property: Id) -> String {
         ..target
     }
     .expected_violations();
-    let known: Vec<_> = known.into_iter().map(Id::name).collect();
+    let known: Vec<_> = known
+        .into_iter()
+        .filter(|id| *id != property)
+        .map(Id::name)
+        .collect();
     match target
         .scenario
         .rule_sets()

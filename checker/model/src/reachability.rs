@@ -9,7 +9,7 @@ use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
 use fencepost_runs::Path;
 use fencepost_search::{Options, Reason};
-use fencepost_spec::extended::{Expect, ON_CYCLES};
+use fencepost_spec::extended::{Expect, WITH_LASSOS};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
 use fencepost_spec::trace::Replayed;
@@ -277,7 +277,7 @@ fn nearest_cycle(world: World, search: &Search, options: &Options) -> Searched {
     let mut found = annotated(query.world(), search, &path)?;
     found.loop_start = Some(lasso.loop_start);
     // A trace file can state a cycle only as the violation of a property.
-    let mut claims = ON_CYCLES
+    let mut claims = WITH_LASSOS
         .into_iter()
         .map(|id| Expect::Lasso(id, lasso.loop_start));
     if let Some(claim) = claims.find(|it| query.world().confirms(it, &path.actions, &path.states)) {

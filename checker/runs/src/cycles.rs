@@ -1,16 +1,17 @@
 //! Liveness checking by fair-cycle detection.
 
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
-use fencepost_spec::properties::fair::{FAIR_CLASSES, ON_CYCLES, fair_class, settled};
+use fencepost_spec::extended::WITH_LASSOS;
+use fencepost_spec::properties::fair::{FAIR_CLASSES, fair_class, settled};
 use fencepost_spec::query::{QueryModel, QueryState};
 use fencepost_spec::world::{Action, State, World};
 use stateright::Model;
 
-/// Looks for a fair run of the world that violates each liveness property.
+/// Looks for a fair run of the world that violates each liveness property, or the liveness clause of S1.
 #[inline(never)]
 pub fn cycles(world: &World, options: &Options) -> LivenessOutcome<State, Action> {
     let mut liveness = fairness();
-    for id in ON_CYCLES {
+    for id in WITH_LASSOS.into_iter().filter_map(|id| id.released()) {
         let goal = Goal::AlwaysEventually(Box::new(move |w: &World, s: &State| settled(w, s, id)));
         liveness = liveness.property(id.name(), goal);
     }

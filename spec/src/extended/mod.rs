@@ -24,7 +24,7 @@ pub use crate::property_id::extended::{NAMES, PROPERTIES, Row};
 pub use crate::trace::expect::Expect;
 pub use action::{Action, AppendError, MarkerError, Pause, Variation};
 #[doc(hidden)]
-pub use properties::{ON_CYCLES, Witness, witness};
+pub use properties::{ON_CYCLES, WITH_LASSOS, Witness, witness};
 pub use state::State;
 
 use crate::rules::ExtendedRules;

@@ -10,6 +10,9 @@ use stateright::Property;
 /// The liveness properties that are checked on cycles.
 pub const ON_CYCLES: [Id; 4] = [Id::L1, Id::L2, Id::L3, Id::L4];
 
+/// Those, and S1 for its clause that an acknowledged commit becomes visible.
+pub const WITH_LASSOS: [Id; 5] = [Id::L1, Id::L2, Id::L3, Id::L4, Id::S1];
+
 impl ExtendedWorld {
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {

@@ -1,7 +1,7 @@
 //! Conditions on the cluster model.
 
 use super::condition::{Fact, Txn};
-use super::observable::Observable;
+use super::observable::{Observable, has_verb};
 use super::term::Term;
 use crate::cluster::{Action, Cluster, State};
 use crate::coverage::Cell;
@@ -9,6 +9,13 @@ use crate::journal::Node;
 use stateright::Model;
 
 impl Observable for Cluster {
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["fetch", "reserve_producer_ids", "commit_records", "apply_committed", "reject_proposal", "renew_lease", "elect_leader", "commit_term", "load_state", "fall_behind"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        has_verb(action, word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
         match fact {
             Fact::Happened("stale-request" | "rejected-proposal" | "absent-replica") => true,

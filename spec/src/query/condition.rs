@@ -347,6 +347,9 @@ impl Fact {
             Self::PassedBy(who, txn) => format!("{} skipped {txn}", consumer(who)),
             Self::Returned(who, txn) => format!("{} received {txn}", consumer(who)),
             Self::Broken(id) => format!("{} is violated", id.name()),
+            Self::Happened(word) if crate::property_id::extended::NAMES.contains(&word) => {
+                format!("{word} is violated")
+            }
             Self::Answered(who, request, error) => match (who, request, error.name()) {
                 (None, None, error) => format!("a producer receives {error}"),
                 (Some(who), None, error) => format!("{who} receives {error}"),

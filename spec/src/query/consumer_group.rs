@@ -1,13 +1,20 @@
 //! Conditions on the consumer group model. `group committed offset` is the sum over the partitions.
 
 use super::condition::{Fact, Number, Txn};
-use super::observable::Observable;
+use super::observable::{Observable, has_verb};
 use crate::consumer_group::{Action, ConsumerGroup, Event, State};
 use crate::coverage::Cell;
 use crate::property_id::Id;
 use stateright::Model;
 
 impl Observable for ConsumerGroup {
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["heartbeat", "revoke", "expire_member", "process", "txn_offset_commit", "end"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        has_verb(action, word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,

@@ -4,7 +4,7 @@ use super::condition::{Condition, Fact, Fate, Number, Order, Stage, Txn};
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query, Term};
-use crate::property_id::Kind;
+use crate::property_id::{Id, Kind};
 use crate::types::{PartitionIndex, ProducerIndex};
 use crate::world::World;
 
@@ -42,11 +42,10 @@ impl Query {
         })
     }
 
-    /// Whether it asks for the violation of a liveness property.
+    /// Whether it asks for the violation of a liveness property, or of S1, which has a liveness clause.
     #[doc(hidden)]
     pub fn names_liveness_property(&self) -> bool {
-        let is_liveness =
-            |it| matches!(it, Atom::Fact(Fact::Broken(id)) if id.row().kind == Kind::Liveness);
+        let is_liveness = |it| matches!(it, Atom::Fact(Fact::Broken(id)) if id.row().kind == Kind::Liveness || id == Id::S1);
         self.0.atoms().into_iter().any(is_liveness)
     }
 
@@ -206,7 +205,7 @@ fn missing(world: &World, atom: Atom) -> Option<String> {
 }
 
 fn subjects(atom: Atom) -> [Option<Subject>; 2] {
-    use Subject::*;
+    use Subject::{Consumer, Coordinator, Id, Partition, Producer, Transaction};
     match atom {
         Atom::Compare(left, _, right) => [left, right].map(subject_of),
         Atom::Fact(Fact::Compare(left, _, right)) => {

@@ -9,6 +9,15 @@ use crate::extended::{Action, ExtendedWorld, Id, State};
 use crate::world::World;
 
 impl Observable for ExtendedWorld {
+    /// The released `ErrorCode` lacks these errors, so no response condition can name them.
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["resume", "REQUEST_TIMED_OUT", "MESSAGE_TOO_LARGE", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_ID"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        let line = action.line();
+        line.verb == word || line.field("fails") == Some(word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
         extended_events().any(|event| fact == Fact::Happened(event)) || self.world.observes(fact)
     }

@@ -2,7 +2,7 @@
 
 use super::condition::{Fact, Txn};
 use super::consumers;
-use super::observable::Observable;
+use super::observable::{Observable, has_verb};
 use super::term::Term;
 use crate::coverage::Cell;
 use crate::fault::Fault;
@@ -11,6 +11,13 @@ use crate::types::Offset;
 use crate::world::World;
 
 impl Observable for Node {
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["fetch", "reserve_producer_ids", "write", "flush", "cut_power"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        has_verb(action, word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
         match fact {
             Fact::Happened("power-cut" | "kill") => true,

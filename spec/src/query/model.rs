@@ -4,6 +4,7 @@ use super::compile::{Compiled, Watch};
 use super::condition::{Condition, Fact, Txn};
 use super::observable::Observable;
 use super::term::{Atom, Query};
+use crate::properties::Id;
 use crate::properties::fair::{ON_CYCLES, settled};
 use crate::types::ProducerIndex;
 use crate::world::{State, World};
@@ -49,6 +50,7 @@ impl<M: Observable> QueryModel<M> {
     /// The same for a [`Query`].
     pub fn new(world: M, query: &Query) -> Option<Self> {
         let is_observed = |atom| match atom {
+            Atom::Fact(Fact::Happened(word)) if M::WORDS.contains(&word) => true,
             Atom::Fact(fact) => world.observes(fact),
             Atom::Compare(left, _, right) => {
                 world.observes_term(left) && world.observes_term(right)
@@ -107,7 +109,10 @@ impl<M: Observable> QueryModel<M> {
             .world
             .step_into(&from.state, action, &mut to.state, &mut cell);
         if taken {
-            let happens = |fact| self.world.happens(fact, &from.state, action, cell);
+            let happens = |fact| {
+                matches!(fact, Fact::Happened(word) if M::WORDS.contains(&word) && M::has_word(action, word))
+                    || self.world.happens(fact, &from.state, action, cell)
+            };
             to.seen = self.seen(from.seen, happens, &self.atoms(&to.state));
         }
         taken
@@ -136,6 +141,9 @@ impl QueryModel {
         let is = |atom| match atom {
             Atom::Fact(Fact::Broken(id)) if ON_CYCLES.contains(&id) => {
                 !settled(&self.world, &moment.state, id)
+            }
+            Atom::Fact(Fact::Broken(Id::S1)) => {
+                in_state(atom) || !settled(&self.world, &moment.state, Id::S1)
             }
             _ => in_state(atom),
         };

@@ -7,6 +7,16 @@ use stateright::Model;
 
 /// A model on which conditions can be evaluated.
 pub trait Observable: Model<State: Clone> + Clone {
+    /// The words that identify its own steps in a trace, for `WORD happened`.
+    #[doc(hidden)]
+    const WORDS: &'static [&'static str] = &[];
+
+    /// Whether a step has one of those words.
+    #[doc(hidden)]
+    fn has_word(_action: &Self::Action, _word: &str) -> bool {
+        false
+    }
+
     /// Whether the model has everything that `fact` refers to. Only such facts are evaluated.
     fn observes(&self, fact: Fact) -> bool;
 
@@ -58,4 +68,9 @@ pub trait Observable: Model<State: Clone> + Clone {
         to: &mut Self::State,
         cell: &mut Option<Cell>,
     ) -> bool;
+}
+
+/// Whether a step that is printed as `ACTOR VERB KEY=VALUE...` has this verb.
+pub(super) fn has_verb(action: &impl ToString, verb: &str) -> bool {
+    action.to_string().split(' ').nth(1) == Some(verb)
 }

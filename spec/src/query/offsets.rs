@@ -1,13 +1,20 @@
 //! Conditions on the offsets model. `group committed offset` is that of topic 0.
 
 use super::condition::{Fact, Number, Txn};
-use super::observable::Observable;
+use super::observable::{Observable, has_verb};
 use crate::coverage::Cell;
 use crate::offsets::{Action, Group, State, violated};
 use crate::property_id::Id;
 use stateright::Model;
 
 impl Observable for Group {
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["offset_fetch", "txn_offset_commit", "end", "offset_commit", "delete_topic", "create_topic"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        has_verb(action, word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
         matches!(
             fact,

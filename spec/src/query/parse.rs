@@ -3,13 +3,12 @@
 use super::condition::*;
 use super::examples::EXAMPLES;
 use super::term::{Atom, MetadataField, Query, Term};
-use super::tokens::{fate, known, meant, spelled, words};
+use super::tokens::{events, fate, known, meant, spelled, words};
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
 use crate::property_id::extended::Id;
 use crate::spelling::nearest;
-use crate::trace::vocabulary::VERBS;
 use crate::types::{PartitionIndex, ProducerIndex};
 use std::str::FromStr;
 use thiserror::Error;
@@ -270,13 +269,7 @@ fn fact(words: &[&str]) -> Option<Fact> {
                 .map_or(Fact::Happened(id.name()), Fact::Broken)
         }
         [what, "happened"] => {
-            // Accept a trace verb, or a fault's name in scenarios and bounds.
-            let verbs = VERBS.iter().map(|verb| verb.word);
-            let mut known = verbs
-                .chain(Fault::ALL.iter().map(|fault| fault.name()))
-                .chain(OTHER_FAULTS)
-                .chain(extended_events());
-            Fact::Happened(known.find(|known| known.eq_ignore_ascii_case(what))?)
+            Fact::Happened(events().find(|event| event.eq_ignore_ascii_case(what))?)
         }
         ["timed_out"] => Fact::Happened(Fault::Timer.name()),
         ["answered", error] | ["producer", "answered" | "returned", error] => {

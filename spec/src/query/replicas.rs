@@ -1,7 +1,7 @@
 //! Conditions on the replicas model. Facts about a partition or the transaction log refer to its leader.
 
 use super::condition::{Fact, Txn};
-use super::observable::Observable;
+use super::observable::{Observable, has_verb};
 use super::term::{MERGED, Term};
 use crate::coverage::Cell;
 use crate::replicas::{Action, Replicas, State};
@@ -9,6 +9,13 @@ use crate::world::World;
 use stateright::Model;
 
 impl Observable for Replicas {
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["leave_isr", "fetch", "join_isr", "elect_unclean"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        has_verb(action, word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
         match fact {
             Fact::Happened("absent-replica" | "unclean-election") => true,

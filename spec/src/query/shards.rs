@@ -1,7 +1,7 @@
 //! Conditions on the shards model. Consumers and responses reveal only what is committed; other facts refer to the leaders.
 
 use super::condition::{Fact, Txn};
-use super::observable::Observable;
+use super::observable::{Observable, has_verb};
 use super::term::{MERGED, Term};
 use super::{consumers, responses};
 use crate::coverage::Cell;
@@ -10,6 +10,13 @@ use crate::world;
 use stateright::Model;
 
 impl Observable for Shards {
+    #[rustfmt::skip]
+    const WORDS: &[&str] = &["recreate_topic", "commit", "elect_up_to_date", "copy_metadata", "lose_message", "marker_timeout", "verification_timeout"];
+
+    fn has_word(action: &Action, word: &str) -> bool {
+        has_verb(action, word)
+    }
+
     fn observes(&self, fact: Fact) -> bool {
         match fact {
             // A request waits instead of getting a retriable error, and a commit delivers its responses at once.

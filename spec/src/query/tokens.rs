@@ -1,12 +1,14 @@
 //! The query tokenizer: multi-word phrases and ignored words.
 
 use super::condition::{Fate, OTHER_FAULTS, Stage, extended_events};
+use super::observable::Observable;
 use super::term::MetadataField;
 use crate::coordinator::TransactionState;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
 use crate::properties::NAMES;
 use crate::trace::vocabulary::VERBS;
+use crate::{cluster, consumer_group, extended, journal, offsets, replicas, shards};
 
 /// Phrases that form one token, as users write them and as printed traces show them.
 const PHRASES: &[(&[&str], &str)] = &[
@@ -137,6 +139,10 @@ const MEANT: &[(&[&str], &str)] = &[
     ),
     (&["timed_out"], "timer happened"),
     (&["fenced"], "P receives PRODUCER_FENCED"),
+    (&["REQUEST_TIMED_OUT"], "REQUEST_TIMED_OUT happened"),
+    (&["MESSAGE_TOO_LARGE"], "MESSAGE_TOO_LARGE happened"),
+    (&["KAFKA_STORAGE_ERROR"], "KAFKA_STORAGE_ERROR happened"),
+    (&["UNKNOWN_TOPIC_ID"], "UNKNOWN_TOPIC_ID happened"),
 ];
 
 /// The query to suggest for a word that is not a keyword.
@@ -144,6 +150,25 @@ pub(super) fn meant(word: &str) -> Option<&'static str> {
     let is_it = |words: &[&str]| words.iter().any(|it| it.eq_ignore_ascii_case(word));
     let found = MEANT.iter().find(|(words, _)| is_it(words));
     found.map(|(_, condition)| *condition)
+}
+
+/// Every word that `happened` may follow: the verbs of traces, and the names of faults in scenarios and bounds.
+pub(super) fn events() -> impl Iterator<Item = &'static str> {
+    let of_models = [
+        extended::ExtendedWorld::WORDS,
+        journal::Node::WORDS,
+        cluster::Cluster::WORDS,
+        shards::Shards::WORDS,
+        replicas::Replicas::WORDS,
+        offsets::Group::WORDS,
+        consumer_group::ConsumerGroup::WORDS,
+    ];
+    let verbs = VERBS.iter().map(|verb| verb.word);
+    verbs
+        .chain(Fault::ALL.iter().map(|fault| fault.name()))
+        .chain(OTHER_FAULTS)
+        .chain(extended_events())
+        .chain(of_models.into_iter().flatten().copied())
 }
 
 /// Every word that is valid in a query.
@@ -166,12 +191,9 @@ pub(super) fn known() -> Vec<String> {
     );
     known.extend(Stage::ALL.iter().map(|stage| format!("{stage:?}")));
     known.extend(ErrorCode::ALL.iter().map(|error| error.name().to_owned()));
-    known.extend(VERBS.iter().map(|verb| verb.word.to_owned()));
-    known.extend(Fault::ALL.iter().map(|fault| fault.name().to_owned()));
+    known.extend(events().map(str::to_owned));
     known.extend(NAMES.iter().map(|name| (*name).to_owned()));
     known.extend(MetadataField::ALL.map(|field| format!("{field:?}")));
-    known.extend(OTHER_FAULTS.map(str::to_owned));
-    known.extend(extended_events().map(str::to_owned));
     known
 }
 

@@ -53,6 +53,14 @@ impl Line {
             label += " keepPreparedTxn";
         }
         label.extend(self.field("txn").map(|it| format!(" ({it})")));
+        // These tell the variations of an extended fault apart.
+        for (key, value) in &self.fields {
+            if ["fails", "pause", "keeps", "in_place", "group"].contains(&&**key)
+                || value == "deposed"
+            {
+                label += &format!(", {key}={value}");
+            }
+        }
         label
     }
 }

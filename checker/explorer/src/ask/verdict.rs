@@ -35,6 +35,8 @@ pub(super) fn of_check(target: Target, results: &[Checked]) -> Result<Markup, Fa
             found.entry(it.property).or_insert((it, comparison));
         }
     }
+    let skipped =
+        Vec::from_iter(results.iter().flat_map(|result| &result.skipped).copied()).join("; ");
     let violated = Vec::from_iter(found.keys().map(|id| id.name()));
     let liveness = match results.iter().any(|result| result.target.fair) {
         true => "in terminal states and on fair cycles",
@@ -42,6 +44,10 @@ pub(super) fn of_check(target: Target, results: &[Checked]) -> Result<Markup, Fa
     };
     Ok(html! {
         @match (violated.is_empty(), incomplete) {
+            (true, None) if !skipped.is_empty() => {
+                h2 { "Inconclusive" }
+                p { "No property is violated in any of its " (states) " states." }
+            }
             (true, None) => {
                 h2.holds { "Holds within the scenario's bounds" }
                 p { "No property is violated in any of its " (states) " states. Liveness was checked " (liveness) "." }
@@ -58,6 +64,7 @@ pub(super) fn of_check(target: Target, results: &[Checked]) -> Result<Markup, Fa
                 }
             }
         }
+        @if !skipped.is_empty() { p.warning { b { "Not checked: " } (skipped) "." } }
         (list(&warnings))
         @for (it, comparison) in found.values() { (counterexample(it, comparison)?) }
         (initial_state(target))

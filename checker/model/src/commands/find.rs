@@ -20,6 +20,9 @@ use std::fmt::Write;
 /// Runs the command.
 pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
     let Some(text) = args.condition.as_deref().filter(|_| !args.list) else {
+        if args.condition.is_some() || args.mutant.is_some() || args.traces.is_some() {
+            eprintln!("warning: --list searches nothing, so the other arguments have no effect");
+        }
         return list(json);
     };
     let condition: Query = text

@@ -47,6 +47,9 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
     let plans = |mutant: &'static Mutant| mutant.plans.iter().map(move |plan| (mutant, plan));
     let tasks: Vec<_> = mutants.into_iter().flat_map(plans).collect();
     if args.list {
+        if args.traces.is_some() || args.limits.bound_anything() {
+            eprintln!("warning: --list searches nothing, so --traces and limits have no effect");
+        }
         return list(&tasks, json);
     }
     let started = std::time::Instant::now();
@@ -140,9 +143,18 @@ fn summary(report: &Report) -> String {
         .into_iter()
         .map(|status| format!("{} {}", count(status), status.name()))
         .collect();
+    let inconclusive = match report
+        .mutants
+        .iter()
+        .filter(|row| row.is_inconclusive)
+        .count()
+    {
+        0 => String::new(),
+        count => format!(" ({count} of them inconclusive)"),
+    };
     let of_kind = |kind| report.mutants.iter().filter(|row| row.kind == kind).count();
     let total = format!(
-        "{} in {:.0} s; {} safety, {} liveness",
+        "{}{inconclusive} in {:.0} s; {} safety, {} liveness",
         parts.join(", "),
         report.seconds,
         of_kind("safety"),

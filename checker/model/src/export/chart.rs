@@ -190,9 +190,12 @@ fn named_sender(line: &Line) -> Option<String> {
 fn notes(step: &traces::Step) -> Vec<(Note, String)> {
     let event = step.summary.split_once(": ").map_or("", |(_, it)| it);
     let event = event.split(['(', ';']).next().unwrap_or(event).trim_end();
-    let fault = step.is_fault.then(|| match event.starts_with("is ") {
-        true => format!("Fault: {} {event}", step.line.actor),
-        false => format!("Fault: {event}"),
+    // In an extended fault, the step itself is ordinary.
+    let variation = step.summary.split_once(", but ");
+    let fault = step.is_fault.then(|| match variation {
+        Some((_, effect)) => format!("Fault: {effect}"),
+        None if event.starts_with("is ") => format!("Fault: {} {event}", step.line.actor),
+        None => format!("Fault: {event}"),
     });
     let faults = fault.into_iter().chain(step.divergence.clone());
     let changes = step.major_changes().map(|it| match it.field.as_str() {

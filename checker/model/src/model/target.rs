@@ -6,7 +6,7 @@ use crate::args::user_inputs;
 use crate::exit::Failure;
 use crate::run;
 use crate::select::Run;
-use fencepost_spec::extended::{Id, ON_CYCLES};
+use fencepost_spec::extended::{Id, WITH_LASSOS};
 use fencepost_spec::fault::Budgets;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet};
@@ -204,7 +204,7 @@ impl Target {
     /// The properties that the unmodified rules are known to violate.
     pub fn known_violations(self) -> Vec<Id> {
         let ids = self.scenario.known_violations(self.rules).into_iter();
-        ids.filter(|id| !self.fair || ON_CYCLES.contains(id))
+        ids.filter(|id| !self.fair || WITH_LASSOS.contains(id))
             .collect()
     }
 

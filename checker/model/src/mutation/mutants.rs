@@ -58,6 +58,8 @@ pub(crate) struct Row {
     pub kind: &'static str,
     /// The outcome.
     pub status: Status,
+    /// Whether it has survived only an incomplete search.
+    pub is_inconclusive: bool,
     /// The property that it violates.
     pub property: Option<&'static str>,
     /// The steps of the shortest counterexample.
@@ -158,6 +160,7 @@ pub(crate) fn check(
             Some(Kind::Liveness) | None => "liveness",
         },
         status: plan.expected.into(),
+        is_inconclusive: false,
         property: None,
         steps: None,
         loop_start: None,
@@ -211,6 +214,7 @@ pub(crate) fn check(
     };
     (row.distinct, row.seconds) = (found.stats.distinct, found.stats.seconds);
     if survived.is_some() {
+        row.is_inconclusive = found.stats.incomplete.is_some();
         (row.status, row.reason) = (Status::Survived, survived);
     }
     Ok(row)

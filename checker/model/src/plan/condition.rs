@@ -2,7 +2,9 @@
 //!
 //! Each operand of the outermost `or` is planned alone, so that adding an alternative never hides a match.
 
-use super::{has_cycle_search, is_small, lacks_cycle_search, may_retry_for_ever};
+use super::{
+    has_cycle_search, is_small, lacks_cycle_search, may_retry_for_ever, unsound_reduction,
+};
 use crate::exit::Failure;
 use crate::model::{Kind, Model, Target, with_model};
 use fencepost_spec::query::{Query, QueryModel};
@@ -61,15 +63,18 @@ pub(crate) enum Stage {
 
 impl Plan {
     /// # Errors
-    /// [`Failure::Usage`] if an alternative of the condition applies to none of the targets.
+    /// [`Failure::Usage`] if no alternative of the condition applies to any target.
     pub fn new(condition: &Query, targets: &[Target], scope: Scope) -> Result<Self, Failure> {
         let mut plan = Self::empty(condition, targets, scope);
         let alternatives = condition.alternatives();
-        for alternative in &alternatives {
-            if !targets.iter().any(|it| applies(alternative, *it)) {
-                return Err(inapplicable(alternative, targets));
-            }
+        let mut nowhere = Vec::from_iter(&alternatives);
+        nowhere.retain(|alternative| !targets.iter().any(|it| applies(alternative, *it)));
+        if nowhere.len() == alternatives.len() {
+            return Err(inapplicable(nowhere[0], targets));
         }
+        // The others may still match, but their absence must not pass for "never".
+        let reasons = nowhere.iter().map(|it| inapplicable(it, targets));
+        plan.skipped.extend(reasons.map(|it| it.to_string()));
         for target in targets {
             let (applicable, others): (Vec<_>, Vec<_>) =
                 alternatives.iter().partition(|it| applies(it, *target));
@@ -163,6 +168,9 @@ impl Plan {
             self.push(condition, (written, target), Stage::Confirmation);
         }
         self.assumed.push(target);
+        if let Some(hidden) = unsound_reduction(target) {
+            self.skip(written, &format!("it skips {hidden}"));
+        }
         if let Some(reason) = with_model!(target, |model| model.blind_spot(condition)) {
             self.skip(written, reason);
         }

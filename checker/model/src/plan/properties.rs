@@ -1,6 +1,6 @@
 //! The searches that check a target's properties: one of its states, terminal ones included, and one of its fair cycles.
 
-use super::{has_cycle_search, lacks_cycle_search, may_retry_for_ever};
+use super::{has_cycle_search, lacks_cycle_search, may_retry_for_ever, unsound_reduction};
 use crate::args::Engine;
 use crate::exit::Failure;
 use crate::model::Target;
@@ -9,7 +9,9 @@ use crate::regression::{Comparison, baseline};
 use crate::search::{Searched, search};
 use crate::{actor_model, idle};
 use fencepost_search::{Options, StorageError};
-use fencepost_spec::extended::{Id, ON_CYCLES};
+use fencepost_spec::extended::{Id, ON_CYCLES, WITH_LASSOS};
+
+const NO_CYCLES: &str = "liveness on cycles, which this scenario's faults do not support";
 
 /// One search of a plan.
 pub(crate) struct Search {
@@ -46,22 +48,25 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
     } else if may_retry_for_ever(target) {
         // A livelock has no terminal state, and the search of cycles finds the violations that have one too.
         required.retain(|id| !ON_CYCLES.contains(id));
-        skipped.extend(
-            lacks_cycle_search(target)
-                .then_some("liveness on cycles, which this scenario's faults do not support"),
-        );
+        skipped.extend(lacks_cycle_search(target).then_some(NO_CYCLES));
     }
+    skipped.extend(unsound_reduction(target));
     let states = Search {
         target,
         baseline: baseline(written),
         skipped,
         required,
     };
-    let cycles = cycles.map(|target| Search {
-        target,
-        baseline: states.baseline,
-        skipped: Vec::new(),
-        required: target.known_violations(),
+    let cycles = cycles.map(|target| {
+        // A known violation of S1 may be of its safety clause.
+        let mut required = target.known_violations();
+        required.retain(|id| ON_CYCLES.contains(id));
+        Search {
+            target,
+            baseline: states.baseline,
+            skipped: Vec::new(),
+            required,
+        }
     });
     [states].into_iter().chain(cycles).collect()
 }
@@ -93,7 +98,7 @@ pub fn violations(
         ..options
     };
     let mut all = search(target, None, &options)?;
-    let is_open = wanted.is_none_or(|id| ON_CYCLES.contains(&id) && all.trace(id).is_none());
+    let is_open = wanted.is_none_or(|id| WITH_LASSOS.contains(&id) && all.trace(id).is_none());
     if let Some(target) = on_cycles(target).filter(|_| is_open && all.stats.incomplete.is_none()) {
         let mut cycles = search(target, None, &options)?;
         cycles
@@ -101,6 +106,11 @@ pub fn violations(
             .retain(|lasso| all.trace(lasso.property).is_none());
         all.counterexamples.extend(cycles.counterexamples);
         all.stats.incomplete = cycles.stats.incomplete;
+    }
+    let skipped = (is_open && lacks_cycle_search(target)).then_some(NO_CYCLES);
+    if let Some(skipped) = skipped.or(unsound_reduction(target)) {
+        let reason = format!("it skips {skipped}");
+        all.stats.incomplete.get_or_insert(reason);
     }
     Ok(all)
 }

@@ -5,7 +5,7 @@ use super::execution::{Execution, notable_changes, readable, result_text};
 use super::file::Trace;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
-use fencepost_spec::extended::{Expect, Id, ON_CYCLES};
+use fencepost_spec::extended::{Expect, Id, WITH_LASSOS};
 use serde::Serialize;
 use thiserror::Error;
 
@@ -139,7 +139,7 @@ fn follow<M: Model>(
         ids
     };
     let starts = (0..states.len()).filter(|at| target.fair && states[*at] == *last);
-    let lasso = ranked(ON_CYCLES.to_vec())
+    let lasso = ranked(WITH_LASSOS.to_vec())
         .into_iter()
         .flat_map(|id| starts.clone().map(move |at| Expect::Lasso(id, at)))
         .find(|claim| model.confirms(claim, &actions, &states));

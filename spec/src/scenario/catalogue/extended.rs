@@ -127,13 +127,12 @@ const LATE_CALLBACK: Entry = Entry {
     name: "late-callback",
     says: "A callback or load of one coordinator epoch runs in the next.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[S9, L1, L2, L4]), (Tv2, &[S9, L1, L2, L4])],
+    runs: &[(Tv1, &[S1, S9, L1, L2, L4]), (Tv2, &[S1, S9, L1, L2, L4])],
     build: Build::Extended(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
                 .fault(Fault::Election, 1)
                 .fault(Fault::IdExpiry, 1)
-                .eager()
         },
         &Extension {
             fault: LateCallback,

@@ -20,6 +20,8 @@ enum Verdict {
 fn find(subject: &Subject, condition: &str) -> (Verdict, Value) {
     let output = subject.run_limited(&["find", condition, "--json"]);
     if code(&output) == 2 {
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(!error.contains("unknown word"), "{condition}: {error}");
         return (Rejected, Value::Null);
     }
     assert!(code(&output) < 2, "{condition}: {output:?}");
@@ -65,6 +67,7 @@ fn properties_are_found_as_checked(subject: &Subject, random: &mut Rng) {
         let (verdict, _) = find(subject, &format!("{id} is violated"));
         match violated.contains(id) {
             true => assert_eq!(verdict, Found, "{id}"),
+            false if subject.is_partial() => assert_ne!(verdict, Found, "{id}"),
             false => assert!(matches!(verdict, Never | Rejected), "{id}: {verdict:?}"),
         }
     }
@@ -104,12 +107,12 @@ fn faults_and_steps_are_found(subject: &Subject, random: &mut Rng) {
 fn alternatives_are_independent(subject: &Subject, explorer: &Explorer, parts: [&str; 2]) {
     let either = parts.join(" or ");
     let (each, (verdict, report)) = (parts.map(|it| find(subject, it).0), find(subject, &either));
-    let mut ranking = [Rejected, Found, Inconclusive, Never].into_iter();
-    assert_eq!(
-        Some(verdict),
-        ranking.find(|it| each.contains(it)),
-        "{either}: {each:?}"
-    );
+    let expected = match each {
+        [Found, _] | [_, Found] => Found,
+        [first, second] if first == second => first,
+        _ => Inconclusive,
+    };
+    assert_eq!(verdict, expected, "{either}: {each:?}");
     let headline = subject.ask(explorer, &either);
     assert!(
         headline.starts_with(&format!("{verdict:?}")),

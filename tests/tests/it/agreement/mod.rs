@@ -43,7 +43,7 @@ fn many_generated_questions_have_one_verdict() {
     (first..first + scale.div_ceil(5)).for_each(|seed| round(seed, 10_000));
 }
 
-/// These are too rare for a quick round to draw: a livelock, and records that a crash loses.
+/// These are too rare for a quick round to draw: a livelock, with and without a search of cycles, a late callback, and records that a crash loses.
 #[test]
 fn rare_questions_have_one_verdict() {
     let _cores = cpu::reserve(1);
@@ -51,6 +51,9 @@ fn rare_questions_have_one_verdict() {
     for scenario in [
         "P: send p0;faults: failed-append 1;rule: log.failure_clears_pending=off",
         "P: send p0;faults: failed-append 1;rule: log.failure_clears_pending=off;retriable: sent",
+        "P: send p0;faults: paused-handler 1;retriable: sent",
+        "P: send p0;faults: election 1, id-expiry 1, late-callback 1;answers: at once",
+        "P: send p0;faults: lost-marker 1;rule: markers.resend_lost=off",
         "power-cut-timer",
         "shards-elections",
     ] {

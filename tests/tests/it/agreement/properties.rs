@@ -10,13 +10,15 @@ use std::collections::BTreeSet;
 
 pub(super) fn agree(subject: &Subject, explorer: &Explorer) {
     flags_keep_the_verdict(subject);
+    reductions_hide_nothing(subject);
     files_show_the_verdict(subject);
     mutants_finds_what_check_finds(subject);
     let headline = subject.ask(explorer, "");
     let ids = headline.strip_prefix("Violated: ").into_iter();
     let ids = BTreeSet::from_iter(ids.flat_map(|ids| ids.split(", ")));
     assert_eq!(ids, violated(&subject.report), "{headline}");
-    assert_eq!(headline.starts_with("Holds"), ids.is_empty(), "{headline}");
+    let holds = ids.is_empty() && !subject.is_partial();
+    assert_eq!(headline.starts_with("Holds"), holds, "{headline}");
     // The last is a lasso, if there is one.
     if let Some(violation) = violations(&subject.report).last() {
         let hint = printed_arguments(text(&violation["explore"]));
@@ -80,6 +82,20 @@ fn flags_keep_the_verdict(subject: &Subject) {
     }
 }
 
+/// Unless a result says what it has skipped, lifting a reduction changes no property's verdict.
+fn reductions_hide_nothing(subject: &Subject) {
+    let lines = ["answers: in steps", "retriable: sent"].into_iter();
+    for line in lines.filter(|_| subject.is_protocol() && !subject.is_partial()) {
+        let mut unreduced = subject.with_lines(line);
+        unreduced.report = json(&unreduced.run_limited(&["check", "--json"]));
+        let mut runs = list(&unreduced.report["runs"]).iter();
+        if runs.all(|run| run["incomplete"].is_null()) && !unreduced.is_partial() {
+            let (found, expected) = (violated(&unreduced.report), violated(&subject.report));
+            assert_eq!(found, expected, "{line}");
+        }
+    }
+}
+
 /// `--junit` and `--traces` agree with the report, and a search that stops early does not pass.
 fn files_show_the_verdict(subject: &Subject) {
     let directory = tempfile::tempdir().expect("a temporary folder");
@@ -89,6 +105,7 @@ fn files_show_the_verdict(subject: &Subject) {
         json(&subject.run_limited(&["check", "--json", "--traces", folder, "--junit", &junit]));
     let xml = std::fs::read_to_string(junit).expect("a JUnit report");
     assert_eq!(report["ok"], !xml.contains("<failure"), "{xml}");
+    assert_eq!(subject.is_partial(), xml.contains("<skipped"), "{xml}");
     for violation in violations(&report) {
         let replayed = fencepost(&["replay", text(&violation["saved"])]);
         assert_eq!(code(&replayed), 0, "{replayed:?}");

@@ -169,6 +169,11 @@ impl Subject {
         }
     }
 
+    /// Whether `check` has named something that it skipped.
+    pub(super) fn is_partial(&self) -> bool {
+        !list(&self.report["runs"][0]["skipped"]).is_empty()
+    }
+
     pub(super) fn is_protocol(&self) -> bool {
         !MODELS
             .concat()

@@ -54,7 +54,11 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     let runs = in_order(allocation.at_once, searches.len(), check, print)?;
     let report = Report::of(args, runs, started.elapsed());
     if let Some(path) = &args.junit {
-        let cases: Vec<_> = report.runs.iter().map(RunReport::junit_case).collect();
+        let cases: Vec<_> = report
+            .runs
+            .iter()
+            .flat_map(RunReport::junit_cases)
+            .collect();
         traces::write(path, &junit::report("fencepost check", &cases, None))?;
     }
     if json {

@@ -310,16 +310,23 @@ impl RunReport {
         incomplete.chain(missing).chain(met).collect()
     }
 
-    pub(super) fn junit_case(&self) -> junit::Case {
+    /// A case for the run, and a skipped one for what it has not checked.
+    pub(super) fn junit_cases(&self) -> Vec<junit::Case> {
         let violated = self.unexpected.iter().map(|id| format!("{id} is violated"));
         let reasons: Vec<_> = violated.chain(self.problems()).collect();
         let kind = if self.target.fair { " liveness" } else { "" };
         let name = format!("{} {}{kind}", self.scenario, self.rules);
-        junit::Case::new(
-            name,
-            self.stats.seconds,
-            (!self.ok).then(|| reasons.join("; ")),
-        )
+        let skipped = (!self.skipped.is_empty()).then(|| junit::Case {
+            status: junit::Status::Skipped,
+            ..junit::Case::new(
+                format!("{name} not checked"),
+                0.0,
+                Some(self.skipped.join("; ")),
+            )
+        });
+        let failure = (!self.ok).then(|| reasons.join("; "));
+        let run = junit::Case::new(name, self.stats.seconds, failure);
+        [run].into_iter().chain(skipped).collect()
     }
 }
 
