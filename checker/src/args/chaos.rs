@@ -77,7 +77,7 @@ pub(crate) struct Chaos {
     /// Leave these faults out.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     pub skip: Vec<Selector>,
-    /// The number of seeded schedules, which combine several faults after the single ones have run [default: 5, and up to 15 in
+    /// The number of seeded schedules, which combine several faults after the single ones have run [default: 6, and up to 15 in
     /// the first 100 s; 0 if --fault selects other faults].
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(..=10_000))]
     pub schedules: Option<u16>,

@@ -300,7 +300,10 @@ class Sink(Pipeline):
 
 def relay_with_position(database: sqlite3.Connection) -> None:
     """Publishes rows exactly once, with its position in the same Kafka transaction."""
-    early = restore(0) if has("restores-before-fencing") else None
+    early = None
+    if has("restores-before-fencing"):
+        new_producer(None, "changelog")  # Creates the topic.
+        early = restore(0)
     producer = new_producer("relay", "output", "changelog")
     last = int((restore(0) if early is None else early).get("last", 0))
     while True:
