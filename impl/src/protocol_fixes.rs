@@ -27,6 +27,8 @@ pub struct ProtocolFixes {
     pub last_bump_can_be_retried: bool,
     /// A delayed copy of an epoch bump does not erase the outcome of a TV1 transaction, whose EndTxn may yet be retried.
     pub retried_bump_keeps_outcome: bool,
+    /// Under TV1, an epoch bump that has aborted its sender's own transaction can be retried.
+    pub aborting_bump_can_be_retried: bool,
 }
 
 impl ProtocolFixes {
@@ -44,6 +46,7 @@ impl ProtocolFixes {
             late_commit_is_abortable: enabled,
             last_bump_can_be_retried: true,
             retried_bump_keeps_outcome: true,
+            aborting_bump_can_be_retried: true,
         }
     }
 }

@@ -13,6 +13,9 @@ pub(crate) const BY_DEFAULT: &[(&str, Switch)] = &[
         &mut fixes.ongoing_compares_epoch
     }),
     ("log.log_last_epoch=on", |fixes| &mut fixes.log_last_epoch),
+    ("repair.aborting_bump_can_be_retried=on", |fixes| {
+        &mut fixes.aborting_bump_can_be_retried
+    }),
     ("repair.last_bump_can_be_retried=on", |fixes| {
         &mut fixes.last_bump_can_be_retried
     }),

@@ -19,7 +19,7 @@ impl Coordinator {
         let mut effects = Effects::new();
         for id in ids.flatten().collect::<Vec<_>>() {
             // An error means that no transaction is open.
-            let _ = self.fence_and_abort(&id, Then::AbortTimedOut, now, &mut effects);
+            let _ = self.fence_and_abort(&id, Then::AbortTimedOut, None, now, &mut effects);
         }
         effects
     }

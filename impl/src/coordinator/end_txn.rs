@@ -12,7 +12,7 @@ use super::responses::Response;
 use super::state_transitions::TransactionState;
 use super::{Coordinator, end_txn_tv1, end_txn_tv2, led_mut, markers};
 use crate::error_code::ErrorCode;
-use crate::types::{ProducerIdAndEpoch, Timestamp, TransactionalId};
+use crate::types::{ProducerEpoch, ProducerIdAndEpoch, Timestamp, TransactionalId};
 
 /// The first version that bumps the epoch and returns the next producer ID and epoch.
 const FIRST_TV2_VERSION: i16 = 5;
@@ -111,6 +111,7 @@ impl Coordinator {
         &mut self,
         id: &TransactionalId,
         then: Then,
+        own_epoch: Option<ProducerEpoch>,
         now: Timestamp,
         effects: &mut Effects,
     ) -> Result<(), ErrorCode> {
@@ -140,7 +141,9 @@ impl Coordinator {
             (stored, next)
         } else {
             let fenced = end_txn_tv1::fenced(&stored);
-            let next = end_txn_tv1::prepared(&fenced, TransactionState::PrepareAbort, now);
+            let mut next = end_txn_tv1::prepared(&fenced, TransactionState::PrepareAbort, now);
+            // A producer that has asked for the bump itself retries with its old epoch.
+            next.last_producer_epoch = own_epoch;
             (fenced.into(), next)
         };
         led.begin(

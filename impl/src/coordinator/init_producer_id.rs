@@ -334,7 +334,9 @@ impl Coordinator {
                 let is_fenced = is_stale && self.protocol_fixes.ongoing_compares_epoch;
                 require(!is_fenced, ErrorCode::ProducerFenced)?;
                 let form = ErrorForm::since(4, request.version);
-                self.fence_and_abort(id, Then::AnswerFencedInitProducerId(to, form), now, effects)
+                let can_retry = !is_stale && self.protocol_fixes.aborting_bump_can_be_retried;
+                let then = Then::AnswerFencedInitProducerId(to, form);
+                self.fence_and_abort(id, then, expected.filter(|_| can_retry), now, effects)
             }
             InitRow::Reject(error) => Err(error),
         }
@@ -392,6 +394,7 @@ impl Coordinator {
         };
         // The producer has used the epoch since, so this is a delayed copy. Under TV2 the end would have bumped the epoch again.
         let has_ended = stored.state != TransactionState::Empty
+            && stored.timeout == next.timeout
             && !stored.client_transaction_version.supports_epoch_bump();
         if row == NextIdentity::Repeated
             && has_ended

@@ -20,7 +20,7 @@ impl Coordinator {
             .collect();
         for id in due {
             // After an error, the next check retries if the transaction is still open.
-            let _rejected = self.fence_and_abort(&id, Then::AbortTimedOut, now, effects);
+            let _rejected = self.fence_and_abort(&id, Then::AbortTimedOut, None, now, effects);
         }
     }
 
@@ -32,7 +32,7 @@ impl Coordinator {
             .owner(id)
             .is_ok_and(|led| led.timed_out(now).contains(id))
         {
-            let _rejected = self.fence_and_abort(id, Then::AbortTimedOut, now, &mut effects);
+            let _rejected = self.fence_and_abort(id, Then::AbortTimedOut, None, now, &mut effects);
         }
         effects
     }

@@ -58,7 +58,7 @@ impl Coordinator {
         };
         match epoch_row(ctx, request, &metadata) {
             Row::Reject(error) => self.init_response(ctx, request, state, error, None, out),
-            Row::Retry if keeps_outcome(ctx, &metadata) => {
+            Row::Retry if keeps_outcome(ctx, request, &metadata) => {
                 let identity = Some(metadata.identity());
                 self.init_response(ctx, request, state, ErrorCode::None, identity, out)
             }
@@ -81,13 +81,15 @@ impl Coordinator {
                     answer: ErrorCode::ConcurrentTransactions,
                 });
                 out.messages.extend(again);
-                self.fence(
-                    ctx,
-                    id,
+                let own = request.expected.filter(|_| {
+                    is_current(request, &metadata)
+                        && ctx.rules.repairs().aborting_bump_can_be_retried
+                });
+                let (then, bumps) = (
                     Then::Fence { correlation },
                     ctx.rules.init.fence_bumps_epoch,
-                    out,
                 );
+                self.fence(ctx, id, then, bumps, own.map(|it| it.producer_epoch), out);
                 Step::Handled
             }
         }
@@ -190,13 +192,14 @@ impl Coordinator {
     }
 
     /// A fencing abort: bumps the epoch and aborts the open transaction. Kafka's PrepareEpochFence is never stored; it
-    /// corresponds to the inside of this function.
+    /// corresponds to the inside of this function. `own_epoch` is that of a producer which has asked for the bump itself.
     pub(super) fn fence(
         &mut self,
         ctx: &Context<'_>,
         id: TransactionalId,
         then: Then,
         bumps: bool,
+        own_epoch: Option<ProducerEpoch>,
         out: &mut Out,
     ) {
         let slot = *self.slot(id);
@@ -204,7 +207,10 @@ impl Coordinator {
             return;
         };
         let end = match ctx.version {
-            TransactionVersion::Tv1 => fenced_tv1(&metadata, bumps, slot.has_failed_epoch_fence),
+            TransactionVersion::Tv1 => Prepared {
+                last_producer_epoch: own_epoch,
+                ..fenced_tv1(&metadata, bumps, slot.has_failed_epoch_fence)
+            },
             TransactionVersion::Tv2 => {
                 let rotates = ctx.rules.init.fence_rotates;
                 let mut end = self.prepare_tv2(&metadata, bumps, rotates);
@@ -389,8 +395,13 @@ fn epoch_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transaction
 }
 
 /// Kafka resets the state to Empty, which forgets the outcome. Under TV2 the end has bumped the epoch, so no such copy is a retry.
-fn keeps_outcome(ctx: &Context<'_>, metadata: &TransactionMetadata) -> bool {
+fn keeps_outcome(
+    ctx: &Context<'_>,
+    request: &InitProducerId,
+    metadata: &TransactionMetadata,
+) -> bool {
     metadata.state != TransactionState::Empty
+        && metadata.two_phase == request.enable_2pc
         && metadata.client_version == TransactionVersion::Tv1
         && ctx.rules.repairs().retried_bump_keeps_outcome
 }

@@ -45,6 +45,13 @@ impl Coordinator {
 
     /// The second half, which aborts whichever transaction is open by then.
     pub(crate) fn abort_overdue(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) {
-        self.fence(ctx, id, Then::Timeout, ctx.rules.log.timer_bumps_epoch, out);
+        self.fence(
+            ctx,
+            id,
+            Then::Timeout,
+            ctx.rules.log.timer_bumps_epoch,
+            None,
+            out,
+        );
     }
 }

@@ -12,6 +12,7 @@ pub(crate) struct Repairs {
     pub entry_version_follows_epoch: bool,
     pub last_bump_can_be_retried: bool,
     pub retried_bump_keeps_outcome: bool,
+    pub aborting_bump_can_be_retried: bool,
     pub empty_commit: bool,
     pub follower_rejects_requests: bool,
     pub empty_log_starts_at_0: bool,
@@ -60,5 +61,11 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "A retried epoch bump changes nothing once a TV1 transaction has ended at that epoch, so its EndTxn can still be retried.",
         source: "KIP-360",
         field: |it| Box::new(&mut it.repairs.retried_bump_keeps_outcome),
+    },
+    Rule {
+        key: "repair.aborting_bump_can_be_retried",
+        description: "Under TV1, as under TV2, an epoch bump that has aborted its sender's own transaction succeeds when it is retried.",
+        source: "KIP-360",
+        field: |it| Box::new(&mut it.repairs.aborting_bump_can_be_retried),
     },
 ];

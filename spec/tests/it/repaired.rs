@@ -99,22 +99,32 @@ fn each_repair_removes_its_violation_and_leaves_no_other() {
     }
 }
 
-/// KAFKA-17754 violates S7 within the same bounds, so this searches for the symptom.
+/// KAFKA-17754 violates S7 within the same bounds, so this searches for each symptom.
 #[test]
-fn a_delayed_copy_of_a_bump_fails_a_retried_commit_only_without_its_repair() {
-    let scenario =
-        "P: send p0, 2 transactions;faults: given-up-produce 1, resent-request 2;answers: at once";
-    let symptom = "P EndTxn returns INVALID_TXN_STATE and P1's commit is requested and p0 has a commit marker of P1 \
-        and ever P Bumping";
-    for (value, is_found) in [("off", true), ("on", false)] {
-        let rules = format!(
-            "rule: init.ongoing_compares_epoch=on;rule: repair.retried_bump_keeps_outcome={value}"
-        );
-        let world = world(&format!("{scenario};{rules}"), RuleSet::Tv1);
-        let query = QueryModel::new(world, &symptom.parse().unwrap()).unwrap();
-        let holds = |query: &QueryModel, state: &_| u64::from(query.holds(state));
-        let checks = Checks::new(["symptom"], holds, |_, _| 0).unwrap();
-        let outcome = run_bfs(&query, &checks, &Options::default());
-        assert_eq!(!outcome.violations.is_empty(), is_found, "{value}");
+fn a_delayed_copy_fails_a_healthy_tv1_producer_only_without_its_repair() {
+    let scenario = "P: send p0, 2 transactions;rule: init.ongoing_compares_epoch=on;faults: given-up-produce 1, resent-request";
+    for (repair, copies, symptom) in [
+        (
+            "repair.retried_bump_keeps_outcome",
+            2,
+            "P EndTxn returns INVALID_TXN_STATE and P1's commit is requested and p0 has a commit marker of P1 and ever P Bumping",
+        ),
+        (
+            "repair.aborting_bump_can_be_retried",
+            1,
+            "P InitProducerId returns PRODUCER_FENCED and ever (P Bumping and id 0 Ongoing) and P epoch = 0",
+        ),
+    ] {
+        for (value, is_found) in [("off", true), ("on", false)] {
+            let world = world(
+                &format!("{scenario} {copies};rule: {repair}={value}"),
+                RuleSet::Tv1,
+            );
+            let query = QueryModel::new(world, &symptom.parse().unwrap()).unwrap();
+            let holds = |query: &QueryModel, state: &_| u64::from(query.holds(state));
+            let checks = Checks::new(["symptom"], holds, |_, _| 0).unwrap();
+            let outcome = run_bfs(&query, &checks, &Options::default());
+            assert_eq!(!outcome.violations.is_empty(), is_found, "{repair}={value}");
+        }
     }
 }

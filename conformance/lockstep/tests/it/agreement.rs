@@ -609,7 +609,7 @@ fn the_setting_removes_kafkas_violations_from_production() {
 }
 
 #[test]
-fn production_keeps_an_outcome_when_a_copy_of_a_bump_arrives() {
+fn production_follows_the_repairs_for_delayed_copies_around_a_bump() {
     let text =
         "P: send p0, 2 transactions;faults: given-up-produce 1, resent-request 1;answers: at once";
     let runs = [(named(text).expect("a scenario"), RuleSet::Tv1)];

@@ -461,12 +461,15 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
-        case: "An epoch bump that is retried after a restart or an election, or at epoch 32766",
+        case: "An epoch bump that is retried after a restart or an election, at epoch 32766, or after its own TV1 abort",
         kind: Kind::ValidRequest,
         kafka: "PRODUCER_FENCED, or UNKNOWN_SERVER_ERROR at that epoch",
         fencepost: "returns the bumped epoch",
         reason: "Its sender is healthy (KAFKA-20357).",
-        covers: |it| it.is_after_restart && it.errors("InitProducerId", &[47, 90], &[0]),
+        covers: |it| {
+            it.errors("InitProducerId", &[47, 90], &[0])
+                && int(&it.request.body["ProducerEpoch"]) >= 0
+        },
     },
     Allowed {
         case: "DescribeQuorum: offsets and the voter's port",

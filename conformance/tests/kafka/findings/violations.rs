@@ -21,6 +21,7 @@ pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     retried_last_bump, TV 1: "NONE" => "UNKNOWN_SERVER_ERROR";
     late_bump, TV 1: "NONE" => "PRODUCER_FENCED";
     bump_copy, TV 1: "NONE" => "INVALID_TXN_STATE";
+    aborting_bump, TV 1: "NONE" => "PRODUCER_FENCED";
     late_duplicate, TV 1: "NONE" => "OUT_OF_ORDER_SEQUENCE_NUMBER";
     expired_id, TV 1: "INVALID_PRODUCER_EPOCH" => "NONE";
     stale_rejection, TV 2: "NONE" => "INVALID_PRODUCER_ID_MAPPING";
@@ -258,6 +259,16 @@ fn bump_copy(mut p: Client<'_>, fault: bool) -> String {
         ok(delayed.init());
     }
     p.end(Commit)
+}
+
+fn aborting_bump(mut p: Client<'_>, fault: bool) -> String {
+    p.open_transaction();
+    p.complete(Abort);
+    if fault {
+        // A delayed copy of the AddPartitionsToTxn above.
+        p.begin();
+    }
+    p.init()
 }
 
 fn late_duplicate(mut p: Client<'_>, fault: bool) -> String {
