@@ -64,6 +64,8 @@ pub(crate) struct Oracle {
     held: Held,
     /// Whether the group's offset has changed outside a transaction, which the model's log does not record.
     has_plain_commit: bool,
+    /// Whether the broker may have repaired a defect of the rules.
+    allows_repairs: bool,
 }
 
 impl Oracle {
@@ -84,6 +86,16 @@ impl Oracle {
             number: 0,
             held: Held::Nothing,
             has_plain_commit: false,
+            allows_repairs: true,
+        }
+    }
+
+    /// The same for a broker that follows the rules exactly.
+    #[cfg(test)]
+    pub(crate) fn without_repairs(self) -> Self {
+        Self {
+            allows_repairs: false,
+            ..self
         }
     }
 
@@ -213,7 +225,9 @@ impl Oracle {
             return Vec::new();
         };
         let with_repair = match action {
-            Action::Deliver { message, .. } => repaired(&self.world, state, message),
+            Action::Deliver { message, .. } if self.allows_repairs => {
+                repaired(&self.world, state, message)
+            }
             _ => None,
         };
         let other = with_repair.and_then(|world| world.take(state, action));

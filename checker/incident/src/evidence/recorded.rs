@@ -24,6 +24,8 @@ struct Run {
     in_flight: BTreeMap<u64, RecordedRequest>,
     /// Each partition's last stable offset at its latest fetch, if that was below the high watermark.
     behind: BTreeMap<PartitionId, Option<i64>>,
+    /// The transactional ID whose open transaction began at that offset.
+    holders: BTreeMap<PartitionId, String>,
     /// The transactional IDs with an open transaction.
     begun: BTreeMap<String, Begun>,
     /// IDs whose requests were rejected because of their epoch.
@@ -195,12 +197,26 @@ impl Run {
     }
 
     fn on_response(&mut self, request: Option<&RecordedRequest>, response: &RecordedResponse) {
+        if let Some(RecordedRequest::EndTxn { id, .. }) = request
+            && errors(response) == [0]
+        {
+            // The last Fetch preceded the end, so it says nothing about the marker.
+            for (at, _) in self.holders.extract_if(.., |_, holder| holder == id) {
+                self.behind.remove(&at);
+            }
+        }
         match (request, response) {
             (_, RecordedResponse::Fetch { partitions }) => {
                 for it in partitions.iter().filter(|it| it.last_stable_offset >= 0) {
                     let is_behind = it.last_stable_offset < it.high_watermark;
                     let offset = is_behind.then_some(it.last_stable_offset);
                     self.behind.insert(it.at.clone(), offset);
+                    let holds =
+                        |begun: &Begun| is_behind && begun.partitions.get(&it.at) == Some(&offset);
+                    match self.begun.iter().find(|(_, begun)| holds(begun)) {
+                        Some((id, _)) => self.holders.insert(it.at.clone(), id.clone()),
+                        None => self.holders.remove(&it.at),
+                    };
                 }
             }
             (

@@ -188,3 +188,21 @@ pub(super) const fn is_of_settings(error: i16) -> bool {
 pub(super) fn is_of_membership(error: i16) -> bool {
     matches!(error, 22 | 25 | 82)
 }
+
+/// Whether a successor has kept the transaction. KIP-939 does not specify the error for the wrong one of their two epochs.
+pub(super) fn is_taken_over(state: &State) -> bool {
+    let metadata = state.coordinators[0].slots[0].metadata;
+    metadata.is_some_and(|it| {
+        it.next.is_some() && (it.two_phase || it.state == TransactionState::Ongoing)
+    })
+}
+
+/// Whether both errors reject a producer ID or epoch.
+pub(super) fn are_of_identity(model: ErrorCode, observed: i16) -> bool {
+    let errors = [
+        ErrorCode::ProducerFenced,
+        ErrorCode::InvalidProducerIdMapping,
+        ErrorCode::InvalidTxnState,
+    ];
+    errors.contains(&model) && errors.iter().any(|error| same_error(*error, observed))
+}

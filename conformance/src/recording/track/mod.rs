@@ -27,8 +27,8 @@ use fencepost_spec::world::{State, World};
 use super::event::{InternalEventKind, Logged, Pair, PartitionId, RecordedRequest, Stored};
 use crate::oracle::{ModelResponse, take_response};
 use compare::{
-    AppendGoal, Known, LogGoal, is_of_membership, is_of_settings, is_of_storage, is_transient,
-    same_error,
+    AppendGoal, Known, LogGoal, are_of_identity, is_of_membership, is_of_settings, is_of_storage,
+    is_taken_over, is_transient, same_error,
 };
 pub(super) use messages::Operation;
 use messages::{Sequences, sequence_after};
@@ -269,7 +269,8 @@ impl Track {
         let mut goal = Reached(|state: &mut State| {
             let response = take_response(state, &message)?;
             allowed.insert(response);
-            Some(fits(&response))
+            let is_unspecified = is_taken_over(state) && are_of_identity(response.error, error);
+            Some(fits(&response) || is_unspecified)
         });
         let mut found = self.advance(world, &mut goal)?;
         if is_external && self.states.iter().any(|it| moves::overtakes(it, &message)) {

@@ -44,6 +44,8 @@ pub(super) struct Clients {
     unwritten: HashMap<String, BTreeMap<(Pair, PartitionId, i32), RejectedBatch>>,
     /// The event at which each ID's last transaction ended. Batches sent before it do not belong to the next one.
     ended: HashMap<String, u64>,
+    /// The epoch and sequence of the last acknowledged batch of each producer ID in each partition.
+    written: HashMap<(i64, PartitionId), (i16, i32)>,
     /// Requests with a non-retriable error.
     pub(super) refusals: u64,
     pub(super) warnings: Vec<Warning>,
@@ -133,11 +135,20 @@ impl Clients {
             let error = error.map_or(0, |it| it.error);
             let key = (batch.producer, batch.at.clone(), batch.sequence);
             let unwritten = self.unwritten.entry(id.to_owned()).or_default();
+            let (writer, position) = (
+                (batch.producer.0, batch.at.clone()),
+                (batch.producer.1, batch.sequence),
+            );
             if error == 0 || error == DUPLICATE_SEQUENCE_NUMBER {
                 unwritten.remove(&key);
+                self.written.insert(writer, position);
                 continue;
             }
-            if is_current {
+            let is_copy = self
+                .written
+                .get(&writer)
+                .is_some_and(|last| last.0 == position.0 && last.1 >= position.1);
+            if is_current && !is_copy {
                 unwritten.insert(
                     key,
                     RejectedBatch {
@@ -234,5 +245,6 @@ mod tests {
         assert_eq!(warned(&again, true), (1, Vec::new()));
         assert_eq!(warned(&[(1, OUT_OF_ORDER)], false), (1, Vec::new()));
         assert_eq!(warned(&[(1, OUT_OF_ORDER), (1, 46)], true).1, Vec::new());
+        assert_eq!(warned(&[(0, 0), (0, OUT_OF_ORDER)], true).1, Vec::new());
     }
 }

@@ -249,6 +249,15 @@ fn a_block_by_a_transaction_from_before_the_recording_is_named() {
 }
 
 #[test]
+fn a_fetch_before_the_commit_shows_no_open_transaction() {
+    let lines = commit_then_fetches(std::slice::from_ref(&(0..1)));
+    let (transaction, fetch) = lines.split_at(lines.len() - 2);
+    let (open, end) = transaction.split_at(transaction.len() - 2);
+    let is_held = |lines: [&[String]; 3]| explain(&lines.concat().join("\n")).mentions("held open");
+    assert!(is_held([open, end, fetch]) && !is_held([open, fetch, end]));
+}
+
+#[test]
 fn partitions_are_compared_by_producer_epoch() {
     let (data, commit, abort) = (
         |epoch| (epoch, None),

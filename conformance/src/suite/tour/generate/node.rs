@@ -32,7 +32,7 @@ impl Node {
     /// A fresh broker.
     pub(super) fn start(rules: &Rules) -> Self {
         Self {
-            oracle: Oracle::new(rules.clone()),
+            oracle: Oracle::new(rules.clone()).without_repairs(),
             clients: [None; 2],
             active: 0,
             joined: false,
