@@ -58,10 +58,10 @@ pub struct Explore {
     /// List the traces under this directory instead of the current one.
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
-    /// The maximum number of open models, each in its own process.
+    /// With --ui fencepost: the maximum number of open models, each in its own process.
     #[arg(long, value_name = "N", default_value = "4", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub models: u16,
-    /// Stop a model's process after this idle time, such as 90s, 5m or 1h. It restarts on demand.
+    /// With --ui fencepost: stop a model's process after this idle time, such as 90s, 5m or 1h. It restarts on demand.
     #[arg(long, value_name = "T", default_value = "5m", value_parser = time)]
     pub idle: Duration,
 }

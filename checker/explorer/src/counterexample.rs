@@ -2,7 +2,8 @@
 
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
-use fencepost_model::plan::properties::violations;
+use fencepost_model::plan::condition::{Plan, Scope};
+use fencepost_model::plan::properties::{skipped, violations};
 use fencepost_model::program;
 use fencepost_model::traces::Trace;
 use fencepost_search::Options;
@@ -22,11 +23,23 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
         max_memory: Some(MAX_MEMORY),
         ..Options::default()
     };
+    // This rejects a property that the target's model does not check, as `find` does.
+    let condition = format!("{} is violated", property.name()).parse();
+    Plan::new(
+        &condition.expect("a valid condition"),
+        &[target],
+        Scope::Named,
+    )?;
     let found = violations(target, Some(property), options)?;
     if let Some(trace) = found.trace(property) {
         return Ok(trace.clone());
     }
     let (name, title) = (property.name(), target.title());
+    if let Some(skipped) = skipped(target, Some(property)) {
+        return Err(Failure::Usage(format!(
+            "the search for a violation of {name} in {title} is inconclusive: it skips {skipped}"
+        )));
+    }
     if let Some(reason) = found.stats.incomplete {
         return Err(Failure::Usage(format!(
             "the search for a violation of {name} in {title} is inconclusive: {reason}; \

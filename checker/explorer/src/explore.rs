@@ -49,6 +49,9 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         .map_err(|error| Failure::Internal(error.to_string()))?;
     let subject = subject(args)?;
     if args.ui == Ui::Stateright {
+        if args.traces.is_some() {
+            eprintln!("warning: stateright's page lists no traces, so --traces has no effect");
+        }
         let (target, server) = match subject {
             Subject::StartPage => {
                 return Err(Failure::Usage(

@@ -71,14 +71,14 @@ impl Server {
         let system = actor_model::system(target)?;
         let exhibits = match (property, expected) {
             (None, []) => Vec::new(),
-            (None, _) => counterexamples(&system, target, expected, BRIEF_SEARCH)?.0,
-            (Some(id), _) => match counterexamples(&system, target, &[id], MAX_GENERATED)? {
-                (found, is_complete) if found.is_empty() => {
-                    return Err(not_found(target, id, is_complete));
-                }
-                (found, _) => found,
-            },
+            (None, _) => counterexamples(&system, target, expected, BRIEF_SEARCH)?,
+            (Some(id), _) => counterexamples(&system, target, &[id], MAX_GENERATED)?,
         };
+        // stateright sees no cycle and may reach its limit, so the plan has the last word.
+        if let Some(id) = property.filter(|_| exhibits.is_empty()) {
+            let trace = crate::counterexample::counterexample(target, id)?;
+            return Self::of_trace(listener, &trace, &replay(&trace)?);
+        }
         if exhibits.is_empty() && !expected.is_empty() {
             progress::note(
                 "a brief search found no known violation, so the page opens at the initial state; --at searches longer",
@@ -165,13 +165,13 @@ fn request(address: SocketAddr, line: &str) -> io::Result<String> {
     Ok(response)
 }
 
-/// What stateright's checker finds of these properties, and whether its search was complete.
+/// What stateright's checker finds of these properties.
 fn counterexamples(
     system: &ActorSystem,
     target: Target,
     properties: &[Id],
     limit: usize,
-) -> Result<(Vec<Exhibit>, bool), Failure> {
+) -> Result<Vec<Exhibit>, Failure> {
     let released = properties.iter().map(|id| {
         let unknown = || Failure::Usage(format!("the actor model does not check {}", id.name()));
         id.released().ok_or_else(unknown)
@@ -194,17 +194,7 @@ fn counterexamples(
             explanation: explanation(&trace, &replay(&trace)?),
         });
     }
-    Ok((exhibits, report.is_complete))
-}
-
-fn not_found(target: Target, property: Id, is_complete: bool) -> Failure {
-    let (name, title) = (property.name(), target.title());
-    Failure::Usage(match is_complete {
-        true => format!("{name} holds in {title}; expected a violated property"),
-        false => format!(
-            "stateright found no violation of {name} in {title} within {MAX_GENERATED} generated states"
-        ),
-    })
+    Ok(exhibits)
 }
 
 fn explanation(trace: &Trace, replay: &Replay) -> String {

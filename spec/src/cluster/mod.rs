@@ -23,6 +23,7 @@ use crate::scenario::RuleSet;
 use crate::types::TransactionVersion;
 use rules::Rules;
 use stateright::{Model, Property};
+use std::borrow::Cow;
 
 /// A scenario of the replicated journal under a rule set, as a stateright [`Model`].
 #[derive(Clone, Debug)]
@@ -51,6 +52,17 @@ impl Cluster {
             scenario,
             rules,
         }
+    }
+}
+
+impl Cluster {
+    /// The leader's state once it has loaded. Until then its partitions lack their indexes.
+    pub(crate) fn loaded_leader<'a>(&self, state: &'a State) -> Cow<'a, journal::State> {
+        let mut leader = Cow::Borrowed(&state.leader);
+        if state.phase != state::Phase::Serving {
+            self.leader.recover(leader.to_mut());
+        }
+        leader
     }
 }
 

@@ -35,6 +35,9 @@ impl Observable for Cluster {
                     || self.leader.violated_terminally(&state.leader) & id.bit() != 0
                         && self.next_states(state).is_empty()
             }
+            Fact::PassedBy(..) | Fact::Returned(..) => {
+                self.leader.holds_in(fact, &self.loaded_leader(state))
+            }
             _ => self.leader.holds_in(fact, &state.leader),
         }
     }
@@ -51,7 +54,9 @@ impl Observable for Cluster {
         match action {
             Action::Leader(step) => Node::happens_in(fact, &from.leader, step, cell),
             Action::Elect(..) => fact == Fact::Happened("election"),
-            Action::Deposed(_) => fact == Fact::Happened("stale-request"),
+            Action::Deposed(step) => {
+                matches!(fact, Fact::Happened(word) if word == "stale-request" || word == step.verb().word)
+            }
             Action::Reject(_) => fact == Fact::Happened("rejected-proposal"),
             Action::FallBehind => fact == Fact::Happened("absent-replica"),
             Action::Commit(_)

@@ -4,7 +4,9 @@ use super::condition::{Condition, Fact, Fate, Number, Order, Stage, Txn};
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query, Term};
+use crate::fault::Fault;
 use crate::property_id::{Id, Kind};
+use crate::trace::vocabulary::VERBS;
 use crate::types::{PartitionIndex, ProducerIndex};
 use crate::world::World;
 
@@ -54,6 +56,17 @@ impl Query {
     pub fn names_abortable_error(&self) -> bool {
         let mut atoms = self.0.atoms().into_iter();
         atoms.any(|it| matches!(it, Atom::Fact(Fact::Stands(_, Stage::AbortableError))))
+    }
+
+    /// Whether it names a step of the protocol model other than by the name of a fault.
+    #[doc(hidden)]
+    pub fn names_protocol_step(&self) -> bool {
+        let is_step = |word| {
+            VERBS.iter().any(|verb| verb.word == word)
+                && Fault::ALL.iter().all(|fault| fault.name() != word)
+        };
+        let mut atoms = self.0.atoms().into_iter();
+        atoms.any(|it| matches!(it, Atom::Fact(Fact::Happened(word)) if is_step(word)))
     }
 
     /// Whether it names PrepareCommit or PrepareAbort, which last only while markers are written.

@@ -5,7 +5,6 @@ use super::consumers;
 use super::observable::{Observable, has_verb};
 use super::term::Term;
 use crate::coverage::Cell;
-use crate::fault::Fault;
 use crate::journal::{Action, Node, Record, State};
 use crate::types::Offset;
 use crate::world::World;
@@ -21,8 +20,7 @@ impl Observable for Node {
     fn observes(&self, fact: Fact) -> bool {
         match fact {
             Fact::Happened("power-cut" | "kill") => true,
-            // A node runs several protocol steps as one. Only faults are always steps of their own.
-            Fact::Happened(word) => Fault::ALL.iter().any(|fault| fault.name() == word),
+            Fact::Happened("send_marker") => false,
             Fact::Answered(..) => false,
             _ => self.world.observes(fact),
         }

@@ -93,7 +93,7 @@ fn what_stateright_cannot_do_is_a_usage_error() {
         (explore, "needs a scenario"),
         (&format!("{explore} kill"), "only the protocol model"),
         (&format!("{explore} smoke --at L1"), "liveness property"),
-        (&format!("{explore} smoke --at S1"), "S1 holds"),
+        (&format!("{explore} smoke --at S1"), "S1 is not violated"),
     ] {
         let output = run(line);
         assert_eq!(code(&output), 2, "{line}");

@@ -76,7 +76,10 @@ impl Model for Node {
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
         let is_merged = !self.scenario.stepwise && condition.names_prepare_state();
         let merged = is_merged.then_some("a transaction is prepared and completed in one step");
-        merged.or(self.world.blind_spot(condition))
+        let hidden = condition
+            .names_protocol_step()
+            .then_some("a node takes several protocol steps as one");
+        merged.or(hidden).or(self.world.blind_spot(condition))
     }
 
     fn bounds(&self) -> Bounds {

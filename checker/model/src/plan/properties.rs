@@ -11,7 +11,7 @@ use crate::{actor_model, idle};
 use fencepost_search::{Options, StorageError};
 use fencepost_spec::extended::{Id, ON_CYCLES, WITH_LASSOS};
 
-const NO_CYCLES: &str = "liveness on cycles, which this scenario's faults do not support";
+const NO_CYCLES: &str = "liveness on cycles (L1 to L4, and that a commit becomes visible in S1), which this scenario's faults do not support";
 
 /// One search of a plan.
 pub(crate) struct Search {
@@ -38,7 +38,7 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
     let mut cycles = on_cycles(target);
     let (mut skipped, mut required) = (Vec::new(), target.known_violations());
     if method.engine == Engine::Stateright {
-        skipped.push("liveness, which stateright's engine does not check");
+        skipped.push("liveness (L1 to L4, and on cycles that a commit becomes visible in S1), which stateright's engine does not check");
         required.retain(|id| actor_model::is_checked(*id));
         cycles = None;
     } else if matches!(method.how, How::Simulate(_)) {
@@ -107,12 +107,18 @@ pub fn violations(
         all.counterexamples.extend(cycles.counterexamples);
         all.stats.incomplete = cycles.stats.incomplete;
     }
-    let skipped = (is_open && lacks_cycle_search(target)).then_some(NO_CYCLES);
-    if let Some(skipped) = skipped.or(unsound_reduction(target)) {
+    if let Some(skipped) = skipped(target, wanted) {
         let reason = format!("it skips {skipped}");
         all.stats.incomplete.get_or_insert(reason);
     }
     Ok(all)
+}
+
+/// What [`violations`] cannot search, although the `wanted` property may be violated there.
+pub fn skipped(target: Target, wanted: Option<Id>) -> Option<&'static str> {
+    let needs_cycles = wanted.is_none_or(|id| WITH_LASSOS.contains(&id));
+    let cycles = (needs_cycles && lacks_cycle_search(target)).then_some(NO_CYCLES);
+    cycles.or(unsound_reduction(target))
 }
 
 impl Search {

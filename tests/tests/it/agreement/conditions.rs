@@ -100,7 +100,7 @@ fn faults_and_steps_are_found(subject: &Subject, random: &mut Rng) {
     }
     for verb in verbs {
         let (verdict, _) = find(subject, &format!("{verb} happened"));
-        assert!(matches!(verdict, Found | Rejected), "{verb}: {verdict:?}");
+        assert_eq!(verdict, Found, "{verb}");
     }
 }
 

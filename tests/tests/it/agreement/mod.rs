@@ -64,6 +64,24 @@ fn rare_questions_have_one_verdict() {
     }
 }
 
+/// An elected leader has no index of aborted transactions until it has loaded.
+#[test]
+fn a_leader_that_has_yet_to_load_shows_no_aborted_read() {
+    let anomaly = "ever a consumer received it and p0 has an abort marker of it";
+    let report = json(&fencepost(&[
+        "find",
+        anomaly,
+        "cluster-consumer",
+        "--rules",
+        "tv1",
+        "--json",
+    ]));
+    assert!(
+        report["steps"].is_null() && report["distinct"].as_u64() > Some(0),
+        "{report}"
+    );
+}
+
 #[test]
 fn nothing_passes_unexercised() {
     let idle = Subject::within("P: send p0;faults: rebalance 1, timer 1", "tv2", "", 4_500);

@@ -325,7 +325,13 @@ impl RunReport {
             )
         });
         let failure = (!self.ok).then(|| reasons.join("; "));
-        let run = junit::Case::new(name, self.stats.seconds, failure);
+        let idle = self.idle.iter().flatten();
+        let run = junit::Case {
+            details: idle
+                .map(|it| format!("Warning: {}.\n", it.description))
+                .collect(),
+            ..junit::Case::new(name, self.stats.seconds, failure)
+        };
         [run].into_iter().chain(skipped).collect()
     }
 }
