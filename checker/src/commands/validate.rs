@@ -17,6 +17,9 @@ use std::time::Instant;
 /// How many partitions are printed for each kind of limitation.
 const PARTITIONS_SHOWN: usize = 5;
 
+/// Consecutive transactions share an epoch, so the broker conforms and the recording looks like that of two transactions.
+const TV1_BLIND_SPOT: &str = "Under transaction version 1, a recording cannot show whether an EndTxn is a late copy of an earlier one, which can split a transaction (KAFKA-17754).";
+
 #[derive(Serialize)]
 struct Report {
     recording: String,
@@ -32,6 +35,9 @@ struct Report {
     warnings: Vec<Warning>,
     /// What the recording can neither confirm nor refute.
     limitations: Vec<Limitation>,
+    /// What no recording at this transaction version can show.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    blind_spot: Option<&'static str>,
     /// Requests whose response the recording lacks.
     without_response: usize,
     /// Responses of the IDs in `given_up_ids` that were not checked.
@@ -76,6 +82,7 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         given_up_ids: validator.given_up().to_vec(),
         warnings: validator.warnings().to_vec(),
         limitations: validator.limitations(),
+        blind_spot: (version == TransactionVersion::Tv1).then_some(TV1_BLIND_SPOT),
         without_response: validator.without_response(),
         skipped_after_giving_up: validator.skipped_after_giving_up(),
         cut_off: recording.cut_off(),
@@ -169,6 +176,9 @@ fn text(report: &Report, allow_expiry: bool) -> String {
                 several(more, "more partition")
             ));
         }
+    }
+    if report.refused.is_none() {
+        lines.extend(report.blind_spot.map(str::to_owned));
     }
     if report.refused.is_none() && report.without_response > 0 {
         let requests = several(report.without_response, "request");

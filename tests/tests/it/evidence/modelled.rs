@@ -105,6 +105,21 @@ impl Run {
         }
     }
 
+    /// Whether an EndTxn arrives after a later request of its producer.
+    fn has_late_end_txn(&self) -> bool {
+        let mut latest = BTreeMap::new();
+        self.actions.iter().any(|action| {
+            let Action::Deliver { message, .. } = action else {
+                return false;
+            };
+            request(message).is_some_and(|((it, _), _)| {
+                let latest = latest.entry(it.producer).or_insert(it.number);
+                *latest = it.number.max(*latest);
+                matches!(message, Message::EndTxn(_)) && it.number < *latest
+            })
+        })
+    }
+
     /// What a proxy at the brokers records, and then a consumer of each partition. `None` if it cannot record the run as it was.
     fn recording(&self) -> Option<String> {
         // Other granularities send responses within a step, and a recording has one transaction version.
@@ -193,6 +208,10 @@ impl Run {
                 _ if is_healthy && !has_operator => {
                     (report.code == 0 || !report.has("/judged"), "no alarm")
                 }
+                _ if truth.is_split && !is_tv2 && self.has_late_end_txn() => (
+                    report.code != 0 || report.mentions("late copy"),
+                    "the limits of a recording",
+                ),
                 _ if truth.is_split || truth.is_overridden => (report.code != 0, "a violation"),
                 _ => (
                     !truth.is_blocked || report.code != 0 || report.has("/limitations"),
