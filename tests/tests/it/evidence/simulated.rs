@@ -5,6 +5,8 @@ use std::fs;
 
 use fastrand::Rng;
 use fencepost_conformance::recording::Event;
+use fencepost_simulation::Plan;
+use fencepost_storage::Fsync;
 
 use crate::evidence::history::Batch;
 use crate::evidence::tools::inspect_partitions;
@@ -44,7 +46,12 @@ fn simulated_logs(seed: u32) -> Vec<Vec<Batch>> {
 pub(crate) fn a_simulated_run_has_findings_only_if_a_commit_is_split(
     rng: &mut Rng,
 ) -> Result<bool, String> {
-    let mut logs = simulated_logs(rng.u32(..));
+    let seed = rng.u32(..);
+    // Without fsync, a power loss may undo a commit, so the run is not known to be healthy.
+    if Plan::new(seed.into()).fsync == Fsync::Never {
+        return Ok(false);
+    }
+    let mut logs = simulated_logs(seed);
     let (reports, dump) = inspect_partitions(&logs);
     for report in reports {
         report.require(!report.has("/findings"), "no alarm", &dump)?;
