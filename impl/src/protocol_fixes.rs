@@ -23,7 +23,7 @@ pub struct ProtocolFixes {
     pub entry_version_follows_epoch: bool,
     /// A TV2 commit after a timeout gets TRANSACTION_ABORTABLE, so that its producer can abort and continue.
     pub late_commit_is_abortable: bool,
-    /// An epoch bump to 32766 can be retried, like any earlier one.
+    /// An epoch bump to 32766, or from there to a new producer ID, can be retried like any other.
     pub last_bump_can_be_retried: bool,
     /// A delayed copy of an epoch bump does not erase the outcome of a TV1 transaction, whose EndTxn may yet be retried.
     pub retried_bump_keeps_outcome: bool,

@@ -201,9 +201,8 @@ pub(super) fn next_identity(
         .producer_epoch
         .is_some_and(ProducerEpoch::is_exhausted);
     let current = stored.producer_epoch.is_none() || expected == stored.producer_epoch;
-    // At 32767, a retry would receive an epoch that no client may have.
-    let is_repaired =
-        fixes.last_bump_can_be_retried && stored.producer_epoch == Some(ProducerEpoch::LAST_USABLE);
+    let is_repaired = fixes.last_bump_can_be_retried;
+    let is_retry = expected == stored.last_producer_epoch;
     match (exhausted, expected) {
         (true, None) => NextIdentity::Rotated,
         (true, Some(_)) if current => NextIdentity::Rotated,
@@ -211,7 +210,11 @@ pub(super) fn next_identity(
         (true, Some(_)) if !is_repaired => NextIdentity::Reject(ErrorCode::UnknownServerError),
         (false, None) => NextIdentity::Raised,
         (false, Some(_)) if current => NextIdentity::Raised,
-        (true | false, Some(_)) if expected == stored.last_producer_epoch => NextIdentity::Repeated,
+        // A TV1 abort has used up the epochs, and no client may have this one.
+        (true, Some(_)) if is_retry && stored.producer_epoch > Some(ProducerEpoch::LAST_USABLE) => {
+            NextIdentity::Rotated
+        }
+        (true | false, Some(_)) if is_retry => NextIdentity::Repeated,
         (true | false, Some(_)) => NextIdentity::Reject(ErrorCode::ProducerFenced),
     }
 }
@@ -377,7 +380,7 @@ impl Coordinator {
                     self.producer_ids.generate(now, effects)?,
                     Some(ProducerEpoch::ZERO),
                 ),
-                before,
+                expected,
             ),
             NextIdentity::Raised => ((stored.producer_id, raised(stored.producer_epoch)), before),
             NextIdentity::Repeated => (
@@ -386,7 +389,11 @@ impl Coordinator {
             ),
             NextIdentity::Reject(error) => return Err(error),
         };
-        let next = initialized(&stored, request.timeout(), identity, last, now);
+        let mut next = initialized(&stored, request.timeout(), identity, last, now);
+        // Kafka overwrites it, although the next retry of a rotation needs it too.
+        if row == NextIdentity::Repeated && self.protocol_fixes.last_bump_can_be_retried {
+            next.previous_producer_id = stored.previous_producer_id;
+        }
         let producer = next.producer().ok_or(ErrorCode::UnknownServerError)?;
         let response = InitializedProducer {
             producer,

@@ -62,7 +62,14 @@ impl Coordinator {
                 let identity = Some(metadata.identity());
                 self.init_response(ctx, request, state, ErrorCode::None, identity, out)
             }
-            Row::Retry => self.init_append(ctx, request, id, metadata.unincremented(), out),
+            Row::Retry => {
+                let mut to = metadata.unincremented();
+                // Kafka overwrites it, although the next retry of a rotation needs it too.
+                if ctx.rules.repairs().last_bump_can_be_retried {
+                    to.prev_producer_id = metadata.prev_producer_id;
+                }
+                self.init_append(ctx, request, id, to, out)
+            }
             Row::Bump(last) => self.init_append(ctx, request, id, metadata.incremented(last), out),
             Row::Rotate(last) => {
                 let fresh = self.allocate_producer_id();
@@ -416,9 +423,7 @@ fn is_current(request: &InitProducerId, metadata: &TransactionMetadata) -> bool 
 fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &TransactionMetadata) -> Row {
     let stored = metadata.producer_epoch;
     let rotates = stored.is_exhausted() && ctx.rules.init.init_rotates;
-    // At 32767, a retry would receive an epoch that no client may have.
-    let is_repaired =
-        || stored == ProducerEpoch::EXHAUSTED && ctx.rules.repairs().last_bump_can_be_retried;
+    let is_repaired = || ctx.rules.repairs().last_bump_can_be_retried;
     match request.expected.map(|e| e.producer_epoch) {
         None if rotates => Row::Rotate(None),
         None => Row::Bump(None),
@@ -426,8 +431,12 @@ fn settled_row(ctx: &Context<'_>, request: &InitProducerId, metadata: &Transacti
         // Observed on Kafka 4.4.0: incrementEpoch rejects an exhausted epoch as an illegal state.
         Some(_) if rotates && !is_repaired() => Row::Reject(ErrorCode::UnknownServerError),
         Some(epoch) if epoch == stored => Row::Bump(Some(stored)),
-        Some(epoch) if Some(epoch) == metadata.last_producer_epoch => Row::Retry,
-        Some(_) => Row::Reject(ErrorCode::ProducerFenced),
+        Some(epoch) if Some(epoch) != metadata.last_producer_epoch => {
+            Row::Reject(ErrorCode::ProducerFenced)
+        }
+        // A TV1 abort has used up the epochs, and no client may have this one.
+        Some(epoch) if stored == ProducerEpoch::MAX && rotates => Row::Rotate(Some(epoch)),
+        Some(_) => Row::Retry,
     }
 }
 

@@ -52,7 +52,7 @@ pub(super) const REPAIRS: &[Rule] = &[
     },
     Rule {
         key: "repair.last_bump_can_be_retried",
-        description: "InitProducerId that expects another epoch than the stored 32766 is a retry or fenced, as at any lower epoch.",
+        description: "An epoch bump to 32766, or from there to a new producer ID, can be retried as often as any other.",
         source: "KIP-360",
         field: |it| Box::new(&mut it.repairs.last_bump_can_be_retried),
     },

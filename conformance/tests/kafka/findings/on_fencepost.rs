@@ -25,8 +25,8 @@ const NEED_A_CLUSTER: [&str; 12] = [
     "unreplicated_begin",
 ];
 
-/// It needs 32,765 epoch bumps.
-const SLOW: &str = "retried_last_bump";
+/// They need about 32,765 epoch bumps.
+const SLOW: [&str; 2] = ["retried_last_bump", "retried_rotation"];
 /// It only shows that Kafka lacks a feature, and has no cell.
 const KAFKA_ONLY: &str = "two_phase_takeover";
 
@@ -34,13 +34,15 @@ const UPDATE: &str = "FENCEPOST_UPDATE_DOCS";
 
 #[test]
 fn the_fencepost_column_is_current() {
-    check_on_one_node(|name| !NEED_A_CLUSTER.contains(&name) && name != SLOW && name != KAFKA_ONLY);
+    check_on_one_node(|name| {
+        !NEED_A_CLUSTER.contains(&name) && !SLOW.contains(&name) && name != KAFKA_ONLY
+    });
 }
 
 #[test]
 #[ignore = "slow: .ci/nightly findings"]
-fn the_slow_cell_is_current() {
-    check_on_one_node(|name| name == SLOW && selected().contains(&name));
+fn the_slow_cells_are_current() {
+    check_on_one_node(|name| SLOW.contains(&name) && selected().contains(&name));
 }
 
 fn check_on_one_node(is_due: impl Fn(&'static str) -> bool) {

@@ -19,6 +19,7 @@ pub(super) const EXPERIMENTS: &[Experiment] = experiments! {
     stale_verification, TV 1: "CompleteAbort, log [ABORT], LSO 1" => "CompleteAbort, log [ABORT data], LSO 1";
     retried_bump, TV 1: "NONE" => "PRODUCER_FENCED";
     retried_last_bump, TV 1: "NONE" => "UNKNOWN_SERVER_ERROR";
+    retried_rotation, TV 1: "NONE" => "PRODUCER_FENCED";
     late_bump, TV 1: "NONE" => "PRODUCER_FENCED";
     bump_copy, TV 1: "NONE" => "INVALID_TXN_STATE";
     aborting_bump, TV 1: "NONE" => "PRODUCER_FENCED";
@@ -231,6 +232,17 @@ fn retried_last_bump(mut p: Client<'_>, fault: bool) -> String {
         seed_epoch(&mut p, i16::MAX - 2);
     }
     // The response is lost.
+    ok(p.clone().init());
+    p.init()
+}
+
+fn retried_rotation(mut p: Client<'_>, fault: bool) -> String {
+    ok(p.init());
+    if fault {
+        seed_epoch(&mut p, i16::MAX - 1);
+    }
+    // Both responses are lost.
+    ok(p.clone().init());
     ok(p.clone().init());
     p.init()
 }

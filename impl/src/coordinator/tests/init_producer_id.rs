@@ -69,11 +69,12 @@ fn the_next_epoch_by_current_last_and_expected_epoch() {
 
 #[test]
 fn by_default_a_bump_to_the_last_usable_epoch_can_be_retried() {
-    use NextIdentity::{Reject, Repeated};
+    use NextIdentity::{Reject, Repeated, Rotated};
     for (current, expected, identity) in [
         (EXH, EXH - 1, Repeated),
         (EXH, EXH - 2, Reject(ErrorCode::ProducerFenced)),
-        (MAX, EXH, Reject(ErrorCode::UnknownServerError)),
+        (MAX, EXH, Rotated),
+        (MAX, EXH - 1, Reject(ErrorCode::ProducerFenced)),
     ] {
         let mut metadata = stored(Empty, P, current);
         metadata.last_producer_epoch = ProducerEpoch::from_wire(current - 1);
