@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use fencepost::types::{Offset, ProducerEpoch, ProducerId, Timestamp, TransactionResult};
 
 use super::finding::{Finding, Flaw, Written};
+use super::producer::Position;
 
 const UPGRADED: &str = "the producer changed from TV1 to TV2 within this epoch";
 const UNRELATED: &str = "that marker is a retry, or ends a transaction without records here";
@@ -66,14 +67,19 @@ impl Outcomes {
         marker: &Written,
         result: Option<TransactionResult>,
         decided: Option<Written>,
-        missing_offsets: u64,
+        position: Position,
     ) {
+        let missing_offsets = position.missing_offsets;
         let (producer, epoch) = (marker.producer_id, marker.producer_epoch);
         let latest = self.latest.entry(producer).or_default();
         latest.marker = latest.marker.max(Some((epoch, marker.written_at)));
         let bump =
             |records: &Written| i32::from(epoch.get()) - i32::from(records.producer_epoch.get());
         match (result, decided) {
+            // Only the commits in the audited window are checked.
+            (Some(TransactionResult::Commit), _) if position.is_context => {
+                self.after_abort.remove(&producer);
+            }
             (Some(TransactionResult::Commit), Some(records)) if bump(&records) == 1 => {
                 let (block, bit) = bit_of(&records);
                 *self.committed.entry(block).or_default() |= bit;

@@ -4,7 +4,8 @@ use fencepost::types::Offset;
 
 /// What no audit detects, because a correct broker can write the same log.
 pub const BLIND_SPOTS: &str = "A log cannot show a lost tail, the loss of a transaction's last records, a write that joins the \
-                               wrong transaction, or a lost marker or split outcome among transactions of one epoch (TV1).";
+                               wrong transaction, an operator's commit of an aborted transaction, or a lost marker or split \
+                               outcome among transactions of one epoch (TV1).";
 
 /// How much of a log an audit has seen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -152,8 +152,7 @@ impl LogAudit {
             }
             Content::Marker(result) => {
                 let decided = producer.decided_at(position);
-                self.outcomes
-                    .marker(&written, result, decided, position.missing_offsets);
+                self.outcomes.marker(&written, result, decided, position);
                 let ended = producer.open().len() as u64;
                 (producer.ends(written, result, position), ended)
             }

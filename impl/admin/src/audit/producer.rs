@@ -68,9 +68,9 @@ impl Producer {
         self.open.iter().map(|it| it.0)
     }
 
-    /// The records that a marker at this position decides, unless they are late, outside the window, or before an unread gap.
+    /// The records that a marker at this position decides, unless they are late or before an unread gap.
     pub(super) fn decided_at(&self, position: Position) -> Option<Written> {
-        let is_known = !position.is_context && position.unread_gaps == self.position.unread_gaps;
+        let is_known = position.unread_gaps == self.position.unread_gaps;
         let last = self.open().last();
         last.filter(|records| is_known && records.producer_epoch == self.epoch)
     }
@@ -96,7 +96,9 @@ impl Producer {
         result: Option<TransactionResult>,
         position: Position,
     ) -> Vec<Finding> {
-        self.has_context |= position.is_context;
+        // A commit in the window may contradict an earlier abort, so the aborted records must be known.
+        let is_explained = result != Some(TransactionResult::Abort) || !self.open.is_empty();
+        self.has_context |= position.is_context && is_explained;
         self.is_in_window = !position.is_context;
         let offset = marker.first_offset;
         let mut found = Vec::new();

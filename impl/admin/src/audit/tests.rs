@@ -214,3 +214,24 @@ fn segments_are_read_in_order_and_only_the_last_may_be_truncated() {
     write("00000000000000000000.log", &first[..30]);
     assert!(matches!(read(), Err(SegmentError::Damaged { at: 0, .. })));
 }
+
+#[test]
+fn a_commit_in_the_window_is_compared_with_an_abort_before_it() {
+    let log = Log::default()
+        .data(7, 0, 0)
+        .marker(7, 0, Abort)
+        .marker(7, 1, Commit);
+    let audit = |first: usize, window| {
+        let mut audit = LogAudit::of_window(window);
+        log.0[first..]
+            .iter()
+            .for_each(|it| audit.take(it).expect("a batch"));
+        audit
+    };
+    let conflicts = |window| compare(&[&audit(0, window).outcomes()], NOW).len();
+    assert_eq!([2, 3].map(conflicts), [1, 0]);
+    assert_eq!(
+        [0, 1].map(|first| audit(first, 2).lacks_context()),
+        [false, true]
+    );
+}
