@@ -182,7 +182,7 @@ pub(crate) struct Validate {
     /// The cluster's finalized `transaction.version`.
     #[arg(long, value_name = "N", default_value = "2", value_parser = clap::value_parser!(u8).range(0..=2))]
     pub transaction_version: u8,
-    /// Accept that idle transactional IDs and committed offsets expire, and that compaction removes batches. Recordings have
+    /// Accept that idle transactional IDs, producer state and committed offsets expire, and that compaction removes batches. Recordings have
     /// no timestamps or keys, so this also accepts a broker that loses them.
     #[arg(long)]
     pub allow_expiry: bool,

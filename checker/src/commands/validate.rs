@@ -72,6 +72,9 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
     }
     let seconds = begun.elapsed().as_secs_f64();
     let summary = validator.summary();
+    let mut limitations = validator.limitations();
+    // The Fetch responses from a violation on were not read.
+    limitations.retain(|it| first_rejection.is_none() || it.kind != "unfetched-records");
     let report = Report {
         recording: args.recording.display().to_string(),
         transaction_version: args.transaction_version,
@@ -81,7 +84,7 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         refused: first_rejection,
         given_up_ids: validator.given_up().to_vec(),
         warnings: validator.warnings().to_vec(),
-        limitations: validator.limitations(),
+        limitations,
         blind_spot: (version == TransactionVersion::Tv1).then_some(TV1_BLIND_SPOT),
         without_response: validator.without_response(),
         skipped_after_giving_up: validator.skipped_after_giving_up(),

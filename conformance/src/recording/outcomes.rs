@@ -26,6 +26,8 @@ struct Entry {
     marker: Option<bool>,
     sequence: i32,
     transaction: Option<TransactionNumber>,
+    /// Whether its partition had not been added to a transaction.
+    is_unadded: bool,
     by_end_txn: Option<bool>,
     by_marker: Option<bool>,
     by_fetch: Option<bool>,
@@ -61,6 +63,12 @@ impl Outcomes {
         entry.map(|it| it.transaction = Some(transaction)).is_some()
     }
 
+    pub(super) fn outside_transaction(&mut self, batch: &Stored) {
+        if let Some(entry) = self.entries.get_mut(&(batch.producer.0, batch.offset)) {
+            entry.is_unadded = true;
+        }
+    }
+
     /// EndTxn has succeeded for the transaction of this batch.
     pub(super) fn ended(&mut self, producer: i64, offset: i64, commit: bool) -> Result<(), String> {
         let Some(entry) = self.entries.get_mut(&(producer, offset)) else {
@@ -77,10 +85,11 @@ impl Outcomes {
         }
     }
 
-    /// Whether EndTxn or a later epoch has ended this batch's transaction, but its marker is unknown.
+    /// Whether this batch's transaction has ended, by EndTxn or a later epoch, or never included it, and its marker is unknown.
     pub(super) fn awaits_marker(&self, batch: &Stored, is_superseded: bool) -> bool {
         let entry = self.entries.get(&(batch.producer.0, batch.offset));
-        entry.is_some_and(|it| (is_superseded || it.by_end_txn.is_some()) && it.by_marker.is_none())
+        let has_ended = |it: &Entry| is_superseded || it.is_unadded || it.by_end_txn.is_some();
+        entry.is_some_and(|it| has_ended(it) && it.by_marker.is_none())
     }
 
     /// Whether this batch is transactional, and no marker is known for it below `end`.

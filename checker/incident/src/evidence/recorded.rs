@@ -1,12 +1,12 @@
 //! Extracts evidence from a recording: non-retriable errors, transactions left open, and how far consumers could finally read.
 
 use super::incident::{Incident, OpenTransaction, Rejection, Transaction};
-use super::query::{Query, Severity};
+use super::query::{Query, Severity, TWO_PHASE_TIMEOUT_MS};
 use super::summary::printable;
 use crate::causes::Constraints;
 use crate::recording::Recording;
 use fencepost_conformance::recording::{
-    Event, Pair, PartitionId, RecordedRequest, RecordedResponse, is_rejection,
+    Event, Pair, PartitionId, RecordedRequest, RecordedResponse, Sent, is_rejection,
 };
 use fencepost_model::exit::Failure;
 use fencepost_spec::error_code::ErrorCode;
@@ -28,6 +28,10 @@ struct Run {
     holders: BTreeMap<PartitionId, String>,
     /// The transactional IDs with an open transaction.
     begun: BTreeMap<String, Begun>,
+    /// The partitions that each ID has added since its last EndTxn or InitProducerId, if the recording has one.
+    added: BTreeMap<String, BTreeSet<PartitionId>>,
+    /// The IDs that were last initialized for two-phase commit (KIP-939).
+    two_phase: BTreeSet<String>,
     /// IDs whose requests were rejected because of their epoch.
     refused: BTreeSet<String>,
     /// The number of InitProducerId requests without a current epoch, per ID.
@@ -120,7 +124,8 @@ pub(super) fn read(
         .iter()
         .filter_map(|(at, from)| Some((at, (*from)?)));
     for (at, from) in behind {
-        if !run.begun.is_empty() {
+        let starts = run.begun.values().filter_map(|it| it.partitions.get(at));
+        if starts.min().is_some_and(|it| *it <= Some(from)) {
             query.partition(&named(at), Severity::Open, BEHIND);
             continue;
         }
@@ -154,10 +159,13 @@ impl Run {
             RecordedRequest::Produce {
                 id: Some(id),
                 batches,
-                ..
+                version,
             } => {
-                let begun = self.begun.entry(id.clone()).or_default();
-                for it in batches {
+                // Before version 12, a batch does not add its partition, so the coordinator does not know of it (KAFKA-12671).
+                let added = self.added.get(id).filter(|_| *version < 12);
+                let is_added = |it: &&Sent| added.is_none_or(|added| added.contains(&it.at));
+                for it in batches.iter().filter(is_added) {
+                    let begun = self.begun.entry(id.clone()).or_default();
                     begun.producer = Some(it.producer);
                     begun.partitions.entry(it.at.clone()).or_default();
                 }
@@ -166,18 +174,33 @@ impl Run {
             | RecordedRequest::AddOffsets { id, producer }
             | RecordedRequest::TxnOffsetCommit { id, producer, .. } => {
                 self.begun.entry(id.clone()).or_default().producer = Some(*producer);
+                if let RecordedRequest::AddPartitions { partitions, .. } = request
+                    && let Some(added) = self.added.get_mut(id)
+                {
+                    added.extend(partitions.iter().cloned());
+                }
             }
-            RecordedRequest::EndTxn { id, .. } => drop(self.begun.remove(id)),
+            RecordedRequest::EndTxn { id, .. } => self.end(id),
             RecordedRequest::InitProducerId {
                 id: Some(id),
                 expected,
-                ..
+                two_phase,
+                keep_prepared,
             } => {
-                self.begun.remove(id);
+                if !keep_prepared {
+                    self.end(id);
+                    self.two_phase.remove(id);
+                }
+                self.two_phase.extend(two_phase.then(|| id.clone()));
                 *self.instances.entry(id.clone()).or_default() += u32::from(expected.is_none());
             }
             _ => {}
         }
+    }
+
+    fn end(&mut self, id: &str) {
+        self.begun.remove(id);
+        self.added.insert(id.to_owned(), BTreeSet::new());
     }
 
     /// Detects duplicate requests and batches.
@@ -252,6 +275,7 @@ impl Run {
         for (id, begun) in self.begun {
             let (producer, epoch) = begun.producer.unzip();
             incident.is(Transaction {
+                timeout_ms: self.two_phase.contains(&id).then_some(TWO_PHASE_TIMEOUT_MS),
                 id,
                 state: "Ongoing".to_owned(),
                 producer,

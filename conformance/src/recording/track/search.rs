@@ -16,7 +16,7 @@ use super::{Cause, ID, Mismatch, Track, unique};
 pub(crate) struct Options {
     /// States per event; beyond it the result for the ID is inconclusive.
     pub max_states: usize,
-    /// Whether idle transactional IDs, committed offsets and compacted batches may disappear unobserved.
+    /// Whether idle transactional IDs and producers, committed offsets and compacted batches may disappear unobserved.
     pub expiry: bool,
 }
 
@@ -76,8 +76,8 @@ impl Track {
         world: &World,
         goal: &mut impl Goal,
     ) -> Result<Vec<State>, Mismatch> {
-        use Unseen::{FailedAppend, IdExpiry, IdleReload, OffsetExpiry, Reload, Reordering, Timer};
-        let attempts: [(&[Unseen], bool); 7] = [
+        use Unseen::*;
+        let attempts: [(&[Unseen], bool); 9] = [
             (&[], true),
             (&[Timer], true),
             (&[Reload], true),
@@ -85,6 +85,8 @@ impl Track {
             (&[Reordering], self.is_external()),
             (&[Timer, IdleReload], self.is_external()),
             (&[Timer, IdExpiry, OffsetExpiry], self.options.expiry),
+            (&[Timer, ProducerExpiry], self.options.expiry),
+            (&[Timer, SequenceExpiry], self.options.expiry),
         ];
         for (unseen, _) in attempts.into_iter().filter(|(_, applies)| *applies) {
             let found = self.search(world, &self.states, unseen, goal)?;
@@ -159,6 +161,10 @@ pub(super) enum Unseen {
     Timer,
     IdExpiry,
     OffsetExpiry,
+    /// The partitions evict the producer where it has no open transaction (`producer.id.expiration.ms`).
+    ProducerExpiry,
+    /// The same, and a marker then creates entries that have an epoch but no sequence number.
+    SequenceExpiry,
     FailedAppend,
     Reload,
     /// A reload with no transition pending, which adds few states to a search.
@@ -172,6 +178,9 @@ impl Unseen {
         let actions: &[Action] = match self {
             Self::FailedAppend => return fail_append(state),
             Self::Reordering => return None,
+            Self::ProducerExpiry | Self::SequenceExpiry => {
+                return Some(expire_producers(state, self == Self::SequenceExpiry));
+            }
             Self::Timer => &[Action::Timeout(BrokerId(0), ID)],
             Self::OffsetExpiry => &[Action::ExpireOffsets],
             Self::IdExpiry => &[Action::ExpireId(BrokerId(0), ID)],
@@ -202,6 +211,17 @@ impl Unseen {
             ..after
         })
     }
+}
+
+fn expire_producers(state: &State, keeps_epochs: bool) -> State {
+    let mut after = state.clone();
+    for partition in &mut after.partitions {
+        let entries = &mut partition.producers;
+        entries.retain(|it| keeps_epochs || it.open.is_some());
+        let idle = entries.iter_mut().filter(|it| it.open.is_none());
+        idle.for_each(|it| it.batches.clear());
+    }
+    after
 }
 
 /// The transaction log rejects an append with an error that the coordinator does not retry.

@@ -12,7 +12,7 @@ impl Validator {
         self
     }
 
-    /// Whether to accept that idle transactional IDs and committed offsets expire, and that compaction removes batches. A
+    /// Whether to accept that idle transactional IDs, producer state and committed offsets expire, and that compaction removes batches. A
     /// recording has no timestamps or keys, so this also accepts a broker that loses them.
     #[must_use]
     pub fn with_expiry(mut self, expiry: bool) -> Self {
@@ -28,10 +28,14 @@ impl Validator {
 
     /// Counts a response that no track can check.
     pub(super) fn skip(&mut self, request: &RecordedRequest) {
-        match self
-            .id_of(request)
-            .is_some_and(|it| self.lost.contains(&it))
-        {
+        let is_abandoned = match request {
+            // A marker names no transactional ID.
+            RecordedRequest::WriteTxnMarkers { .. } => !self.lost.is_empty(),
+            _ => self
+                .id_of(request)
+                .is_some_and(|it| self.lost.contains(&it)),
+        };
+        match is_abandoned {
             true => self.skipped += 1,
             false => self.summary.unseen += 1,
         }

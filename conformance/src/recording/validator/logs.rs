@@ -88,6 +88,7 @@ impl Validator {
                 return Err(format!("the response omits {}-{}", batch.at.0, batch.at.1));
             };
             errors.push(written.error);
+            let is_unadded = self.transactions.take_unadded(batch);
             if written.error == DUPLICATE_SEQUENCE_NUMBER
                 || written.error == 0 && written.offset < 0
             {
@@ -115,6 +116,9 @@ impl Validator {
             let markers = log.insert(&stored)?;
             log.acknowledged(self.summary.events, &stored);
             log.attempts.acknowledged(batch);
+            if is_unadded {
+                log.outcomes.outside_transaction(&stored);
+            }
             if let Some(number) = self.transactions.number(batch.producer)
                 && log.outcomes.assign(&stored, number)
             {

@@ -329,7 +329,8 @@ impl Validator {
         else {
             return self.submit(&id, Operation::Request(request), None, open);
         };
-        for batch in batches {
+        // Kafka neither verifies nor tracks a batch without a producer ID, even if it is flagged as transactional.
+        for batch in batches.iter().filter(|it| it.producer.0 >= 0) {
             let (version, named) = (*version, named.as_deref());
             self.submit(
                 &id,

@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use fencepost_spec::error_code::ErrorCode;
 
-use crate::recording::event::{Pair, PartitionId, RecordedRequest, RecordedResponse};
+use crate::recording::event::{Pair, PartitionId, RecordedRequest, RecordedResponse, Sent};
 use crate::recording::outcomes::TransactionNumber;
 
 /// The current transaction of each producer ID.
@@ -17,6 +17,8 @@ pub(super) struct Transactions {
     /// The latest epoch that each producer ID was given.
     epochs: HashMap<i64, i16>,
     count: TransactionNumber,
+    /// The batches in flight for a partition that their transaction has not added, which no marker would end (KAFKA-12671).
+    unadded: HashSet<(Pair, PartitionId, i32)>,
 }
 
 #[derive(Debug, Default)]
@@ -39,6 +41,19 @@ pub(super) struct Ended {
 
 impl Transactions {
     pub(super) fn requested(&mut self, exchange: u64, request: &RecordedRequest) {
+        if let RecordedRequest::Produce {
+            version: ..12,
+            batches,
+            ..
+        } = request
+        {
+            for batch in batches {
+                let current = self.of(batch.producer);
+                if current.is_some_and(|it| !it.added.contains(&batch.at)) {
+                    self.unadded.insert(key(batch));
+                }
+            }
+        }
         for producer in producers(request) {
             let Some(it) = self.of(producer) else {
                 continue;
@@ -149,6 +164,11 @@ impl Transactions {
         self.of(producer).map(|it| it.number)
     }
 
+    /// Whether this batch, which has got its response, was sent outside any transaction.
+    pub(super) fn take_unadded(&mut self, batch: &Sent) -> bool {
+        self.unadded.remove(&key(batch))
+    }
+
     /// Whether the producer was given a later epoch, which ends any transaction of this one.
     pub(super) fn is_superseded(&self, (producer, epoch): Pair) -> bool {
         self.epochs.get(&producer).is_some_and(|it| *it > epoch)
@@ -185,6 +205,10 @@ impl Transactions {
         let current = self.current.get_mut(&producer);
         current.filter(|it| it.epoch == epoch)
     }
+}
+
+fn key(batch: &Sent) -> (Pair, PartitionId, i32) {
+    (batch.producer, batch.at.clone(), batch.sequence)
 }
 
 /// The producers whose transaction a request may change.

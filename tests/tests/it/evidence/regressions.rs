@@ -504,3 +504,84 @@ fn explain_names_every_rejection_that_validate_counts() {
         }
     }
 }
+
+/// A TV1 recording in which producer 1 initializes, and then makes these requests with these responses.
+fn after_init(exchanges: &[(Value, Value)]) -> String {
+    let init = (
+        json!({"kind": "init_producer_id", "id": "t", "expected": null, "two_phase": false, "keep_prepared": false}),
+        json!({"kind": "identity", "error": 0, "producer": [1, 0], "ongoing": null}),
+    );
+    let events = [&init].into_iter().chain(exchanges).zip(1..);
+    let lines = events.map(|((request, response), exchange)| {
+        let request = json!({"event": "asked", "exchange": exchange, "request": request});
+        let response = json!({"event": "answered", "exchange": exchange, "answer": response});
+        format!("{request}\n{response}\n")
+    });
+    lines.collect()
+}
+
+fn add(topic: &str) -> (Value, Value) {
+    (
+        json!({"kind": "add_partitions", "id": "t", "partitions": [[topic, 0]], "producer": [1, 0]}),
+        json!({"kind": "plain", "error": 0}),
+    )
+}
+
+fn produce(producer: (i64, i16), sequence: i32, error: i16) -> (Value, Value) {
+    let batch = json!({"at": ["p", 0], "count": 1, "producer": producer, "sequence": sequence, "transactional": true});
+    let written =
+        json!({"at": ["p", 0], "error": error, "offset": if error == 0 { 0 } else { -1 }});
+    (
+        json!({"kind": "produce", "version": 11, "id": "t", "batches": [batch]}),
+        json!({"kind": "produce", "written": [written]}),
+    )
+}
+
+#[test]
+fn a_partition_may_lose_an_idle_producers_sequence_only_if_expiry_is_allowed() {
+    let commit = (
+        json!({"kind": "end_txn", "version": 4, "id": "t", "commit": true, "producer": [1, 0]}),
+        json!({"kind": "identity", "error": 0, "producer": [-1, -1], "ongoing": null}),
+    );
+    let (first, rejected) = (produce((1, 0), 0, 0), produce((1, 0), 1, 45));
+    let recording = after_init(&[add("p"), first, commit, add("p"), rejected]);
+    let codes = [false, true].map(|expiry| validate(&recording, false, expiry).code);
+    assert_eq!(codes, [1, 0]);
+}
+
+#[test]
+fn a_batch_without_a_producer_id_needs_no_transaction() {
+    let code = |producer| {
+        validate(
+            &after_init(&[add("other"), produce(producer, 0, 0)]),
+            false,
+            false,
+        )
+        .code
+    };
+    assert_eq!([code((1, 0)), code((-1, -1))], [1, 0]);
+}
+
+#[test]
+fn a_write_outside_any_transaction_is_not_called_ongoing() {
+    let partition = json!({"at": ["p", 0], "error": 0, "high_watermark": 1, "last_stable_offset": 0, "aborted": [], "batches": []});
+    let fetch = (
+        json!({"kind": "fetch", "committed": true, "partitions": [[["p", 0], 0]]}),
+        json!({"kind": "fetch", "partitions": [partition]}),
+    );
+    let mut write = produce((1, 0), 0, 0);
+    write.0["version"] = json!(9);
+    let recording = after_init(&[write, fetch.clone(), fetch.clone(), fetch]);
+    let explained = explain(&recording);
+    assert!(explained.mentions("p-0 is held open") && !explained.mentions("is Ongoing"));
+    assert_ne!(validate(&recording, false, false).code, 0);
+}
+
+#[test]
+fn a_recorded_two_phase_transaction_has_no_timeout() {
+    let mut write = produce((1, 0), 0, 0);
+    write.0["version"] = json!(12);
+    let recording = after_init(&[write]).replace(r#""two_phase":false"#, r#""two_phase":true"#);
+    let explained = explain(&recording);
+    assert!(explained.mentions("It has no timeout") && !explained.mentions("txn abort"));
+}
