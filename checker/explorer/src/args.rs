@@ -7,6 +7,9 @@ use fencepost_model::args::{RulesArg, UserInputs, time};
 use std::path::PathBuf;
 use std::time::Duration;
 
+pub(crate) const DEFAULT_MODELS: u16 = 4;
+pub(crate) const DEFAULT_IDLE: Duration = Duration::from_secs(5 * 60);
+
 /// The commands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
@@ -59,7 +62,7 @@ pub struct Explore {
     #[arg(long, value_name = "DIR")]
     pub traces: Option<PathBuf>,
     /// With --ui fencepost: the maximum number of open models, each in its own process.
-    #[arg(long, value_name = "N", default_value = "4", value_parser = clap::value_parser!(u16).range(1..=64))]
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_MODELS, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub models: u16,
     /// With --ui fencepost: stop a model's process after this idle time, such as 90s, 5m or 1h. It restarts on demand.
     #[arg(long, value_name = "T", default_value = "5m", value_parser = time)]

@@ -4,8 +4,8 @@ use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_model::plan::condition::{Plan, Scope};
 use fencepost_model::plan::properties::{skipped, violations};
-use fencepost_model::program;
 use fencepost_model::traces::Trace;
+use fencepost_model::{idle, program};
 use fencepost_search::Options;
 use fencepost_spec::extended::Id;
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
         &[target],
         Scope::Named,
     )?;
-    let found = violations(target, Some(property), options)?;
+    let found = violations(target, Some(property), options.clone())?;
     if let Some(trace) = found.trace(property) {
         return Ok(trace.clone());
     }
@@ -48,10 +48,16 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
             target.arguments()
         )));
     }
-    Err(Failure::Usage(format!(
+    let mut message = format!(
         "{name} is not violated in {title}; {}",
         hint(target, property)
-    )))
+    );
+    if idle::is_possible(target) {
+        for it in idle::search(target, &options)?.into_iter().flatten() {
+            message += &format!("\nWarning: {}.", it.description);
+        }
+    }
+    Err(Failure::Usage(message))
 }
 
 fn hint(target: Target, property: Id) -> String {

@@ -1,6 +1,6 @@
 //! `fencepost explore`: the start page, or a scenario or the end of a trace in the Explorer.
 
-use crate::args::{Explore, Ui};
+use crate::args::{DEFAULT_IDLE, DEFAULT_MODELS, Explore, Ui};
 use crate::counterexample::counterexample;
 use crate::front::{Settings, listen, serve};
 use crate::stateright_ui::Server;
@@ -51,6 +51,11 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
     if args.ui == Ui::Stateright {
         if args.traces.is_some() {
             eprintln!("warning: stateright's page lists no traces, so --traces has no effect");
+        }
+        if (args.models, args.idle) != (DEFAULT_MODELS, DEFAULT_IDLE) {
+            eprintln!(
+                "warning: stateright's page has one model, so --models and --idle have no effect"
+            );
         }
         let (target, server) = match subject {
             Subject::StartPage => {

@@ -120,10 +120,8 @@ pub fn find(plan: &Plan, limits: &Limits, progress: bool) -> Result<Outcome, Fai
             written, target, ..
         } in &plan.searches
         {
-            let is_user_defined = written
-                .protocol()
-                .is_some_and(|(entry, _)| !entry.is_built_in());
-            if is_user_defined && seen.insert((written.scenario.key(), written.title())) {
+            if idle::is_possible(*written) && seen.insert((written.scenario.key(), written.title()))
+            {
                 let options =
                     run::options(&target.title(), limits, limits.thread_count(), progress);
                 let found = idle::search(*target, &options)?.into_iter().flatten();

@@ -1,6 +1,6 @@
 //! The user's own scenarios in `fencepost conform`.
 
-use crate::args::Conform;
+use crate::args::{Conform, ConformProfile};
 use fencepost_model::args::{Limits, UserInputs};
 use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Target};
@@ -29,6 +29,9 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     }
     let targets = entries.iter().map(|it| Target::from((*it, RuleSet::Tv2)));
     let mut warnings = warnings::of_scenarios(targets);
+    if args.profile != ConformProfile::Default && !(names.is_empty() && entries.is_empty()) {
+        warnings.push("--profile has no effect on named scenarios".to_owned());
+    }
     warnings.extend(entries.iter().filter_map(|it| rule_change_warning(it)));
     for run in entries
         .iter()

@@ -5,7 +5,7 @@ use crate::args::{On, Replay};
 use fencepost_model::commands::replay as on_model;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Source;
-use fencepost_model::traces::Trace;
+use fencepost_model::traces::{Trace, replay};
 
 pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
     let Some(path) = &args.trace else {
@@ -15,12 +15,20 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         let error = "--bootstrap needs a trace of the protocol model without extended faults, and --on impl one of that or the shards model";
         trace.protocol().ok_or(Failure::Usage(error.to_owned()))
     };
-    if (args.bootstrap.is_some() || args.on == On::Impl) && Trace::read(path)?.lines.is_empty() {
-        let error = format!(
-            "{} has no steps, so there is nothing to compare",
-            path.display()
-        );
-        return Err(Failure::Usage(error));
+    if args.bootstrap.is_some() || args.on == On::Impl {
+        let trace = Trace::read(path)?;
+        if trace.lines.is_empty() {
+            let error = format!(
+                "{} has no steps, so there is nothing to compare",
+                path.display()
+            );
+            return Err(Failure::Usage(error));
+        }
+        if replay(&trace).is_ok_and(|it| !it.as_expected) {
+            eprintln!(
+                "warning: the trace's `expect` line is false on the model; this replay compares only its steps"
+            );
+        }
     }
     match (&args.bootstrap, args.on) {
         (Some(bootstrap), _) => conform_broker::replay(

@@ -442,6 +442,11 @@ fn guess(tokens: &[&str]) -> Option<Condition<Atom>> {
     if let Some(meant) = tokens.iter().find_map(|token| meant(token)) {
         return meant.parse().ok().map(|it: Query| it.0);
     }
+    if let [error, "happened"] = tokens
+        && let Ok(Query(meant)) = format!("P gets {error}").parse()
+    {
+        return Some(meant);
+    }
     let known = known();
     let corrections = |token: &str| {
         if producer(token).is_some() {

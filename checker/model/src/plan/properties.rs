@@ -128,15 +128,17 @@ impl Search {
         let is_complete = searched.stats.incomplete.is_none();
         let more = is_complete.then_some(options);
         let comparison = Comparison::of(target, self.baseline, &mut searched, more)?;
-        let is_user_defined = target
-            .protocol()
-            .is_some_and(|(entry, _)| !entry.is_built_in());
         if method.reports_details && method.engine == Engine::Stateright {
             // With its reductions, our engine covers at least as much in as many states.
             let mut options = options.clone();
             options.max_states = Some(searched.stats.generated + 1);
             searched.observed.idle = idle::search(target, &options)?;
-        } else if searched.observed.resumed && is_complete && is_user_defined {
+        } else if searched.observed.idle.is_none()
+            && !target.fair
+            && is_complete
+            && idle::is_possible(target)
+        {
+            // A resumed search, or one with extended faults, does not record who acts.
             searched.observed.idle = idle::search(target, options)?;
         }
         let mut missing = self.required.clone();

@@ -122,6 +122,10 @@ fn invalid_arguments_are_rejected_before_serving() {
         (["nosuch", "--rules", "tv1"], "no scenario `nosuch`"),
         (["smoke", "--mutant", "M00"], "no mutant `M00`"),
         (["smoke", "--at", "S1"], "S1 is not violated"),
+        (
+            ["P: send p0;faults: rebalance 1", "--at", "S1"],
+            "fault rebalance",
+        ),
         ([trace, "--rules", "tv2"], "a trace has its own rules"),
         (["--at", "S1", "--rules=tv1"], "need a scenario or a mutant"),
         (

@@ -144,6 +144,10 @@ impl Report {
             let warning = warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules));
             warnings.extend(warning.filter(|it| !warnings.contains(it)));
         }
+        warnings.extend(
+            runs.iter()
+                .find_map(|run| warnings::omitted_property(run.target)),
+        );
         let mut ignored = BTreeSet::new();
         for run in &runs {
             let model = run.target.scenario.kind.name();
