@@ -102,11 +102,13 @@ impl Broker {
         out: &mut Outbox,
     ) -> Result<(), Difference> {
         let (token, mut request) = coordinator_request(self.topics, message)?;
-        if let Some(timeline) = &self.timeline {
-            if let Request::InitProducerId(request) = &mut request
+        if let Some(timeline) = &mut self.timeline {
+            if let (Request::InitProducerId(request), Message::InitProducerId(model)) =
+                (&mut request, message)
                 && request.transaction_timeout_ms > 0
             {
-                request.transaction_timeout_ms = timeline.requested_timeout_ms();
+                request.transaction_timeout_ms =
+                    timeline.request_timeout_ms(model.expected.and(model.transactional_id));
             }
             self.probe_request_shapes(&request)?;
         }
@@ -120,6 +122,9 @@ impl Broker {
         }
         let fenced = effects.iter().any(begins_fence);
         self.absorb(effects, out)?;
+        self.timeline
+            .iter_mut()
+            .for_each(|it| it.requested_ms = None);
         if fenced && blocking {
             out.push(*message);
         }

@@ -34,6 +34,8 @@ struct Slot {
 pub(super) struct Timeline {
     pub(super) clock: RunningClock,
     slots: BTreeMap<TransactionalId, Slot>,
+    /// The `transaction.timeout.ms` of the InitProducerId that is being handled.
+    pub(super) requested_ms: Option<i32>,
 }
 
 impl Timeline {
@@ -53,14 +55,23 @@ impl Timeline {
         let values = (0..).map(TransactionalId).zip(&log.committed);
         Self {
             clock: RunningClock::start(),
+            requested_ms: None,
             slots: values
                 .filter_map(|(id, it)| Some((id, slot((*it)?))))
                 .collect(),
         }
     }
 
-    /// The `transaction.timeout.ms` of an InitProducerId that arrives now.
-    pub(super) fn requested_timeout_ms(&self) -> i32 {
+    /// Chooses the `transaction.timeout.ms` of an InitProducerId. The running producer of `bumped` repeats the one that it has set.
+    pub(super) fn request_timeout_ms(&mut self, bumped: Option<TransactionalId>) -> i32 {
+        let stored = bumped.and_then(|id| Some(self.slots.get(&id)?.current.timeout_ms));
+        // That of a two-phase transaction is out of range.
+        let stored = stored.filter(|it| *it < i32::MAX);
+        let timeout_ms = stored.unwrap_or_else(|| self.random_timeout_ms());
+        *self.requested_ms.insert(timeout_ms)
+    }
+
+    fn random_timeout_ms(&self) -> i32 {
         1 + self.clock.jitter(600_000) as i32
     }
 
@@ -79,7 +90,7 @@ impl Timeline {
         let (now, jitter) = (self.clock.now(), self.clock.jitter(1_000));
         let current = Times {
             is_ongoing: value.state == TransactionState::Ongoing,
-            timeout_ms: self.requested_timeout_ms(),
+            timeout_ms: self.random_timeout_ms(),
             start: (value.state != TransactionState::Empty)
                 .then(|| now.plus_millis(-7_000 - jitter)),
             last_update: now.plus_millis(-3_000 - jitter),
@@ -115,7 +126,10 @@ impl Timeline {
         record: LogRecord,
     ) -> Result<LogRecord, Difference> {
         use TransactionState::*;
-        let (now, requested_ms) = (self.clock.now(), self.requested_timeout_ms());
+        let now = self.clock.now();
+        let requested_ms = self
+            .requested_ms
+            .unwrap_or_else(|| self.random_timeout_ms());
         let slot = self.slots.entry(id).or_insert(Slot {
             current: Times {
                 is_ongoing: false,
