@@ -7,7 +7,7 @@ use fencepost::types::TopicPartition;
 /// Rejects requests of one API without applying them, or drops their responses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InjectedError {
-    api: Api,
+    api_key: i16,
     /// `None` applies the request and drops its response.
     code: Option<ErrorCode>,
     times: u32,
@@ -18,20 +18,25 @@ impl InjectedError {
     /// Rejects the next request with this error.
     #[must_use]
     pub fn next(api: Api, code: ErrorCode) -> Self {
-        Self {
-            api,
-            code: Some(code),
-            times: 1,
-            at: None,
-        }
+        Self::new(key(api), Some(code))
     }
 
     /// Applies the next request, then closes the connection in place of the response.
     #[must_use]
     pub fn lost_answer(api: Api) -> Self {
+        Self::new(key(api), None)
+    }
+
+    /// Rejects the next OffsetCommit, which [`Api`] lacks because no producer sends it. `None` drops the response instead.
+    #[must_use]
+    pub fn offset_commit(code: Option<ErrorCode>) -> Self {
+        Self::new(OFFSET_COMMIT, code)
+    }
+
+    pub(crate) fn new(api_key: i16, code: Option<ErrorCode>) -> Self {
         Self {
-            api,
-            code: None,
+            api_key,
+            code,
             times: 1,
             at: None,
         }
@@ -69,7 +74,7 @@ impl InjectedErrors {
 
     /// Whether to drop the response to this request.
     pub(super) fn loses(&mut self, api_key: i16) -> bool {
-        let is_it = |it: &InjectedError| key(it.api) == api_key && it.code.is_none();
+        let is_it = |it: &InjectedError| it.api_key == api_key && it.code.is_none();
         let found = self.pending.iter().position(is_it);
         found.map(|found| self.count(found)).is_some()
     }
@@ -78,7 +83,7 @@ impl InjectedErrors {
     pub(super) fn take(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<ErrorCode> {
         let found = self.pending.iter().position(|it| {
             let is_there = it.at.as_ref().is_none_or(|only| Some(only) == at);
-            key(it.api) == api_key && it.code.is_some() && is_there
+            it.api_key == api_key && it.code.is_some() && is_there
         })?;
         self.count(found)
     }
@@ -95,7 +100,9 @@ impl InjectedErrors {
     }
 }
 
-const fn key(api: Api) -> i16 {
+pub(crate) const OFFSET_COMMIT: i16 = 8;
+
+pub(crate) const fn key(api: Api) -> i16 {
     match api {
         Api::Produce => 0,
         Api::FindCoordinator => 10,

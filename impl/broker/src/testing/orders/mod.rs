@@ -20,7 +20,7 @@ use super::control::Control;
 use super::producer::Producer;
 use super::reader::Record;
 use crate::faults::command::{Blocks, FaultCommand};
-use crate::faults::injected_errors::InjectedError;
+use crate::faults::injected_errors::{InjectedError, OFFSET_COMMIT, key};
 use crate::protocol;
 use crate::state::hooks::Rights;
 
@@ -104,9 +104,9 @@ impl Orders {
             ["reject", name, error, ref options @ ..] => {
                 control.refuse(rejection(api(name)?, error_code(error)?, options)?)
             }
-            ["lose-response", name] => control.refuse(InjectedError::lost_answer(api(name)?)),
+            ["lose-response", name] => control.refuse(InjectedError::new(api(name)?, None)),
             ["lose-response", name, "times", count] => {
-                control.refuse(InjectedError::lost_answer(api(name)?).times(times(count)?))
+                control.refuse(InjectedError::new(api(name)?, None).times(times(count)?))
             }
             ["expire", "transactions"] => control.expire_transactions(),
             ["expire", "sessions"] => control.expire_sessions(),
@@ -186,14 +186,14 @@ fn command(words: &[&str]) -> Result<FaultCommand> {
     })
 }
 
-fn rejection(api: Api, error: ErrorCode, options: &[&str]) -> Result<InjectedError> {
-    let mut injected = InjectedError::next(api, error);
+fn rejection(api_key: i16, error: ErrorCode, options: &[&str]) -> Result<InjectedError> {
+    let mut injected = InjectedError::new(api_key, Some(error));
     let mut rest = options;
     loop {
         (injected, rest) = match rest {
             [] => return Ok(injected),
             ["times", count, rest @ ..] => (injected.times(times(count)?), rest),
-            ["at", topic, partition, rest @ ..] if api == Api::Produce => {
+            ["at", topic, partition, rest @ ..] if api_key == key(Api::Produce) => {
                 (injected.at(topic, number(partition)?), rest)
             }
             _ => return Err("expected `times N` or, for Produce, `at TOPIC PARTITION`".into()),
@@ -201,12 +201,10 @@ fn rejection(api: Api, error: ErrorCode, options: &[&str]) -> Result<InjectedErr
     }
 }
 
-fn api(name: &str) -> Result<Api> {
-    named(
-        "API",
-        name,
-        Api::ALL.map(|it| (format!("{it:?}"), it)).into(),
-    )
+fn api(name: &str) -> Result<i16> {
+    let mut keys = BTreeMap::from(Api::ALL.map(|it| (format!("{it:?}"), key(it))));
+    keys.insert("OffsetCommit".to_owned(), OFFSET_COMMIT);
+    named("API", name, keys)
 }
 
 fn error_code(name: &str) -> Result<ErrorCode> {
