@@ -1,9 +1,8 @@
 //! One run of the application, whose results are compared with the expected ones.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::compare::Difference;
+use crate::compare::{Difference, Output};
 use crate::context::{Context, Tracking};
 use crate::discovery::{self, written_input};
 use crate::error::{Error, Result};
@@ -106,6 +105,8 @@ pub(crate) struct Attempt {
     pub(crate) violations: Vec<Violation>,
     /// Whether waiting longer might have made it pass.
     pub(crate) has_timed_out: bool,
+    /// Whether only external effects are missing.
+    pub(crate) lacks_effects: bool,
     /// Why the violations are not proven, and which option would settle it.
     pub(crate) doubt: Option<String>,
     /// The numbers of input records that were all committed before the next was sent.
@@ -133,7 +134,7 @@ struct Ending {
     /// Whether a two-phase transaction was left open, which hides the records after it.
     is_prepared: bool,
     /// See [`Session::diverted`].
-    diverted: BTreeMap<String, usize>,
+    diverted: Vec<Output>,
 }
 
 pub(crate) fn attempt(
@@ -203,7 +204,12 @@ pub(crate) fn attempt(
     if is_extended || may_be_ahead(&ending, expected, context) {
         let run = || discovery::extended(context, expected, conditions.prelude).map(Box::new);
         match (expected.extended.get_or_init(run), before_extension) {
-            (Some(extended), _) => ending.outcome.remove_later_results(expected, extended),
+            (Some(extended), _) => {
+                ending.outcome.remove_later_results(expected, extended);
+                if is_extended {
+                    ending.outcome.remove_unknown_lines(expected);
+                }
+            }
             (None, Some(earlier)) if !is_awaited => ending = earlier,
             // More input changes the results, and no later attempt offers any.
             (None, _) if is_extended => return attempt(context, expected, conditions),
@@ -216,8 +222,13 @@ pub(crate) fn attempt(
         .flatten();
     let difference = Difference::between(&expected.output, &ending.outcome.output);
     let has_failed = observation.trace.conduct.has_failed_write;
-    let moved =
-        Moved::find(&difference, &ending.diverted).filter(|_| has_failed && ending.is_caught_up);
+    let moved = Moved::find(
+        &difference,
+        &expected.output,
+        &ending.diverted,
+        context.input,
+    )
+    .filter(|_| has_failed && ending.is_caught_up);
     if let Some(moved) = &moved {
         if moved.is_only_difference {
             violations = ending.outcome.wrong_effects(expected);
@@ -231,8 +242,10 @@ pub(crate) fn attempt(
     if is_awaited && status == Status::Failed {
         reason = Some(rests_on_timeout(context));
     }
+    let lacks_effects = lacks_effects(&ending) && difference.is_empty();
     observation.outcome = ending.outcome;
     Ok(Attempt {
+        lacks_effects,
         status,
         reason: reason.or(moved.map(|it| it.description)),
         violations,
@@ -257,6 +270,7 @@ fn await_effects(
     };
     let linger = session.timeouts.linger;
     if is_wrong(ending) {
+        session.owes_results = true;
         session.restart("is killed")?;
         session.recall_second_instance()?;
         *ending = finish(session, expected, linger, true)?;
@@ -409,6 +423,7 @@ fn settle(session: &mut Session<'_>, expected: &Outcome, quiet: Duration) -> Res
         }
         let difference = Difference::between(&expected.output, &session.output()?);
         let (missing, timeouts) = (difference.lost.len(), session.timeouts);
+        session.owes_results |= missing > 0 && session.is_settled(timeouts.idle);
         // The results of more input are no surplus.
         if !session.is_extended() {
             is_wrong = is_proven_wrong(&difference, session.context);
@@ -420,7 +435,13 @@ fn settle(session: &mut Session<'_>, expected: &Outcome, quiet: Duration) -> Res
                 || session.cluster.open_transactions()?.is_empty()
         } else if may_trail(session)? {
             let has_moved = session.trace.conduct.has_failed_write
-                && Moved::find(&difference, &session.diverted()?).is_some();
+                && Moved::find(
+                    &difference,
+                    &expected.output,
+                    &session.diverted()?,
+                    session.context.input,
+                )
+                .is_some();
             if !has_moved && may_complete(&difference) && is_starved(session) {
                 session.extend_input()?;
             }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use fencepost::client::Api;
 use fencepost::error_code::ErrorCode;
+use fencepost_broker::testing::InjectedError;
 
 /// A request at which a fault can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,31 +32,40 @@ impl Step {
         Self::Fetch,
     ];
 
-    pub(crate) fn retriable_error(self) -> Option<(Api, ErrorCode)> {
+    pub(crate) fn retriable_error(self) -> Option<ErrorCode> {
         Some(match self {
-            Self::Produce => (Api::Produce, ErrorCode::NotEnoughReplicas),
-            Self::EndTxn => (Api::EndTxn, ErrorCode::CoordinatorLoadInProgress),
-            Self::TxnOffsetCommit => (Api::TxnOffsetCommit, ErrorCode::NotCoordinator),
-            Self::AddOffsetsToTxn => (Api::AddOffsetsToTxn, ErrorCode::CoordinatorLoadInProgress),
-            Self::AddPartitionsToTxn => {
-                (Api::AddPartitionsToTxn, ErrorCode::ConcurrentTransactions)
+            Self::Produce => ErrorCode::NotEnoughReplicas,
+            Self::TxnOffsetCommit => ErrorCode::NotCoordinator,
+            Self::AddPartitionsToTxn => ErrorCode::ConcurrentTransactions,
+            Self::EndTxn | Self::AddOffsetsToTxn | Self::InitProducerId | Self::OffsetCommit => {
+                ErrorCode::CoordinatorLoadInProgress
             }
-            Self::InitProducerId => (Api::InitProducerId, ErrorCode::CoordinatorLoadInProgress),
-            Self::OffsetCommit | Self::Fetch => return None,
+            Self::Fetch => return None,
         })
     }
 
     /// Kafka returns these while an ACL is being replaced. Unlike TRANSACTION_ABORTABLE, they exist in every request version.
-    pub(crate) fn abortable_error(self) -> Option<(Api, ErrorCode)> {
+    pub(crate) fn abortable_error(self) -> Option<ErrorCode> {
         Some(match self {
-            Self::Produce => (Api::Produce, ErrorCode::TopicAuthorizationFailed),
-            Self::AddPartitionsToTxn => {
-                (Api::AddPartitionsToTxn, ErrorCode::TopicAuthorizationFailed)
-            }
-            Self::TxnOffsetCommit => (Api::TxnOffsetCommit, ErrorCode::GroupAuthorizationFailed),
-            Self::AddOffsetsToTxn => (Api::AddOffsetsToTxn, ErrorCode::GroupAuthorizationFailed),
+            Self::Produce | Self::AddPartitionsToTxn => ErrorCode::TopicAuthorizationFailed,
+            Self::TxnOffsetCommit | Self::AddOffsetsToTxn => ErrorCode::GroupAuthorizationFailed,
             Self::EndTxn | Self::InitProducerId | Self::OffsetCommit | Self::Fetch => return None,
         })
+    }
+
+    /// Makes the broker reject the next such request.
+    pub(crate) fn rejection(self, code: ErrorCode) -> Option<InjectedError> {
+        let api = match self {
+            Self::Produce => Api::Produce,
+            Self::EndTxn => Api::EndTxn,
+            Self::TxnOffsetCommit => Api::TxnOffsetCommit,
+            Self::AddOffsetsToTxn => Api::AddOffsetsToTxn,
+            Self::AddPartitionsToTxn => Api::AddPartitionsToTxn,
+            Self::InitProducerId => Api::InitProducerId,
+            Self::OffsetCommit => return Some(InjectedError::offset_commit(Some(code))),
+            Self::Fetch => return None,
+        };
+        Some(InjectedError::next(api, code))
     }
 }
 
@@ -105,7 +115,7 @@ impl Kind {
         use Step::*;
         match self {
             Self::AbortedInput => false,
-            Self::Kill => true,
+            Self::Kill | Self::Takeover => true,
             Self::AbortableError => step.abortable_error().is_some(),
             Self::RetriableError => step.retriable_error().is_some(),
             Self::Sigterm => !matches!(step, InitProducerId | AddPartitionsToTxn | AddOffsetsToTxn),
@@ -114,7 +124,7 @@ impl Kind {
             Self::DelayedKill => matches!(step, EndTxn | OffsetCommit | Produce),
             Self::TransactionTimeout => !matches!(step, InitProducerId | OffsetCommit | Fetch),
             Self::CoordinatorMove => !matches!(step, OffsetCommit | Fetch),
-            Self::Takeover | Self::SessionTimeout | Self::Rebalance => step != InitProducerId,
+            Self::SessionTimeout | Self::Rebalance => step != InitProducerId,
             Self::LostResponse | Self::HeldResponse | Self::BrokerRestart => step != Fetch,
         }
     }

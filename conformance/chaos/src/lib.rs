@@ -16,6 +16,7 @@
 
 mod advice;
 mod attempt;
+mod backlog;
 mod baseline;
 mod campaign;
 mod cluster;

@@ -97,6 +97,13 @@ impl Outcome {
         }
     }
 
+    /// Removes the lines of `--verify` that may be results of more input. A run without faults can end before it has them all.
+    pub(crate) fn remove_unknown_lines(&mut self, expected: &Self) {
+        if let Some(it) = self.verification.as_mut().filter(|it| it.status.success()) {
+            it.stdout.retain(|line| expected.lines().contains(line));
+        }
+    }
+
     /// The failure of `--verify`, with what it printed.
     pub(crate) fn failure(&self) -> Option<Violation> {
         let failed = self

@@ -50,6 +50,8 @@ impl Behavior {
             Kind::Takeover if !self.joins_group && !has_transactions => {
                 "has neither a group nor transactions"
             }
+            // A member gets its position only with its assignment, so it cannot have read it too early.
+            Kind::Takeover if step == Step::InitProducerId && self.joins_group => "joins a group",
             Kind::PendingOffsets if !self.steps.contains(&Step::TxnOffsetCommit) => {
                 "sends no TxnOffsetCommit"
             }

@@ -1,13 +1,11 @@
 //! Keeps the application running and supplied with input, as a process supervisor and an upstream producer would.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use fencepost::types::IsolationLevel;
 use fencepost_broker::node::FaultCommand;
 use fencepost_conformance::recording::RecordedRequest;
-use itertools::Itertools;
 use tempfile::TempDir;
 
 use crate::cluster::Cluster;
@@ -51,6 +49,8 @@ pub(crate) struct Session<'a> {
     pub(crate) initial_output: usize,
     /// When the markers that a fault delays are released.
     pub(crate) markers_due: Option<Instant>,
+    /// Whether the application has consumed its input and gone quiet without all of its results.
+    pub(crate) owes_results: bool,
     /// What `--setup` has created in `{dir}`.
     initial_files: Vec<PathBuf>,
     output_before_restart: Vec<Output>,
@@ -94,6 +94,7 @@ impl<'a> Session<'a> {
             reserved_waves: 0,
             initial_output: 0,
             markers_due: None,
+            owes_results: false,
             initial_files: Vec::new(),
             output_before_restart: Vec::new(),
             restart_at: Some(now),
@@ -116,7 +117,12 @@ impl<'a> Session<'a> {
     /// Supervises for one tick, or until a frame arrives. The caller forwards, holds or drops the frame.
     pub(crate) fn next(&mut self) -> Result<Option<Message>> {
         if self.context.is_out_of_time() {
-            return Err(Error::OutOfTime);
+            return Err(match self.owes_results {
+                true => Error::Setup(
+                    "the time budget ended while results were missing; raise --budget".to_owned(),
+                ),
+                false => Error::OutOfTime,
+            });
         }
         if Instant::now() >= self.next_poll {
             self.poll()?;
@@ -278,18 +284,11 @@ impl<'a> Session<'a> {
         written.filter(|it| !self.context.profile.topics.contains(*it))
     }
 
-    /// The number of committed records in each new topic that is neither compared nor consumed.
-    pub(crate) fn diverted(&mut self) -> Result<BTreeMap<String, usize>> {
-        let outputs = &self.context.experiment.outputs;
-        let is_unseen = |it: &&String| !outputs.contains(it) && !self.trace.has_fetched(it);
-        let topics = Vec::from_iter(self.new_topics().filter(is_unseen).cloned());
-        let records = self.cluster.read(&topics, IsolationLevel::ReadCommitted)?;
-        Ok(records
-            .into_iter()
-            .map(|it| it.topic)
-            .counts()
-            .into_iter()
-            .collect())
+    /// The committed records of the new topics that the application does not consume.
+    pub(crate) fn diverted(&mut self) -> Result<Vec<Output>> {
+        let topics = self.new_topics().filter(|it| !self.trace.has_fetched(it));
+        let topics = Vec::from_iter(topics.cloned());
+        self.cluster.read(&topics, IsolationLevel::ReadCommitted)
     }
 
     pub(crate) fn start_instance(&mut self) -> Result<usize> {
@@ -333,7 +332,13 @@ impl<'a> Session<'a> {
     /// Deletes what the application has added to `{dir}`. No instance may be running.
     pub(crate) fn lose_dir(&mut self) -> Result<()> {
         for path in files::entries(&self.instances.state())? {
-            if !self.initial_files.contains(&path) {
+            // A database's journal, such as `app.db-wal`, belongs to it.
+            let name = path.as_os_str().as_encoded_bytes();
+            let is_part = |it: &PathBuf| {
+                let rest = name.strip_prefix(it.as_os_str().as_encoded_bytes());
+                rest.is_some_and(|it| matches!(it, [] | [b'-' | b'.', ..]))
+            };
+            if !self.initial_files.iter().any(is_part) {
                 files::remove(&path)?;
                 self.trace.reached.insert(Situation::LostDir);
             }

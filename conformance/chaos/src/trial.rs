@@ -6,6 +6,7 @@ use itertools::Itertools;
 
 use crate::advice;
 use crate::attempt::{Attempt, Conditions, Disturbance, attempt, rests_on_timeout};
+use crate::backlog;
 use crate::baseline::Baseline;
 use crate::context::{Context, MARGIN, Tracking};
 use crate::discovery::discover;
@@ -164,6 +165,14 @@ fn confirm(
         .filter(|_| failed.has_timed_out)
     {
         return Err(Error::Setup(format!("the application sent {request}")));
+    }
+    if failed.lacks_effects && failed.doubt.is_none() && !context.experiment.trusts_stall_timeout {
+        failed.doubt = backlog::evidence(context)?.map(|evidence| {
+            format!(
+                "{evidence}, so the missing effects may be waiting for a lease or a lock. Set --stall-timeout above its longest \
+                 lease or retry delay; what is missing after that time is a violation"
+            )
+        });
     }
     if let Some(doubt) = failed.doubt.take() {
         for violation in &mut failed.violations {

@@ -8,9 +8,7 @@ mod processing;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-use fencepost::client::Api;
 use fencepost::error_code::ErrorCode;
-use fencepost_broker::testing::InjectedError;
 use fencepost_conformance::recording::Sent;
 
 pub(crate) use actions::perform;
@@ -293,7 +291,8 @@ fn withhold(
     })
 }
 
-fn kill(session: &mut Session<'_>, request: Message) -> Result<Fired> {
+/// Kills the sender once the broker has applied its request.
+pub(crate) fn kill(session: &mut Session<'_>, request: Message) -> Result<Fired> {
     withhold(session, request, |session, response| {
         session.kill(response.instance, "is killed").map(Ok)
     })
@@ -328,11 +327,11 @@ fn reject(
     session: &mut Session<'_>,
     request: Message,
     fault: &Fault,
-    error: Option<(Api, ErrorCode)>,
+    code: Option<ErrorCode>,
 ) -> Result<Fired> {
-    let (api, code) = error.expect("the plan has only steps with such an error");
+    let injected = code.and_then(|it| fault.step?.rejection(it));
+    let mut injected = injected.expect("the plan has only steps with such an error");
     let instance = request.instance;
-    let mut injected = InjectedError::next(api, code);
     // Our own writes to the input topic must not use it up.
     if let Some(batch) = batch(&request, fault) {
         injected = injected.at(&batch.at.0, batch.at.1);
@@ -341,7 +340,7 @@ fn reject(
     if let Some(response) = exchange(session, request)? {
         response.forward();
     }
-    if code == ErrorCode::TopicAuthorizationFailed {
+    if code == Some(ErrorCode::TopicAuthorizationFailed) {
         delay_abort(session, instance)?;
     }
     fired_if(

@@ -1,8 +1,10 @@
 """An application that is assembled from the building blocks in its arguments. `score.py` lists them, and the bugs.
 
-It is correct unless an argument is a bug. It exits on any error that its blocks do not handle.
+It is correct unless an argument is a bug. It exits on any error that its blocks do not handle. Some blocks and bugs
+appear only in `verdicts.rs`, which checks what `chaos` reports about them.
 """
 
+import itertools
 import json
 import os
 import signal
@@ -16,11 +18,14 @@ from contextlib import closing
 from pathlib import Path
 
 from confluent_kafka import OFFSET_STORED, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
+from confluent_kafka import ConsumerGroupTopicPartitions as GroupPartitions
+from confluent_kafka.admin import AdminClient
 
 WORDS = set(sys.argv[1:])
 DIRECTORY = Path(os.environ["FENCEPOST_DIR"])
 CLIENT = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], "metadata.recovery.strategy": "none"}
-LEASE_SECONDS = 3
+LEASE_SECONDS = 600 if "long-lease" in WORDS else 3
+NUMBERS = itertools.count()
 
 State = dict[str, str]
 Partition = tuple[str, int]
@@ -31,7 +36,7 @@ def has(*words: str) -> bool:
 
 
 def text(data: str | bytes | None) -> str:
-    return data.decode() if isinstance(data, bytes) else data or ""
+    return data.decode(errors="replace") if isinstance(data, bytes) else data or ""
 
 
 def partition_of(record: Message) -> Partition:
@@ -46,6 +51,7 @@ def next_offsets(batch: list[Message]) -> list[TopicPartition]:
 def new_consumer(**settings: str | bool) -> Consumer:
     group = {"group.id": "app", "auto.offset.reset": "earliest", "enable.auto.commit": False, "fetch.wait.max.ms": 200}
     group |= {"group.protocol": "consumer"} if has("kip-848") else {"heartbeat.interval.ms": 300}
+    group |= {"auto.offset.reset": "latest"} if has("latest") else {}
     group |= {"partition.assignment.strategy": "cooperative-sticky"} if has("cooperative") else {}
     return Consumer({**CLIENT, **group, **{name.replace("_", "."): value for name, value in settings.items()}})
 
@@ -75,6 +81,12 @@ def transform(state: State, record: Message) -> Iterator[tuple[str, str]]:
         yield "output", value
     if has("fan-out") and int(value) % 2:
         yield "audit", value
+    if has("rare-audit") and value == "35":
+        yield "audit", value
+    if has("metadata"):
+        yield "output", repr((record.offset(), record.timestamp()[1], record.headers(), record.value()))
+    if has("numbered"):
+        yield "output", f"{next(NUMBERS)} {value}"
     if has("count"):
         state[key] = str(int(state.get(key, 0)) + 1)
         yield "output", f"{key} has occurred {state[key]} times"
@@ -112,6 +124,13 @@ def restore(partition: int) -> State:
         draft.write_text(json.dumps([position, state]))
         draft.rename(checkpoint)
     return dict(state)
+
+
+def unstable_offset(partition: Partition) -> int:
+    """Unlike a consumer, an admin client does not wait for pending offsets (KIP-447)."""
+    admin = AdminClient(dict(CLIENT))
+    futures = admin.list_consumer_group_offsets([GroupPartitions("app", [TopicPartition(*partition)])])
+    return max(int(futures["app"].result().topic_partitions[0].offset), 0)
 
 
 class Pipeline:
@@ -152,7 +171,11 @@ class Pipeline:
                 self.states.pop(number, None)
 
     def run(self) -> None:
-        topics = ["input", "payments"] if has("join") else ["input"]
+        topics = ["input", "payments"] if has("join", "uncommitted-payments") else ["input"]
+        if has("writes-input"):
+            producer = new_producer(None)
+            producer.produce("input", "0")
+            producer.flush()
         if has("assign"):
             self.on_assign(self.consumer, [TopicPartition(topic, number) for topic in topics for number in range(2)])
         else:
@@ -183,9 +206,15 @@ class Processor(Pipeline):
         self.no_generation = self.consumer.consumer_group_metadata()
 
     def start_of(self, partition: Partition) -> int:
+        if has("unstable-offsets"):
+            return unstable_offset(partition)
         return self.positions.get(partition, OFFSET_STORED) if has("keeps-revoked-position") else OFFSET_STORED
 
     def write(self, batch: list[Message]) -> None:
+        if has("numbered"):
+            batch.sort(key=lambda it: it.timestamp())
+        if has("commits-only-kept") and not (batch := [it for it in batch if int(it.value() or 0) % 4]):
+            return
         parts: dict[str, list[Message]] = {}
         for record in batch:
             parts.setdefault(f"part-{record.partition()}" if has("per-partition") else self.name, []).append(record)
@@ -195,7 +224,7 @@ class Processor(Pipeline):
             producer = self.producers[name]
             try:
                 offsets = next_offsets(batch if has("commits-other-partitions") else records)
-                self.transact(producer, self.results(records), offsets)
+                self.transact(producer, self.results(records[:-1] if has("drops-last") else records), offsets)
             except KafkaException as failure:
                 is_denied = failure.args[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
                 if has("dead-letters") and is_denied:
@@ -223,6 +252,10 @@ class Processor(Pipeline):
     def transact(
         self, producer: Producer, writes: Iterable[tuple[str, str, str, int]], offsets: list[TopicPartition]
     ) -> None:
+        if has("skips-one"):
+            offsets = [TopicPartition(it.topic, it.partition, it.offset + 1) for it in offsets]
+        if has("uncommitted-payments"):
+            offsets = [it for it in offsets if it.topic == "input"]
         if has("offsets-first"):
             self.consumer.commit(offsets=offsets, asynchronous=False)
         producer.begin_transaction()
@@ -234,13 +267,18 @@ class Processor(Pipeline):
         if has("two-transactions"):
             producer.commit_transaction()
             producer.begin_transaction()
-        if not has("offsets-first", "offsets-last"):
+        if offsets and not has("offsets-first", "offsets-last"):
             member = self.no_generation if has("no-generation") else self.consumer.consumer_group_metadata()
             producer.send_offsets_to_transaction(offsets, member)
         producer.commit_transaction()
         if has("offsets-last"):
             self.consumer.commit(offsets=offsets, asynchronous=False)
         self.positions |= {(it.topic, it.partition): it.offset for it in offsets}
+        for it in offsets if has("rereads-offsets") else []:
+            self.consumer.seek(TopicPartition(it.topic, it.partition, unstable_offset((it.topic, it.partition))))
+        if has("batch-job"):
+            time.sleep(0.3)
+            os._exit(0)
 
     def rewind(self) -> None:
         self.aborts += 1
@@ -340,6 +378,17 @@ def relay_with_lease(database: sqlite3.Connection) -> None:
         time.sleep(0.1)
 
 
+def work_off_inbox() -> None:
+    """Marks the rows of a sink as done, under a lease."""
+    database = new_database()
+    while True:
+        time.sleep(0.1)
+        query = "UPDATE rows SET leased_until = ? WHERE leased_until < ? RETURNING id"
+        rows = database.execute(query, [time.time() + LEASE_SECONDS, time.time()]).fetchall()
+        time.sleep(0.2 * bool(rows))
+        database.executemany("UPDATE rows SET leased_until = 'done' WHERE id = ?", rows)
+
+
 def report_status() -> None:
     producer = new_producer(None)
     while True:
@@ -351,12 +400,15 @@ def main() -> None:
     if has("fill"):
         new_database().executemany("INSERT INTO rows (id, value) VALUES (?, ?)", [(n, str(n)) for n in range(1, 41)])
     elif has("dump"):
-        print(*(value for (value,) in new_database().execute("SELECT value FROM rows")), sep="\n")
+        query = "SELECT value FROM rows" + " WHERE leased_until = 'done'" * has("inbox")
+        print(*(value for (value,) in new_database().execute(query)), sep="\n")
     elif has("position", "lease"):
         (relay_with_position if has("position") else relay_with_lease)(new_database())
     else:
         if has("status"):
             threading.Thread(target=report_status, daemon=True).start()
+        if has("inbox"):
+            threading.Thread(target=work_off_inbox, daemon=True).start()
         pipeline = Processor() if has("processor") else Sink()
         if has("commits-on-sigterm"):
             signal.signal(signal.SIGTERM, lambda *_: (pipeline.consumer.commit(asynchronous=False), os._exit(0)))

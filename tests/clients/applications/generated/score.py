@@ -57,7 +57,7 @@ BUGS = [
     ("no-id", "upsert"),
     ("id-from-batch", "upsert polled|timed"),
     ("two-transactions", "position"),
-    ("restores-before-fencing restores-to-stable-offset", "position"),
+    ("restores-before-fencing", "position"),
     ("marks-early", "lease"),
     ("ignores-failed-send", "lease"),
 ]
@@ -80,6 +80,8 @@ QUICK = [
     Case("processor copy full-7 eager", "", "--fault rebalance@EndTxn"),
     Case("processor join polled memory", "no-restore", "--fault kill@EndTxn:default", "its changelog"),
     Case("upsert polled status", "no-id", "--fault delayed-kill@OffsetCommit:default", "same database transaction"),
+    Case("upsert polled", "", "--fault retriable-error@OffsetCommit --require-complete"),
+    Case("position", "restores-before-fencing", "--fault takeover@InitProducerId", "only then read the position"),
     Case("position", "two-transactions", "--fault kill@EndTxn:default", "same Kafka transaction"),
 ]
 

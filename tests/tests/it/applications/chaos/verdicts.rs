@@ -7,15 +7,29 @@ use fencepost_tests::port::free_address;
 
 use super::fixture::{Fixture, assert_mentions, for_each, python, runs, script};
 
-/// The application's habit, the options, the exit code, and what the report or the error mentions.
+/// The processor's blocks and bugs, the options, the exit code, and what the report or the error mentions.
 type Case = (&'static str, &'static str, i32, &'static [&'static str]);
 
-fn variant(habit: &str) -> Option<Vec<String>> {
-    python("python", &format!("shapes-python/variants.py {habit}"))
+fn processor(blocks: &str) -> Option<Vec<String>> {
+    python(
+        "python",
+        &format!("generated/application.py processor {blocks}"),
+    )
 }
 
-fn check(&(habit, options, code, expected): &Case) {
-    if let Some(command) = variant(habit) {
+/// The command of a sink, and the options that check its database.
+fn sink(blocks: &str) -> Option<(Vec<String>, String)> {
+    let sink = python("python", &format!("generated/application.py copy {blocks}"))?;
+    let dump = shlex::try_join(sink.iter().map(String::as_str)).unwrap() + " dump";
+    let options = format!(
+        "--input input --verify {}",
+        shlex::try_quote(&dump).unwrap()
+    );
+    Some((sink, options))
+}
+
+fn check(&(blocks, options, code, expected): &Case) {
+    if let Some(command) = processor(blocks) {
         let (report, error) =
             Fixture::copier().run(&format!("--stall-timeout 20s {options}"), &command, code);
         assert_mentions(&format!("{report}{error}"), expected);
@@ -28,9 +42,9 @@ fn correct_applications_are_not_accused() {
     #[rustfmt::skip]
     let cases: [Case; 4] = [
         ("metadata", "--fault aborted-input", 0, &[]),
-        ("latest", "--group shapes --fault kill@Produce:first", 0, &["offset 0 was committed"]),
-        ("latest", "", 2, &["--group"]),
-        ("own_input", "", 2, &["writes to its own input"]),
+        ("copy latest", "--group app --fault kill@Produce:first", 0, &["offset 0 was committed"]),
+        ("copy latest", "", 2, &["--group"]),
+        ("copy writes-input", "", 2, &["writes to its own input"]),
     ];
     for_each(&cases, check);
 }
@@ -40,19 +54,19 @@ fn correct_applications_are_not_accused() {
 fn finds_bugs_that_need_a_particular_fault() {
     #[rustfmt::skip]
     let cases: [Case; 13] = [
-        ("commit_on_sigterm", "--fault sigterm", 1, &["lost-output", "after SIGTERM"]),
-        ("unstable_offsets", "--fault pending-offsets", 1, &["duplicate-output", "require_stable (KIP-447)"]),
-        ("no_generation", "--partitions 1 --fault takeover@AddOffsetsToTxn", 1, &["no group generation"]),
-        ("plain_audit", "--output audit --fault to", 1, &["kill@Produce:to=audit", "(no transaction)", "transactional producer"]),
-        ("uncommitted_payments", "--input payments --fault kill@EndTxn:default", 1, &["duplicate-output", "every topic"]),
-        ("uncommitted_payments", "--fault kill@EndTxn:default", 0, &["payments"]),
-        ("", "--fault held-response@Produce --require-complete", 0, &[r#""complete":true"#]),
+        ("copy timed commits-on-sigterm", "--fault sigterm", 1, &["lost-output", "after SIGTERM"]),
+        ("copy unstable-offsets", "--fault pending-offsets", 1, &["duplicate-output", "require_stable (KIP-447)"]),
+        ("copy batch-job no-generation", "--partitions 1 --fault takeover@AddOffsetsToTxn", 1, &["no group generation"]),
+        ("copy rare-audit plain-audit", "--output audit --fault to", 1, &["kill@Produce:to=audit", "(no transaction)", "transactional producer"]),
+        ("copy uncommitted-payments", "--input payments --fault kill@EndTxn:default", 1, &["duplicate-output", "every topic"]),
+        ("copy uncommitted-payments", "--fault kill@EndTxn:default", 0, &["payments"]),
+        ("copy", "--fault held-response@Produce --require-complete", 0, &[r#""complete":true"#]),
         ("numbered rewind", "--fault abortable-error@Produce:default --partitions 1", 1, &["Roll back"]),
-        ("drop_last", "--partitions 1", 2, &["batch boundaries"]),
-        ("filter", "--fault kill@EndTxn:default,kill@Produce:default,takeover@Produce", 0, &["leaves records uncommitted"]),
+        ("copy drops-last", "--partitions 1", 2, &["batch boundaries"]),
+        ("copy commits-only-kept", "--fault kill@EndTxn:default,kill@Produce:default,takeover@Produce", 0, &["leaves records uncommitted"]),
         ("numbered", "--fault kill@EndTxn:default", 2, &["--partitions 1"]),
         ("numbered", "--fault kill@EndTxn:default --partitions 1", 1, &["unexpected-output"]),
-        ("", "--fault kill@EndTxn:default,held-response@Produce --hold 1s --require-complete", 2, &[r#""complete":false"#]),
+        ("copy", "--fault kill@EndTxn:default,held-response@Produce --hold 1s --require-complete", 2, &[r#""complete":false"#]),
     ];
     cases.chunks(3).for_each(|it| for_each(it, check));
 }
@@ -62,9 +76,9 @@ fn a_delayed_marker_fails_only_an_application_that_relies_on_that_marker() {
     let _cores = cpu::reserve(1);
     #[rustfmt::skip]
     let cases: [Case; 3] = [
-        ("", "--fault delayed-marker --require-complete", 0, &["delayed-marker@Produce", "delayed-marker@TxnOffsetCommit"]),
-        ("reread_offsets", "--fault delayed-marker@Produce --require-complete", 0, &[]),
-        ("reread_offsets", "--fault delayed-marker@TxnOffsetCommit", 1, &["duplicate-output", "before its offsets are visible"]),
+        ("copy", "--fault delayed-marker --require-complete", 0, &["delayed-marker@Produce", "delayed-marker@TxnOffsetCommit"]),
+        ("copy rereads-offsets", "--fault delayed-marker@Produce --require-complete", 0, &[]),
+        ("copy rereads-offsets", "--fault delayed-marker@TxnOffsetCommit", 1, &["duplicate-output", "before its offsets are visible"]),
     ];
     for_each(&cases, check);
 }
@@ -74,8 +88,8 @@ fn advice_follows_from_the_requests() {
     let _cores = cpu::reserve(1);
     #[rustfmt::skip]
     let cases: [Case; 2] = [
-        ("assign", "--fault takeover@AddOffsetsToTxn", 1, &["same transactional.id"]),
-        ("skip_one", "--partitions 1 --fault kill@EndTxn:default", 1, &["had not fetched"]),
+        ("copy assign changing-id", "--fault takeover@AddOffsetsToTxn", 1, &["same transactional.id"]),
+        ("copy skips-one", "--partitions 1 --fault kill@EndTxn:default", 1, &["had not fetched"]),
     ];
     for_each(&cases, check);
 }
@@ -83,13 +97,10 @@ fn advice_follows_from_the_requests() {
 #[test]
 #[ignore = "nightly"]
 fn a_commit_that_only_the_second_run_sees_is_late() {
-    let Some(sink) = python("python", "generated/application.py copy") else {
+    let Some((sink, options)) = sink("") else {
         return;
     };
-    let dump = shlex::try_join(sink.iter().map(String::as_str)).unwrap() + " dump";
-    let dump = shlex::try_quote(&dump).unwrap();
-    let options =
-        format!("--input input --verify {dump} --stall-timeout 20s --fault aborted-input");
+    let options = options + " --stall-timeout 20s --fault aborted-input";
     let command = script(
         r#"mkdir started && exec "$@" stored-offsets; exec "$@" upsert"#,
         &sink,
@@ -102,9 +113,40 @@ fn a_commit_that_only_the_second_run_sees_is_late() {
 }
 
 #[test]
+#[ignore = "nightly"]
+fn the_default_timeout_convicts_only_a_sink_without_a_queue_of_its_own() {
+    #[rustfmt::skip]
+    let cases = [
+        ("upsert inbox long-lease", "kill@Fetch", 2, "from its own storage"),
+        ("upsert offsets-first", "kill@OffsetCommit:default", 1, "missing line"),
+    ];
+    for_each(&cases, |&(blocks, fault, code, expected)| {
+        if let Some((sink, options)) = sink(blocks) {
+            let (report, _) =
+                Fixture::new().run(&format!("{options} --fault {fault}"), &sink, code);
+            assert_mentions(&report, &[expected, "--stall-timeout"]);
+        }
+    });
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_budget_that_ends_while_results_are_missing_is_no_pass() {
+    if let Some((sink, options)) = sink("upsert offsets-first") {
+        let options = options + " --budget 50s --fault aborted-input,kill@OffsetCommit:default";
+        assert_mentions(
+            &Fixture::new().run(&options, &sink, 2).0,
+            &["raise --budget"],
+        );
+    }
+}
+
+#[test]
 fn a_pass_names_what_it_has_not_tested() {
     let _cores = cpu::reserve(1);
-    let Some(command) = variant("") else { return };
+    let Some(command) = processor("copy") else {
+        return;
+    };
     let fixture = Fixture::copier();
     let options = "--fault kill@EndTxn:default,OffsetCommit --keep-going --require-complete \
         --compare-with 'sed s/.*/null/' --html report.html";
@@ -118,7 +160,7 @@ fn a_pass_names_what_it_has_not_tested() {
 #[test]
 #[ignore = "nightly"]
 fn a_replay_names_the_topic_that_the_fault_hit() {
-    let Some(command) = variant("skip_one plain_audit") else {
+    let Some(command) = processor("copy skips-one rare-audit plain-audit") else {
         return;
     };
     #[rustfmt::skip]
@@ -143,7 +185,9 @@ fn a_replay_names_the_topic_that_the_fault_hit() {
 #[test]
 #[ignore = "nightly"]
 fn runs_are_concurrent_unless_copies_of_the_application_interfere() {
-    let Some(command) = variant("") else { return };
+    let Some(command) = processor("copy") else {
+        return;
+    };
     let exclusive = script(r#"exec flock -n lock-{instance} "$@""#, &command);
     for (command, jobs) in [(&command, 3), (&exclusive, 1)] {
         let options = "--fault retriable-error,lost-response";
@@ -154,7 +198,7 @@ fn runs_are_concurrent_unless_copies_of_the_application_interfere() {
 #[test]
 fn binary_records_from_a_file_or_a_command_reach_an_application_at_a_fixed_address() {
     let _cores = cpu::reserve(1);
-    let Some(command) = variant("metadata") else {
+    let Some(command) = processor("metadata") else {
         return;
     };
     let interpreter = shlex::try_quote(&command[0]).unwrap().into_owned();
@@ -190,7 +234,9 @@ fn binary_records_from_a_file_or_a_command_reach_an_application_at_a_fixed_addre
 #[test]
 fn a_test_that_could_not_fail_is_rejected() {
     let _cores = cpu::reserve(1);
-    let Some(command) = variant("") else { return };
+    let Some(command) = processor("copy") else {
+        return;
+    };
     let address = free_address();
     let direct = script(
         &format!(r#"KAFKA_BOOTSTRAP_SERVERS={address} exec "$@""#),
@@ -227,7 +273,7 @@ fn a_test_that_could_not_fail_is_rejected() {
 #[test]
 fn the_html_report_has_the_evidence_as_text() {
     let _cores = cpu::reserve(1);
-    let Some(command) = variant("commit_on_sigterm") else {
+    let Some(command) = processor("copy timed commits-on-sigterm") else {
         return;
     };
     let fixture = Fixture::copier();
