@@ -126,7 +126,7 @@ impl Log {
         let batch = self.batches.get(&self.blocked_at?)?;
         self.outcomes.awaits_marker(batch, is_superseded(batch.producer)).then(|| {
             format!(
-                "the transaction of producer {} from offset {} has ended, but no Fetch shows its marker, which is late or lost",
+                "the transaction of producer {} from offset {} has ended, but no Fetch shows a marker for it: the marker is late or lost, or the batch came after it",
                 batch.producer.0, batch.offset
             )
         })

@@ -21,7 +21,8 @@ use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
 
 const BY_TIMESTAMP: &str = "--last selects by timestamp. Recent records with an older event time are audited only if they follow \
-                            a batch of the period, or a marker of the period decides them.";
+                            a batch of the period, or a marker of the period decides them. \
+                            The period's markers are compared with those in at least 1,000 earlier offsets of each partition.";
 const OPEN: &str = "An open transaction blocks read_committed consumers. A log may not show whether it hangs; `fencepost txn hanging` does.";
 /// How long the markers of one transaction may take to reach all its partitions, clock skew included.
 const MARKER_SPREAD: Duration = Duration::from_secs(60);

@@ -28,6 +28,8 @@ fn bit_of(records: &Written) -> (Block, u64) {
 pub struct Outcomes {
     /// The epochs whose records were committed under TV2.
     committed: BTreeMap<Block, u64>,
+    /// The same before the audited window.
+    committed_earlier: BTreeMap<Block, u64>,
     aborted: Vec<Aborted>,
     /// For each producer that has written no records since an abort: its index in `aborted`, and the offsets missing by then.
     after_abort: BTreeMap<ProducerId, (usize, u64)>,
@@ -41,6 +43,8 @@ pub struct Outcomes {
 struct Aborted {
     records: Written,
     marker: Offset,
+    /// Whether the marker precedes the audited window.
+    is_context: bool,
     /// Whether the marker has a later epoch, so that it ends the epoch's last transaction.
     ends_epoch: bool,
     /// A COMMIT marker that follows with no records in between.
@@ -76,17 +80,18 @@ impl Outcomes {
         let bump =
             |records: &Written| i32::from(epoch.get()) - i32::from(records.producer_epoch.get());
         match (result, decided) {
-            // Only the commits in the audited window are checked.
-            (Some(TransactionResult::Commit), _) if position.is_context => {
-                self.after_abort.remove(&producer);
-            }
             (Some(TransactionResult::Commit), Some(records)) if bump(&records) == 1 => {
                 let (block, bit) = bit_of(&records);
-                *self.committed.entry(block).or_default() |= bit;
+                let committed = match position.is_context {
+                    true => &mut self.committed_earlier,
+                    false => &mut self.committed,
+                };
+                *committed.entry(block).or_default() |= bit;
             }
             (Some(TransactionResult::Commit), _) => {
                 // Compaction may have removed the records of this marker.
                 if let Some((index, missing_before)) = self.after_abort.remove(&producer)
+                    && !position.is_context
                     && missing_before == missing_offsets
                     && (0..=1).contains(&bump(&self.aborted[index].records))
                 {
@@ -99,6 +104,7 @@ impl Outcomes {
                 self.aborted.push(Aborted {
                     records,
                     marker: marker.first_offset,
+                    is_context: position.is_context,
                     ends_epoch: bump(&records) > 0,
                     commit: None,
                 });
@@ -138,11 +144,19 @@ impl Conflict {
 /// Finds split, overridden and hanging transactions. A marker from `recent` on may still be on its way to other partitions.
 #[must_use]
 pub fn compare(partitions: &[&Outcomes], recent: Timestamp) -> Vec<Conflict> {
-    let mut committed: BTreeMap<Block, Vec<(usize, u64)>> = BTreeMap::new();
+    let mut committed: BTreeMap<Block, Vec<(usize, u64, bool)>> = BTreeMap::new();
     let mut latest: BTreeMap<ProducerId, Vec<(usize, Latest)>> = BTreeMap::new();
     for (index, outcomes) in partitions.iter().enumerate() {
-        for (block, bits) in &outcomes.committed {
-            committed.entry(*block).or_default().push((index, *bits));
+        for (blocks, is_context) in [
+            (&outcomes.committed, false),
+            (&outcomes.committed_earlier, true),
+        ] {
+            for (block, bits) in blocks {
+                committed
+                    .entry(*block)
+                    .or_default()
+                    .push((index, *bits, is_context));
+            }
         }
         for (producer, epochs) in &outcomes.latest {
             latest.entry(*producer).or_default().push((index, *epochs));
@@ -165,7 +179,11 @@ pub fn compare(partitions: &[&Outcomes], recent: Timestamp) -> Vec<Conflict> {
         for aborted in &outcomes.aborted {
             let (block, bit) = bit_of(&aborted.records);
             let mut commits = committed.get(&block).into_iter().flatten();
-            if let Some((other, _)) = commits.find(|(_, bits)| bits & bit != 0) {
+            // One of the two markers must be in the window.
+            let contradicts = |(_, bits, is_context): &&(usize, u64, bool)| {
+                bits & bit != 0 && !(*is_context && aborted.is_context)
+            };
+            if let Some((other, ..)) = commits.find(contradicts) {
                 let doubt = (!aborted.ends_epoch && aborted.commit.is_none()).then_some(UPGRADED);
                 report(
                     aborted.records,

@@ -50,16 +50,14 @@ pub fn read_live(
 /// Audits the partition's current batches, optionally from a timestamp in milliseconds.
 ///
 /// A marker has the broker's time, but the records that it decides may be much older, or carry an event time. The audit
-/// therefore reaches back until it has the previous marker of every producer in the window.
+/// therefore reaches back until it has the previous marker of every producer in the window. It reads some context even for an empty
+/// window, because a marker in another partition's window may contradict it.
 pub(crate) fn audit_live(
     leader: &mut Connection,
     partition: &TopicPartition,
     since: Option<i64>,
 ) -> Result<LogAudit, LiveError> {
     let window = offsets_since(leader, partition, since)?;
-    if window.is_empty() {
-        return Ok(LogAudit::default());
-    }
     let log_start = match since {
         Some(_) => offsets_since(leader, partition, None)?.start,
         None => window.start,

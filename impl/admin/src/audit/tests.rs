@@ -235,3 +235,19 @@ fn a_commit_in_the_window_is_compared_with_an_abort_before_it() {
         [false, true]
     );
 }
+
+#[test]
+fn a_split_is_reported_if_either_marker_is_in_the_window() {
+    let outcomes = |result, window| {
+        let mut audit = LogAudit::of_window(window);
+        let log = Log::default().data(7, 0, 0).marker(7, 1, result);
+        log.0.iter().for_each(|it| audit.take(it).expect("a batch"));
+        audit.outcomes()
+    };
+    let conflicts =
+        |(commit, abort)| compare(&[&outcomes(Commit, commit), &outcomes(Abort, abort)], NOW).len();
+    assert_eq!(
+        [(1, 1), (1, 2), (2, 1), (2, 2)].map(conflicts),
+        [1, 1, 1, 0]
+    );
+}
