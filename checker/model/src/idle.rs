@@ -9,7 +9,7 @@ use fencepost_spec::world::{Activity, Idle, World};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-const FIRST_PASS: u64 = 20_000;
+pub(crate) const FIRST_PASS: u64 = 20_000;
 
 /// Whether the scenario is a user's. In a built-in one, everything acts.
 pub fn is_possible(target: Target) -> bool {

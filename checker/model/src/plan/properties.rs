@@ -133,13 +133,13 @@ impl Search {
             let mut options = options.clone();
             options.max_states = Some(searched.stats.generated + 1);
             searched.observed.idle = idle::search(target, &options)?;
-        } else if searched.observed.idle.is_none()
-            && !target.fair
-            && is_complete
-            && idle::is_possible(target)
-        {
+        } else if searched.observed.idle.is_none() && !target.fair && idle::is_possible(target) {
             // A resumed search, or one with extended faults, does not record who acts.
-            searched.observed.idle = idle::search(target, options)?;
+            let mut options = options.clone();
+            if !is_complete {
+                options.max_states = Some(idle::FIRST_PASS);
+            }
+            searched.observed.idle = idle::search(target, &options)?;
         }
         let mut missing = self.required.clone();
         missing.retain(|id| searched.trace(*id).is_none());
