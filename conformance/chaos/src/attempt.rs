@@ -242,12 +242,23 @@ pub(crate) fn attempt(
     if is_awaited && status == Status::Failed {
         reason = Some(rests_on_timeout(context));
     }
+    let outputs = &context.experiment.outputs;
+    let unchecked = ending
+        .diverted
+        .iter()
+        .find(|it| !outputs.contains(&it.topic));
+    let unchecked = unchecked.filter(|_| status == Status::Passed).map(|it| {
+        format!(
+            "the fault caused writes to {:?}; only --output topics are compared",
+            it.topic
+        )
+    });
     let lacks_effects = lacks_effects(&ending) && difference.is_empty();
     observation.outcome = ending.outcome;
     Ok(Attempt {
         lacks_effects,
         status,
-        reason: reason.or(moved.map(|it| it.description)),
+        reason: reason.or(moved.map(|it| it.description)).or(unchecked),
         violations,
         has_timed_out,
         doubt,

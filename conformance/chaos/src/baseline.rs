@@ -305,7 +305,7 @@ fn learn(profile: Profile, run: &Observation, experiment: &Experiment) -> Profil
         quiet: if commits_input { QUIET } else { pace },
         requests: trace.steps.clone(),
         leaves_input: !progress.lag.is_empty(),
-        topics: trace.produced.keys().cloned().collect(),
+        topics: trace.produced.clone(),
         plain_topics: trace.plain.keys().cloned().collect(),
         ..profile
     }

@@ -45,8 +45,8 @@ pub(crate) struct Profile {
     pub(crate) requests: BTreeMap<Step, usize>,
     /// Whether it leaves the end of its input uncommitted.
     pub(crate) leaves_input: bool,
-    /// The topics that it writes.
-    pub(crate) topics: BTreeSet<String>,
+    /// The number of records that it writes to each topic.
+    pub(crate) topics: BTreeMap<String, usize>,
     /// The topics that it writes outside a transaction.
     pub(crate) plain_topics: BTreeSet<String>,
 }

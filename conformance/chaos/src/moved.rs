@@ -1,6 +1,6 @@
 //! Recognizes records that the application has sent to a dead-letter topic after an error.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -17,65 +17,67 @@ pub(crate) struct Moved {
 }
 
 impl Moved {
-    /// `diverted` has the records of the topics that no run without faults writes. `None` if records are lost all the same.
+    /// `diverted` has the records of the topics that the fault has added to. `None` if records are lost all the same.
     pub(crate) fn find(
         difference: &Difference,
         expected: &[String],
         diverted: &[Output],
         input: &Input,
     ) -> Option<Self> {
-        let lost = per_topic(&difference.lost);
-        let (changed, gained): (Vec<_>, Vec<_>) = (difference.unexpected.iter())
-            .filter_map(|it| it.split_once(": "))
-            .partition(|it| lost.contains_key(it.0));
-        let gained = (gained.into_iter())
-            .filter(|it| diverted.iter().all(|record| record.topic != it.0))
-            .map(|(topic, record)| (topic, key_and_value(record).1.as_bytes()));
-        let letters = (diverted.iter())
-            .map(|it| (it.topic.as_str(), it.value.as_deref().unwrap_or_default()))
-            .chain(gained)
-            .collect_vec();
-        let missing = *lost.values().max()?;
-        if letters.is_empty() || !difference.duplicated.is_empty() {
+        let targets = BTreeSet::from_iter(diverted.iter().map(|it| it.topic.as_str()));
+        let is_elsewhere = |record: &&String| !targets.contains(topic(record));
+        let lost = Vec::from_iter(difference.lost.iter().filter(is_elsewhere));
+        let counts = lost.iter().map(|it| topic(it)).counts();
+        let missing = *counts.values().max()?;
+        if diverted.is_empty() || !difference.duplicated.is_empty() {
             return None;
         }
-        let values = input.records.iter().map(|it| it.1.value.as_deref());
-        let contents = letters.iter().map(|(_, letter)| {
-            let is_inside = |value: Option<&[u8]>| value.is_some_and(|it| contains(letter, it));
-            BTreeSet::from_iter(values.clone().positions(is_inside))
-        });
-        let (unknown, known): (Vec<_>, Vec<_>) = contents.partition(BTreeSet::is_empty);
-        let moved = known.iter().flatten().unique().count();
+        let inputs_in = |text: &[u8]| {
+            let values = input.records.iter().map(|it| it.1.value.as_deref());
+            BTreeSet::from_iter(values.positions(|it| it.is_some_and(|it| contains(text, it))))
+        };
+        let (unknown, known): (Vec<_>, Vec<_>) = (diverted.iter())
+            .map(|it| inputs_in(it.value.as_deref().unwrap_or_default()))
+            .partition(BTreeSet::is_empty);
+        let moved = BTreeSet::from_iter(known.iter().flatten().copied());
         // The average number of results per input record. Above 1, it may differ from record to record.
-        let expected = per_topic(expected);
-        let fan_out = |topic| expected[topic].div_ceil(input.records.len().max(1));
-        let is_covered = lost
+        let totals = expected.iter().map(|it| topic(it)).counts();
+        let fan_out = |topic| totals[topic].div_ceil(input.records.len().max(1));
+        let is_enough = counts
             .iter()
-            .all(|(topic, count)| *count <= moved * fan_out(topic));
-        if !is_covered && unknown.is_empty() && lost.keys().all(|it| fan_out(it) == 1) {
+            .all(|(topic, count)| *count <= moved.len() * fan_out(topic));
+        // An aggregation that skips a record has other results from then on.
+        let has_changed = difference.unexpected.iter().any(|it| is_elsewhere(&it));
+        if !is_enough
+            && !has_changed
+            && unknown.is_empty()
+            && counts.keys().all(|it| fan_out(it) == 1)
+        {
             return None;
         }
-        let from = format!("{:?} (-{missing})", lost.keys().sorted().format(", "));
-        let to = letters.iter().map(|it| it.0).sorted().dedup().format(", ");
-        let to = format!("{to:?} (+{})", letters.len());
-        let is_exact = is_covered && known.len() <= moved;
+        // If every result shows its input, the dead letters must have those of the missing results.
+        let sources = |record: &String| inputs_in(key_and_value(record).1.as_bytes());
+        let are_others = expected.iter().all(|it| !sources(it).is_empty())
+            && lost.iter().any(|it| sources(it).is_disjoint(&moved));
+        let from = format!("{:?} (-{missing})", counts.keys().sorted().format(", "));
+        let to = format!("{:?} (+{})", targets.iter().format(", "), diverted.len());
+        let is_exact = is_enough && !are_others && known.len() <= moved.len();
         Some(Self {
             description: match is_exact {
                 true => format!(
                     "after an error, records moved from {from} to the dead-letter topic {to}"
                 ),
                 false => format!(
-                    "after an error, {from} lacks records, and {to} has the values of {moved} input records"
+                    "after an error, {from} lacks records, and those in {to} do not contain exactly their input"
                 ),
             },
-            is_only_difference: is_exact && changed.is_empty(),
+            is_only_difference: is_exact && !has_changed,
         })
     }
 }
 
-fn per_topic(records: &[String]) -> HashMap<&str, usize> {
-    let topics = records.iter().filter_map(|it| it.split_once(": "));
-    topics.map(|it| it.0).counts()
+fn topic(record: &str) -> &str {
+    record.split_once(": ").map_or(record, |it| it.0)
 }
 
 /// Whether a dead letter holds this value: as it is, inside an envelope that may escape its punctuation, or in Base64.
@@ -98,7 +100,12 @@ mod tests {
     #[test]
     fn every_missing_record_needs_a_dead_letter_with_its_input() {
         let input = Input::new(&InputRecord::sample(3), &["in".to_owned()], 1).unwrap();
-        let records = |text: &str| Vec::from_iter(text.chars().map(|it| format!("out: {it}")));
+        let records = |text: &str| {
+            Vec::from_iter(
+                text.chars()
+                    .map(|it| format!("out: key null, value \"{it}\"")),
+            )
+        };
         let letter = |value: &str| Output {
             topic: "dead".to_owned(),
             key: None,
@@ -116,6 +123,8 @@ mod tests {
             ("123", "14", "2;3", Some(false)),
             ("123", "12", "failed", Some(false)),
             ("123", "12", "3;3", Some(false)),
+            ("123", "12", "2", Some(false)),
+            ("abc", "x", "1", Some(false)),
         ] {
             let difference = Difference::between(&records(expected), &records(actual));
             let diverted = Vec::from_iter(letters.split_terminator(';').map(letter));

@@ -281,14 +281,27 @@ impl<'a> Session<'a> {
     /// The topics that the application has written in this run, but not without faults.
     pub(crate) fn new_topics(&self) -> impl Iterator<Item = &String> {
         let written = self.trace.produced.keys();
-        written.filter(|it| !self.context.profile.topics.contains(*it))
+        written.filter(|it| !self.context.profile.topics.contains_key(*it))
     }
 
-    /// The committed records of the new topics that the application does not consume.
+    /// The committed records of the topics that have more of them than without faults, and that the application does not consume.
     pub(crate) fn diverted(&mut self) -> Result<Vec<Output>> {
-        let topics = self.new_topics().filter(|it| !self.trace.has_fetched(it));
-        let topics = Vec::from_iter(topics.cloned());
-        self.cluster.read(&topics, IsolationLevel::ReadCommitted)
+        let (profile, mut diverted) = (self.context.profile, Vec::new());
+        for topic in self.trace.produced.keys() {
+            // More input causes more output, and status records depend on the time.
+            let varies = self.is_extended() || profile.plain_topics.contains(topic);
+            let usual = profile.topics.get(topic);
+            if self.trace.has_fetched(topic) || varies && usual.is_some() {
+                continue;
+            }
+            let records = self
+                .cluster
+                .read(std::slice::from_ref(topic), IsolationLevel::ReadCommitted)?;
+            if Some(&records.len()) > usual {
+                diverted.extend(records);
+            }
+        }
+        Ok(diverted)
     }
 
     pub(crate) fn start_instance(&mut self) -> Result<usize> {
