@@ -142,7 +142,7 @@ fn text(report: &Report, allow_expiry: bool) -> String {
     if report.refused.is_some() {
         let version = report.transaction_version;
         lines.push(format!(
-            "This assumes --transaction-version {version} and that no client bypassed the proxy."
+            "This assumes --transaction-version {version}, that partitions verify transactions (KIP-890), and that no client bypassed the proxy."
         ));
         if !allow_expiry {
             lines.push("If transactional IDs or offsets expired, or a topic is compacted, pass --allow-expiry.".to_owned());

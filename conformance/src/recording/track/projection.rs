@@ -92,8 +92,13 @@ impl Projection {
         observed: ObservedResponse,
     ) -> Result<(), Mismatch> {
         for message in self.awaited.remove(&id).into_iter().flatten() {
-            // Earlier searches assumed that pipelined batches arrive in order, and this error shows that they did not.
-            let is_reordered = observed.error == ErrorCode::OutOfOrderSequenceNumber.number()
+            // Earlier searches assumed that pipelined batches arrive, and are verified, in order. These errors show otherwise.
+            let is_reordered = [
+                ErrorCode::OutOfOrderSequenceNumber,
+                ErrorCode::NotEnoughReplicas,
+            ]
+            .iter()
+            .any(|it| it.number() == observed.error)
                 && batch_of(&message).is_some_and(|it| self.pipelined.contains(&it));
             match self.track.on_response(world, &message, observed) {
                 Err(Mismatch::Refused(_)) if is_reordered => {

@@ -203,9 +203,11 @@ impl Run {
                 .actions
                 .iter()
                 .any(|it| matches!(it, Action::OperatorMarker(_)));
+            // So it does to a write that only a broker without verification accepts.
+            let is_standard = !has_operator && self.world.rules.verification;
             let report = validate(&recording, is_tv2, true);
             let (is_met, expected) = match truth {
-                _ if is_healthy && !has_operator => {
+                _ if is_healthy && is_standard => {
                     (report.code == 0 || !report.has("/judged"), "no alarm")
                 }
                 _ if truth.is_split && !is_tv2 && self.has_late_end_txn() => (

@@ -585,3 +585,13 @@ fn a_recorded_two_phase_transaction_has_no_timeout() {
     let explained = explain(&recording);
     assert!(explained.mentions("It has no timeout") && !explained.mentions("txn abort"));
 }
+
+#[test]
+fn a_pipelined_batch_may_fail_after_its_retry_has_succeeded() {
+    let batch = |sequence, error| produce((1, 0), sequence, error);
+    let recording = after_init(&[add("p"), batch(0, 19), batch(1, 45), batch(0, 0)]);
+    let mut lines = Vec::from_iter(recording.lines());
+    let late = lines.remove(5);
+    lines.push(late);
+    assert_eq!(validate(&lines.join("\n"), false, false).code, 0);
+}
