@@ -461,7 +461,7 @@ pub(super) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
-        case: "An epoch bump that is retried after a restart or an election, at epoch 32766, or after its own TV1 abort",
+        case: "An epoch bump that is retried after a restart or an election, at epoch 32766, twice across a producer ID rotation, or after its own TV1 abort",
         kind: Kind::ValidRequest,
         kafka: "PRODUCER_FENCED, or UNKNOWN_SERVER_ERROR at that epoch",
         fencepost: "returns the bumped epoch",
