@@ -203,7 +203,7 @@ impl Run {
                 .actions
                 .iter()
                 .any(|it| matches!(it, Action::OperatorMarker(_)));
-            // So it does to a write that only a broker without verification accepts.
+            // It also objects to a write that only a broker without verification accepts.
             let is_standard = !has_operator && self.world.rules.verification;
             let report = validate(&recording, is_tv2, true);
             let (is_met, expected) = match truth {
