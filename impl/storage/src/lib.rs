@@ -94,6 +94,7 @@ mod migrations;
 mod options;
 mod partition_log;
 mod random;
+mod read_ahead;
 mod reader;
 mod recovery;
 mod sync_failure;
@@ -131,6 +132,9 @@ pub use options::{Fsync, Options};
 pub use partition_log::RecoveredPartition;
 pub use random::Random;
 pub use reader::Reader;
+// Public for `fencepost-broker` only.
+#[doc(hidden)]
+pub use reader::ReadAhead;
 // Public for `fencepost-lockstep` only.
 #[doc(hidden)]
 pub use in_memory::{Cleaned, compact_in_memory};

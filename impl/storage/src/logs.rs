@@ -13,6 +13,7 @@ use crate::journal::{Backlog, Entry, Position};
 use crate::metadata::{Metadata, PartitionId, remove_topic};
 use crate::options::Options;
 use crate::partition_log::PartitionLog;
+use crate::read_ahead::Plans;
 use crate::segments::{LogFiles, StoredLog};
 use crate::sync_failure::SyncFailure;
 
@@ -27,6 +28,7 @@ pub(crate) struct Logs {
     /// The first corruption that made a read fail.
     pub(crate) corruption: OnceLock<String>,
     pub(crate) emptied: Emptied,
+    pub(crate) read_ahead: Plans,
     /// Partitions whose segments cannot be written.
     pub(crate) stuck: RwLock<BTreeSet<PartitionId>>,
     /// The journal is needed only after this position.
@@ -62,6 +64,7 @@ impl Logs {
             findings: Findings::default(),
             corruption: OnceLock::new(),
             emptied: Emptied::default(),
+            read_ahead: Plans::default(),
             stuck: RwLock::default(),
             checkpointed: RwLock::default(),
             producer_expiration_ms: options.producer_expiration_ms,

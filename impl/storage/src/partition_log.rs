@@ -9,6 +9,7 @@ use fencepost::partition::{AbortedIndex, AbortedTxn, ProducerStates, Snapshot};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::bulk_sync::BulkSync;
+use crate::read_ahead::Generation;
 use crate::segments::{Appender, LogFiles, SegmentLimits, StoredLog};
 
 /// The recovered state of a partition.
@@ -39,6 +40,7 @@ pub(crate) struct PartitionLog {
     cut: Option<ProducerStates>,
     /// Whether the next checkpoint closes the active segment.
     must_roll: bool,
+    generation: Generation,
 }
 
 impl PartitionLog {
@@ -63,6 +65,10 @@ impl PartitionLog {
         &self.stored
     }
 
+    pub(crate) fn generation(&self) -> &Generation {
+        &self.generation
+    }
+
     /// Bytes of the batches that are in no segment yet.
     pub(crate) fn tail_bytes(&self) -> usize {
         self.tail.values().map(|batch| batch.bytes().len()).sum()
@@ -80,6 +86,7 @@ impl PartitionLog {
 
     /// Truncates to `to`. Returns whether segments were affected; if so, a checkpoint must precede the next write to them.
     pub(crate) fn truncate(&mut self, files: &LogFiles<'_>, to: Offset) -> io::Result<bool> {
+        self.generation = Generation::default();
         let reaches_segments = to < self.stored.end;
         if reaches_segments {
             let (stored, producers) = files.cut(&self.stored, to)?;
@@ -153,6 +160,7 @@ impl PartitionLog {
     /// Switches to compacted segments. The tail stays, since a checkpoint step may have deferred it.
     pub(crate) fn install_compacted(&mut self, stored: StoredLog) {
         self.stored = Arc::new(stored);
+        self.generation = Generation::default();
     }
 
     /// Drops the segments wholly below the log start offset. The log stays dirty.

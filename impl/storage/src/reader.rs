@@ -9,6 +9,8 @@ use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 use crate::findings::Finding;
 use crate::logs::{Logs, read};
 use crate::metadata::PartitionId;
+use crate::partition_log::PartitionLog;
+use crate::read_ahead::{Key, Planned};
 use crate::segments;
 
 /// Reads stored batches. Clones share the logs. An appended batch is readable once a checkpoint has reported it.
@@ -34,8 +36,48 @@ impl Reader {
         let Some(log) = self.logs.get(at) else {
             return Ok(Vec::new());
         };
-        let found = read(&log).read(&self.logs.files(at), from, below, max_bytes);
+        let log = read(&log);
+        let planned = self.logs.read_ahead.take(&key(&log, from, max_bytes));
+        let ahead = planned.as_ref().map(|it| self.fill(at, &log, it));
+        // If reading ahead has failed, reading again reports the error.
+        if let Some(batches) = ahead.filter(|it| !it.is_empty()) {
+            let wanted = batches.iter().take_while(|it| it.next_offset() <= below);
+            return Ok(wanted.cloned().collect());
+        }
+        let found = log.read(&self.logs.files(at), from, below, max_bytes);
+        drop(log);
         found.inspect_err(|error| self.failed(at, error))
+    }
+
+    /// Plans the [`Self::read`] that a consumer is expected to request next. `None` if there is no memory for its result.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn plan_read(&self, at: PartitionId, from: Offset, max_bytes: usize) -> Option<ReadAhead> {
+        let log = self.logs.get(at)?;
+        let key = key(&read(&log), from, max_bytes);
+        Some(ReadAhead {
+            planned: self.logs.read_ahead.add(key)?,
+            reader: self.clone(),
+            at,
+        })
+    }
+
+    fn fill<'a>(
+        &self,
+        at: PartitionId,
+        log: &PartitionLog,
+        planned: &'a Planned,
+    ) -> &'a [RecordBatch] {
+        let Key {
+            from, max_bytes, ..
+        } = planned.key;
+        planned.batches.get_or_init(|| {
+            let found = log.read(&self.logs.files(at), from, log.end(), max_bytes);
+            let mut batches = found.unwrap_or_default();
+            // A first batch may exceed the memory that the plan has reserved.
+            batches.retain(|it| it.bytes().len() <= max_bytes);
+            batches
+        })
     }
 
     /// File problems found since the last call, for the operator. Each is reported once per start.
@@ -135,5 +177,30 @@ impl Reader {
     #[must_use]
     pub fn is_low_on_space(&self) -> bool {
         self.logs.backlog.was_low_on_space()
+    }
+}
+
+fn key(log: &PartitionLog, from: Offset, max_bytes: usize) -> Key {
+    Key {
+        log: log.generation().clone(),
+        from: from.max(log.start()),
+        max_bytes,
+    }
+}
+
+/// A planned read that has not run yet.
+#[derive(Debug)]
+pub struct ReadAhead {
+    reader: Reader,
+    at: PartitionId,
+    planned: Arc<Planned>,
+}
+
+impl ReadAhead {
+    /// Reads the batches, unless [`Reader::read`] has needed them first. It blocks on the disk.
+    pub fn run(self) {
+        if let Some(log) = self.reader.logs.get(self.at) {
+            self.reader.fill(self.at, &read(&log), &self.planned);
+        }
     }
 }

@@ -6,6 +6,8 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{Builder, JoinHandle};
 
+use fencepost_storage::ReadAhead;
+
 use super::message::{Inbox, Message};
 use crate::cluster::NodeTag;
 use crate::node::Job;
@@ -34,7 +36,10 @@ impl Workers {
                 let (jobs, node) = (Arc::clone(&jobs), node.clone());
                 let thread = Builder::new().name(name.to_owned());
                 let work = move |(tag, job): (NodeTag, Job)| {
-                    node.send(Message::Done(tag, job.run())).is_ok()
+                    let (done, ahead) = job.run_and_plan();
+                    let is_running = node.send(Message::Done(tag, done)).is_ok();
+                    ahead.into_iter().for_each(ReadAhead::run);
+                    is_running
                 };
                 threads.push(thread.spawn(move || {
                     run(&jobs, work);

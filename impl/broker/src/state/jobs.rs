@@ -7,7 +7,7 @@ use std::io;
 use fencepost::batch::RecordBatch;
 use fencepost::partition::StoredRange;
 use fencepost::types::Timestamp;
-use fencepost_storage::{PartitionId, Reader};
+use fencepost_storage::{PartitionId, ReadAhead, Reader};
 use kafka_protocol::ResponseError;
 
 use super::checks::{Checks, Request, Unchecked};
@@ -63,6 +63,17 @@ impl Job {
         }
     }
 
+    /// As [`Self::run`], and plans the reads of a lagging consumer's next fetch, for the caller to run after it has passed on the result.
+    pub(crate) fn run_and_plan(self) -> (JobDone, Vec<ReadAhead>) {
+        let Task::Read(fetch, ranges, reader) = &self.0 else {
+            return (self.run(), Vec::new());
+        };
+        let reads = read(ranges, reader);
+        let ahead = reads.iter().filter_map(|it| plan_next(it, reader));
+        let ahead = ahead.collect();
+        (JobDone(TaskResult::Read(*fetch, reads)), ahead)
+    }
+
     /// Runs the job on the calling thread.
     #[must_use]
     pub fn run(self) -> JobDone {
@@ -93,4 +104,15 @@ fn read(ranges: &[SegmentRange], reader: &Reader) -> Vec<SegmentRead> {
         }
     }
     reads
+}
+
+/// `None` unless the range continues after this read.
+fn plan_next(read: &SegmentRead, reader: &Reader) -> Option<ReadAhead> {
+    let SegmentRange { id, range } = read.source;
+    let last = read.batches.as_ref().ok()?.last()?;
+    // After an oversized batch the next one is probably oversized too, and would not be kept.
+    if last.next_offset() >= range.below() || last.bytes().len() > range.max_bytes() {
+        return None;
+    }
+    reader.plan_read(id, last.next_offset(), range.max_bytes())
 }

@@ -16,6 +16,7 @@ mod lagging;
 mod migrations;
 mod missing;
 mod producer_expiry;
+mod read_ahead;
 mod rebuilt_files;
 mod reference_log;
 mod retention;

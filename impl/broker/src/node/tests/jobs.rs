@@ -105,6 +105,20 @@ fn fetch_never_returns_records_deleted_during_the_read() {
 }
 
 #[test]
+fn a_lagging_consumers_next_batch_is_read_ahead() {
+    for (offset, max_bytes, planned) in [(0, BATCH, 1), (2, BATCH, 0), (0, BATCH - 1, 0)] {
+        let mut broker = evicted(&["t"]);
+        broker.holds_jobs = true;
+        broker.send(
+            12,
+            &fetch("t", 0..1, offset).with_max_bytes(max_bytes as i32),
+        );
+        let [job] = <[_; 1]>::try_from(broker.node.take_jobs()).ok().unwrap();
+        assert_eq!(job.run_and_plan().1.len(), planned, "from {offset}");
+    }
+}
+
+#[test]
 fn fetch_returns_one_batch_when_response_memory_is_exhausted() {
     let mut broker = evicted(&["t"]);
     broker.node.limit_fetches(0);
