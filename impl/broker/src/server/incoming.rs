@@ -5,7 +5,7 @@ use std::io;
 use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::task::{Poll, ready};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::{Buf, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use super::ServerConfig;
 use super::ending::CloseReason;
 use super::memory::Memory;
+use super::timer::Timer;
 use super::transport::ReadHalf;
 use crate::protocol::apis::Api;
 use crate::protocol::split;
@@ -60,6 +61,7 @@ impl FrameLimits {
 pub(super) struct Incoming<'a> {
     stream: ReadHalf,
     ahead: BytesMut,
+    idle: Timer,
     limits: &'a FrameLimits,
 }
 
@@ -68,6 +70,7 @@ impl<'a> Incoming<'a> {
         Self {
             stream,
             ahead: BytesMut::new(),
+            idle: Timer::default(),
             limits,
         }
     }
@@ -82,9 +85,13 @@ impl<'a> Incoming<'a> {
     /// The next request. `login_limit` is the maximum size while the client is not authenticated.
     pub(super) async fn frame(&mut self, login_limit: Option<usize>) -> Result<Frame, CloseReason> {
         let limits = self.limits;
-        let announced = timeout(limits.max_idle, self.length())
-            .await
-            .map_err(|_| CloseReason::Idle)?
+        let mut idle = std::mem::take(&mut self.idle);
+        let announced = idle
+            .timeout(Instant::now(), limits.max_idle, self.length())
+            .await;
+        self.idle = idle;
+        let announced = announced
+            .ok_or(CloseReason::Idle)?
             .map_err(|_| CloseReason::ByClient)?;
         let length = usize::try_from(announced)
             .ok()
@@ -138,6 +145,7 @@ impl<'a> Incoming<'a> {
             stream,
             ahead,
             limits,
+            ..
         } = self;
         let mut memory = memory.begin(length.min(STEP)).await;
         let mut frame = BytesMut::with_capacity(length.min(STEP));

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
-use tokio::time::timeout_at;
 
+use super::timer::Timer;
 use super::unsent::Response;
 use crate::cluster::NodeTag;
 use crate::faults::Fault;
@@ -18,8 +18,6 @@ use crate::node::{ConnectionId, JobDone, Position, Request};
 
 /// The most messages that are handled before their appends are proposed.
 const BATCH: usize = 256;
-/// A later deadline might not fit an `Instant`.
-const LONGEST_WAIT: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 pub(super) type Inbox = UnboundedSender<Message>;
 
@@ -28,19 +26,27 @@ pub(super) struct Messages {
     receiver: UnboundedReceiver<Message>,
     /// The origin of the node's monotonic clock.
     started: Instant,
+    timer: Timer,
 }
 
 impl Messages {
     pub(super) fn channel(started: Instant) -> (Inbox, Self) {
         let (inbox, receiver) = unbounded_channel();
-        (inbox, Self { receiver, started })
+        let timer = Timer::default();
+        (
+            inbox,
+            Self {
+                receiver,
+                started,
+                timer,
+            },
+        )
     }
 
     /// Adds the queued messages to `batch`. It adds none if the node's clock reaches `deadline` first.
     pub(super) async fn receive(&mut self, batch: &mut Vec<Message>, deadline: Duration) {
-        let deadline = self.started + deadline.min(LONGEST_WAIT);
         let received = self.receiver.recv_many(batch, BATCH);
-        if timeout_at(deadline.into(), received).await == Ok(0) {
+        if self.timer.timeout(self.started, deadline, received).await == Some(0) {
             batch.push(Message::Stop);
         }
     }

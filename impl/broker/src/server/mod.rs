@@ -23,6 +23,7 @@ mod signals;
 #[cfg(test)]
 mod tests;
 mod threads;
+mod timer;
 mod transport;
 mod unsent;
 mod workers;
