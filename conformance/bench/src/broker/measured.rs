@@ -335,6 +335,10 @@ impl Broker {
 impl Drop for Broker {
     /// Kafka's controlled shutdown would wait for a quorum that no longer exists.
     fn drop(&mut self) {
+        // A binary that packaging/with-pgo has instrumented writes its profile only if it exits cleanly.
+        if env::var_os("LLVM_PROFILE_FILE").is_some() {
+            let _ = self.stop_and_measure_data();
+        }
         for node in 0..self.nodes() {
             // The node may be down already.
             let _ = self.kill(node);
