@@ -27,6 +27,8 @@ fn a_planned_read_returns_what_the_log_holds_when_it_is_requested() {
     for seed in 0..40 {
         let random = &mut Random::new(seed);
         let mut topic = Topic::new(Fsync::Group, &settings);
+        topic.append(batch(0, "0=first"));
+        topic.checkpoint(0);
         let mut start = Offset::ZERO;
         // A truncation never reaches compacted records.
         let mut compacted = Offset::ZERO;
