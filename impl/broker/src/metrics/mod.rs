@@ -14,7 +14,7 @@ mod tests;
 
 use std::fmt;
 use std::net::{SocketAddr, TcpListener};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -32,6 +32,7 @@ use prometheus_client::registry::{Metric, Registry};
 use crate::protocol::ResponseFrame;
 use crate::state::budget::Pool;
 use labels::{Failed, Kind, OnListener, Partition, Request, State};
+use process::CpuWaits;
 
 pub use error_codes::error_codes;
 pub(crate) use http::{Content, Page, serve};
@@ -94,9 +95,10 @@ pub(crate) struct Metrics {
     journal_bytes: Gauge,
     uptime: Seconds,
     memory: Gauge,
+    cpu_wait: Counter<f64, AtomicU64>,
     registry: Registry,
     /// Held while the gauges are set and read, so that concurrent scrapes do not mix their values.
-    scrape_lock: Mutex<()>,
+    scrape_lock: Mutex<CpuWaits>,
 }
 
 /// A latency histogram with buckets from 0.25 ms to about 30 s.
@@ -252,6 +254,12 @@ impl Metrics {
                 "Resident set size on Linux, otherwise 0",
                 Gauge::default(),
             ),
+            cpu_wait: add(
+                all,
+                "fencepost_cpu_wait_seconds",
+                "Time that the broker's threads were ready to run but had no CPU, on Linux; otherwise 0",
+                Counter::default(),
+            ),
             registry,
             scrape_lock: Mutex::default(),
         }
@@ -306,7 +314,7 @@ impl Metrics {
     /// Renders all metrics as text. This reads files and visits every transactional ID, so do not call it on a network thread.
     pub(crate) fn text(&self, node: &Measured, connections: usize) -> Result<String, fmt::Error> {
         // A poisoned lock is safe to use: the gauges are overwritten below.
-        let _alone = self
+        let mut cpu_waits = self
             .scrape_lock
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
@@ -342,6 +350,8 @@ impl Metrics {
         self.journal_bytes.set(journal.chain(iter::once(0)).sum());
         self.uptime.set(self.began.elapsed().as_secs_f64());
         self.memory.set(process::resident_bytes().unwrap_or(0));
+        let waited = cpu_waits.sample(Path::new("/proc/self/task"));
+        self.cpu_wait.inc_by(waited.as_secs_f64());
         let mut text = String::new();
         encode(&mut text, &self.registry)?;
         Ok(text)
