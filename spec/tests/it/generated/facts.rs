@@ -3,7 +3,7 @@
 use super::naive::{Observed, Transaction};
 use super::scenario_text::{chance, pick};
 use fencepost_search::Random;
-use fencepost_spec::client::Outcome;
+use fencepost_spec::client::{Outcome, Phase};
 use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::fault::Fault;
@@ -100,12 +100,24 @@ impl FactGenerator<'_> {
     }
 
     fn producer_state(&mut self) -> Option<Fact> {
-        let phases = "Unstarted Initializing InTransaction AbortableError Prepared Ending Bumping Done Fatal Crashed";
-        let wanted = *pick(self.random, &Vec::from_iter(phases.split(' ')));
+        use TransactionResult::{Abort, Commit};
+        let phases: [(&str, &[Phase]); 10] = [
+            ("Unstarted", &[Phase::Unstarted]),
+            ("Initializing", &[Phase::Initializing]),
+            ("InTransaction", &[Phase::InTransaction]),
+            ("AbortableError", &[Phase::AbortableError]),
+            ("Prepared", &[Phase::Prepared]),
+            ("Ending", &[Phase::Ending(Abort), Phase::Ending(Commit)]),
+            ("Bumping", &[Phase::Bumping]),
+            ("Done", &[Phase::Done]),
+            ("Fatal", &[Phase::Fatal]),
+            ("Crashed", &[Phase::Crashed]),
+        ];
+        let (wanted, phases) = *pick(self.random, &phases);
         let who = self.one_or_any(self.scenario.workloads.len());
         let text = format!("{} is {wanted}", producer_name(who));
         Some(of_state(text, move |state, _| {
-            selected(&state.producers, who).any(|it| format!("{:?}", it.phase).starts_with(wanted))
+            selected(&state.producers, who).any(|it| phases.contains(&it.phase))
         }))
     }
 

@@ -4,7 +4,8 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use fencepost_broker::testing::{Producer, TransactionVersion};
+use fencepost::client::{CallError, Cause};
+use fencepost_broker::testing::{self, Producer, TransactionVersion};
 use fencepost_conformance::suite::wire::{Connection, ErrorCode, TopicSpec};
 use fencepost_tests::cluster::{Cluster, TIMEOUT, eventually};
 use fencepost_tests::program::program;
@@ -12,6 +13,18 @@ use fencepost_tests::program::program;
 use crate::cluster::support::{
     SLOW_ELECTIONS, TOPIC, begin, commit, committed, followers, transfer_leader,
 };
+
+/// The error code of the response that made a producer's call fail.
+fn error_code(error: &testing::Error) -> Option<testing::ErrorCode> {
+    match error {
+        testing::Error::Refused(code)
+        | testing::Error::Producer(
+            CallError::Abortable(Cause::Answered { code, .. })
+            | CallError::Fatal(Cause::Answered { code, .. }),
+        ) => Some(*code),
+        _ => None,
+    }
+}
 
 pub(crate) fn recover(directory: &Path, voters: &str) -> Output {
     let mut command = Command::new(program());
@@ -86,9 +99,10 @@ fn recovery_fences_every_producer() {
             Producer::connect(cluster.leader_address(), TransactionVersion::V2, "other").unwrap();
         producer.take_connection(&mut other);
         let error = producer.commit().unwrap_err();
-        assert!(
-            format!("{error:?}").contains("InvalidProducerIdMapping"),
-            "{error:?}"
+        assert_eq!(
+            error_code(&error),
+            Some(testing::ErrorCode::InvalidProducerIdMapping),
+            "{error}"
         );
     }
     assert_eq!(committed(&cluster), ["before", "after"]);
@@ -122,9 +136,10 @@ fn a_recovered_member_rejects_writes_that_need_two_replicas() {
     let mut producer = eventually(|| begin(cluster.leader_address(), "value"));
     producer.set_patience(Duration::from_secs(1));
     let error = producer.send("safe", 0, "value").unwrap_err();
-    assert!(
-        format!("{error:?}").contains("NotEnoughReplicas"),
-        "{error:?}"
+    assert_eq!(
+        error_code(&error),
+        Some(testing::ErrorCode::NotEnoughReplicas),
+        "{error}"
     );
 }
 
