@@ -1,6 +1,6 @@
 //! A config comes from the topic, else the broker, else the cluster (KIP-226). It is described, enforced and recovered accordingly.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost_broker::test_support::{Client, Fixture};
 use fencepost_storage::Random;
@@ -14,11 +14,34 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 const TOPIC: ConfigResource<'_> = (TOPIC_CONFIG, "t");
-/// In order of precedence, which is that of their config sources 1 to 3.
-const LAYERS: [(ConfigResource<'_>, &str); 3] = [
-    (TOPIC, "max.message.bytes"),
-    ((BROKER_CONFIG, "1"), "message.max.bytes"),
-    ((BROKER_CONFIG, ""), "message.max.bytes"),
+const TOPIC_KEY: &str = "max.message.bytes";
+const BROKER_KEY: &str = "message.max.bytes";
+
+/// A place where the size limit can be set.
+#[derive(Clone, Copy)]
+struct Layer {
+    /// Kafka's config source. The lowest one takes precedence.
+    source: i8,
+    resource: ConfigResource<'static>,
+    key: &'static str,
+}
+
+const LAYERS: [Layer; 3] = [
+    Layer {
+        source: 1,
+        resource: TOPIC,
+        key: TOPIC_KEY,
+    },
+    Layer {
+        source: 2,
+        resource: (BROKER_CONFIG, "1"),
+        key: BROKER_KEY,
+    },
+    Layer {
+        source: 3,
+        resource: (BROKER_CONFIG, ""),
+        key: BROKER_KEY,
+    },
 ];
 /// Kafka's default, with its config source.
 const DEFAULT: (i8, usize) = (5, 1_048_588);
@@ -31,37 +54,41 @@ pub(in crate::component) fn check(random: &mut Random) {
     check_group(broker, random);
     broker.expect(
         1,
-        &set_config((BROKER_CONFIG, "2"), LAYERS[1].1, "100"),
+        &set_config((BROKER_CONFIG, "2"), BROKER_KEY, "100"),
         Some(InvalidRequest),
     );
 }
 
 fn check_layers(broker: &mut Fixture, random: &mut Random) {
-    let (batch, mut values) = (first_batch(None, false), [None; 3]);
+    let batch = first_batch(None, false);
+    let mut limits_by_source = BTreeMap::new();
     let size = batch.bytes().len();
     for _ in 0..10 {
-        let (layer, value) = (random.below(3) as usize, size - random.below(2) as usize);
-        let (deletes, validates) = (random.chance(35), random.chance(20));
-        let mut request = set_config(LAYERS[layer].0, LAYERS[layer].1, &value.to_string());
+        let layer = LAYERS[random.below(3) as usize];
+        // The batch either just fits, or is one byte too large.
+        let value = size - random.below(2) as usize;
+        let deletes = random.chance(35);
+        let validates = random.chance(20);
+        let mut request = set_config(layer.resource, layer.key, &value.to_string());
         if deletes {
             let config = &mut request.resources[0].configs[0];
             (config.config_operation, config.value) = (DELETE, None);
         }
         broker.succeed(1, &request.with_validate_only(validates));
-        if !validates {
-            values[layer] = (!deletes).then_some(value);
+        match (validates, deletes) {
+            (true, _) => {}
+            (false, true) => _ = limits_by_source.remove(&layer.source),
+            (false, false) => _ = limits_by_source.insert(layer.source, value),
         }
         if random.chance(10) {
             broker.restart();
         }
-        let (source, limit) = (1..)
-            .zip(values)
-            .find_map(|(source, it)| Some((source, it?)))
-            .unwrap_or(DEFAULT);
+        let first = limits_by_source.first_key_value();
+        let (source, limit) = first.map_or(DEFAULT, |(source, limit)| (*source, *limit));
         let has_synonyms = random.chance(50);
         let response = broker.succeed(
             4,
-            &describe_config(TOPIC, LAYERS[0].1).with_include_synonyms(has_synonyms),
+            &describe_config(TOPIC, TOPIC_KEY).with_include_synonyms(has_synonyms),
         );
         let [config] = &response.results[0].configs[..] else {
             panic!("one config was requested: {response:?}")

@@ -1,5 +1,6 @@
 //! KIP-211 and KIP-496: an offset expires unless its group subscribes to the topic, and an empty group goes with its last offset.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencepost_broker::test_support::{Client, Fixture, TICK_MS};
@@ -30,8 +31,9 @@ pub(in crate::component) fn check(random: &mut Random) {
         broker.restart();
         keeps_all = is_opaque;
     }
-    let (leaves_at, mut exists) = (TICK_MS * (1 + random.below(9) as i64), [true; 2]);
-    while exists.contains(&true) {
+    let leaves_at = TICK_MS * (1 + random.below(9) as i64);
+    let mut with_offset = BTreeSet::from(TOPICS);
+    while !with_offset.is_empty() {
         if broker.elapsed_ms() == leaves_at {
             broker.succeed(4, &leave_group("g", &member, None));
         }
@@ -42,21 +44,22 @@ pub(in crate::component) fn check(random: &mut Random) {
         } else {
             0
         };
-        for (topic, exists) in TOPICS.into_iter().zip(&mut exists) {
-            *exists &=
-                now < since + RETENTION_MS || now <= leaves_at && (keeps_all || topic == "s");
+        with_offset.retain(|topic| {
+            now < since + RETENTION_MS || now <= leaves_at && (keeps_all || *topic == "s")
+        });
+        for topic in TOPICS {
             let offset =
                 broker.call(7, &fetch_offset("g", topic)).topics[0].partitions[0].committed_offset;
             assert_eq!(
                 offset == 0,
-                *exists,
+                with_offset.contains(topic),
                 "{topic} at {now} ms; {member} leaves at {leaves_at} ms"
             );
         }
         let listed = broker.call(5, &ListGroupsRequest::default()).groups;
         assert_eq!(
             listed.first().map(|it| it.protocol_type.is_empty()),
-            exists[0].then_some(false)
+            with_offset.contains("s").then_some(false)
         );
     }
     broker.restart();
