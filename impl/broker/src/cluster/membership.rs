@@ -162,7 +162,11 @@ impl Membership {
         let message = match term {
             // A stopping leader stays listed until it has handed over.
             None if is_stopping || self.lag.is_excessive() => PeerMessage::Leave,
-            term => PeerMessage::Announce(self.endpoints.clone(), term.filter(|_| !is_holding)),
+            term => {
+                // A leader without a quorum keeps its term, and the followers on its side would keep sending it their clients.
+                let leads_in = term.filter(|_| !is_holding && self.is_elected());
+                PeerMessage::Announce(self.endpoints.clone(), leads_in)
+            }
         };
         self.broadcast(&message, outputs);
     }

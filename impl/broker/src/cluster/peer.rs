@@ -125,6 +125,10 @@ impl Announcements {
 
     /// The brokers to list in Metadata. Without a leader this node may be the isolated one, so it lists all that it knows.
     pub(super) fn brokers(&self, status: &Status, now: Duration) -> Brokers {
+        // A leader without a quorum stops serving, but the followers on its side still regard it as elected.
+        let is_leaderless = status
+            .leader
+            .is_none_or(|node| self.last.contains_key(&node) && self.leader(status).is_none());
         let listed = status.replicas.iter().filter_map(|replica| {
             let (
                 node,
@@ -132,7 +136,7 @@ impl Announcements {
                     endpoints, expires, ..
                 },
             ) = self.last.get_key_value(&replica.id.node)?;
-            (now < *expires || status.leader.is_none_or(|it| it == *node))
+            (now < *expires || is_leaderless || status.leader == Some(*node))
                 .then(|| (*node, endpoints.clone()))
         });
         let live: BTreeMap<_, _> = listed.collect();

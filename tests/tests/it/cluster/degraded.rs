@@ -138,3 +138,26 @@ fn a_stopped_leader_stays_in_the_metadata_of_producers_but_not_of_admin_tools() 
         });
     }
 }
+
+/// A client keeps only the brokers of its last Metadata response, so it could never find the new leader.
+#[test]
+fn a_follower_in_the_minority_of_its_leader_still_lists_the_other_brokers() {
+    let cluster = Cluster::start(5, &[]);
+    let leader = cluster.leader();
+    let follower = followers(&cluster, leader)[0];
+    let metadata = || {
+        let address = cluster.addresses(follower).client;
+        let request = MetadataRequest::default().with_topics(Some(Vec::new()));
+        call(
+            &mut Connection::open(address, Duration::from_secs(10))?,
+            12,
+            &request,
+        )
+    };
+    eventually(|| expect(metadata()?.brokers.len(), 5));
+    cluster.network.isolate(&[leader, follower]);
+    eventually(|| {
+        let response = metadata()?;
+        expect((response.controller_id.0, response.brokers.len()), (-1, 5))
+    });
+}
