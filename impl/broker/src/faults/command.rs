@@ -31,7 +31,7 @@ pub enum FaultCommand {
     RaiseEpochs(i16),
     /// A follower of each partition becomes leader, and the coordinators reload their logs.
     FailOver,
-    /// Corrupts each partition's snapshot and transaction index in many ways, and panics if one is accepted.
+    /// Reopens the user partitions with corrupt producer snapshots, so that they replay their logs.
     ReadDamaged,
     /// An unclean election in which each user partition loses this many batches.
     Lose(usize),

@@ -2,7 +2,7 @@
 
 use fencepost::batch::RecordBatch;
 use fencepost::group::{self, GroupCoordinator};
-use fencepost::partition::{Event, Partition, PartitionConfig, Role, Verifications};
+use fencepost::partition::{Event, Partition, PartitionConfig, Role};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use super::restart::recover_truncated;
@@ -13,31 +13,6 @@ use crate::state::topics::OFFSETS_TOPIC;
 
 /// New batches in each fetch of a follower.
 const NEW: usize = 2;
-
-/// Panics if a partition keeps a verification guard that no write holds.
-pub(super) fn check_no_guard_leaks(state: &State) {
-    let user = state
-        .replicas
-        .topics
-        .iter()
-        .flat_map(|(_, it)| &it.partitions)
-        .filter(|it| it.parked().next().is_none());
-    let groups = state
-        .replicas
-        .groups
-        .iter()
-        .filter(|it| it.parked().next().is_none());
-    for partition in user.chain(groups.map(GroupCoordinator::partition)) {
-        let verifications = partition.verifications();
-        if verifications.iter().next().is_none() {
-            assert_eq!(
-                *verifications,
-                Verifications::default(),
-                "leaked verification guards"
-            );
-        }
-    }
-}
 
 /// Replaces each leader by an in-sync follower, which has only what replication gave it.
 pub(super) fn fail_over(state: &mut State) {

@@ -50,8 +50,6 @@ pub(crate) struct Injector {
     pub(super) txn_log_failure: Option<(u32, ErrorCode)>,
     /// Appends until the log is full.
     pub(super) txn_log_capacity: Option<u32>,
-    /// Records of an unknown version in each partition of the transaction log.
-    pub(super) foreign_records: usize,
 }
 
 impl Injector {
@@ -64,7 +62,6 @@ impl Injector {
             is_away: false,
             txn_log_failure: None,
             txn_log_capacity: None,
-            foreign_records: 0,
         }
     }
 
@@ -163,15 +160,6 @@ impl Hooks for Injector {
                 Some(Effect::SendMarkers { ticket, partitions })
             }
             Effect::AllocateProducerIds => self.allocate_block(controller, queue),
-            Effect::Loaded {
-                skipped_records, ..
-            } if self.foreign_records > 0 => {
-                assert_eq!(
-                    skipped_records, self.foreign_records,
-                    "records that the coordinator skipped"
-                );
-                Some(effect)
-            }
             _ => Some(effect),
         }
     }

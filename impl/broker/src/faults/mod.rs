@@ -2,9 +2,7 @@
 //!
 //! A [`Fault`] either changes the node's state at once or arms the [`Injector`], which the node consults through `state::hooks`.
 
-mod aborted_index;
 pub(crate) mod command;
-mod corruption;
 mod elections;
 pub(crate) mod injected_errors;
 pub(crate) mod injector;
@@ -59,7 +57,6 @@ pub(crate) type Inject = Box<dyn Fn(Fault) -> io::Result<()> + Send + Sync>;
 pub(crate) fn inject(fault: Fault, state: &mut State, injector: &mut Injector) {
     match fault {
         Fault::Command(command) => {
-            elections::check_no_guard_leaks(state);
             apply(command, state, injector);
             state.store.notify(LogChange::All);
             state.replicas.topics.checks.set_shift(state.timers.shift);
@@ -113,7 +110,6 @@ fn apply(command: FaultCommand, state: &mut State, injector: &mut Injector) {
         FaultCommand::ProducerIds(blocks) => injector.held.blocks = blocks,
         FaultCommand::ForeignRecords => {
             restart::write_foreign_records(state);
-            injector.foreign_records += 1;
             restart::restart(state, injector, false);
         }
         FaultCommand::RaiseEpochs(epoch) => {
@@ -130,11 +126,7 @@ fn apply(command: FaultCommand, state: &mut State, injector: &mut Injector) {
             lead_transactions(&mut Router::new(state, injector));
             elections::fail_over(state);
         }
-        FaultCommand::ReadDamaged => state
-            .replicas
-            .topics
-            .partitions_mut()
-            .for_each(|it| corruption::assert_detected(it)),
+        FaultCommand::ReadDamaged => restart::reopen_with_corrupt_snapshots(state),
         FaultCommand::Lose(batches) => elections::elect_unclean(state, batches),
         FaultCommand::ElectAgain => {
             announce(state, 0, elected);

@@ -6,12 +6,11 @@ use bytes::Bytes;
 use fencepost::batch::{RecordBatch, ScanEnd, scan};
 use fencepost::coordinator::{Coordinator, LogRecord};
 use fencepost::partition::{
-    AbortedIndex, AbortedTxn, Event, Partition, PartitionConfig, Recovery, Snapshot, Stored,
+    AbortedIndex, Event, Partition, PartitionConfig, Recovery, Snapshot, Stored,
 };
 use fencepost::types::{Offset, Timestamp};
 use itertools::Itertools;
 
-use super::aborted_index;
 use super::injector::{Held, Injector};
 use crate::protocol::rejection::RequestError;
 use crate::state::State;
@@ -55,6 +54,27 @@ pub(super) fn restart(state: &mut State, injector: &mut Injector, is_clean: bool
     state.fetches.clear_sessions();
     state.config_admin().activate();
     lead_all(&mut Router::new(state, injector));
+}
+
+/// Reopens each idle partition from a snapshot with a flipped bit, which it must discard together with its transaction index.
+pub(super) fn reopen_with_corrupt_snapshots(state: &mut State) {
+    let (config, topics) = (state.config.partition, &mut state.replicas.topics);
+    let leader_epoch = topics.leader_epoch;
+    for replica in topics.partitions_mut() {
+        // Deleted records cannot be replayed, and a waiting request would be lost.
+        if replica.log().start_offset() != Offset::ZERO || replica.parked().next().is_some() {
+            continue;
+        }
+        let snapshot = replica.snapshot();
+        let mut bytes = snapshot.to_bytes().to_vec();
+        bytes.last_mut().into_iter().for_each(|last| *last ^= 1);
+        let snapshot = Snapshot::from_bytes(snapshot.offset, &bytes).ok();
+        *replica = recover(
+            config,
+            stored(replica, false).map(|stored| Stored { snapshot, ..stored }),
+        );
+        replica.handle(Event::BecomeLeader { leader_epoch }, state.timers.now());
+    }
 }
 
 /// Installs an empty transaction coordinator for the next epoch, and disconnects the requests in progress.
@@ -173,12 +193,6 @@ fn stored(of: &Partition, is_clean: bool) -> Option<Stored> {
     let (snapshot, aborted) = if is_clean {
         let taken = of.snapshot();
         let read = Snapshot::from_bytes(taken.offset, &taken.to_bytes()).ok()?;
-        let listed: Vec<AbortedTxn> = of.aborted().iter().copied().collect();
-        assert_eq!(
-            listed,
-            aborted_index::aborted(&batches),
-            "the transaction index"
-        );
         let index = AbortedIndex::from_bytes(&of.aborted().to_bytes()).ok()?;
         (Some(read), index)
     } else {

@@ -313,24 +313,3 @@ fn idle_producers_expire_unless_their_transaction_is_open() {
     });
     assert_eq!(leader.state(1), None);
 }
-
-#[test]
-fn every_corrupt_snapshot_is_rejected() {
-    let mut leader = Leader::tv2();
-    leader.produce(Data::txn(1, 0, 0)).unwrap();
-    leader.produce(Data::plain(2, 3, 0)).unwrap();
-    let snapshot = leader.partition.snapshot();
-    let good = snapshot.to_bytes();
-    let read = |bytes: &[u8]| Snapshot::from_bytes(snapshot.offset, bytes);
-    assert_eq!(read(&good).as_ref(), Ok(&snapshot));
-    for cut in 0..good.len() {
-        assert!(read(&good[..cut]).is_err(), "cut at {cut}");
-    }
-    for at in 0..good.len() {
-        for bit in 0..8 {
-            let mut corrupt = good.to_vec();
-            corrupt[at] ^= 1 << bit;
-            assert!(read(&corrupt).is_err(), "byte {at} bit {bit}");
-        }
-    }
-}

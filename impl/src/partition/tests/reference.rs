@@ -89,6 +89,24 @@ fn naive_stable(log: &Log, high_watermark: Offset) -> Offset {
         .unwrap()
 }
 
+/// The aborted transactions in marker order, each with the last stable offset after its marker.
+fn naive_aborted(log: &Log) -> Vec<AbortedTxn> {
+    let aborted = transactions(log).into_iter().filter_map(|txn| {
+        let (marker, TransactionResult::Abort) = txn.end? else {
+            return None;
+        };
+        Some(AbortedTxn {
+            producer_id: txn.id,
+            first_offset: txn.first,
+            last_offset: marker,
+            last_stable_offset: naive_stable(log, Offset::new(marker.get() + 1)),
+        })
+    });
+    let mut aborted = Vec::from_iter(aborted);
+    aborted.sort_by_key(|txn| txn.last_offset);
+    aborted
+}
+
 /// Values of plain data and of transactions whose commit lies below the bound.
 fn naive_committed(log: &Log, from: Offset, upper: Offset) -> Vec<String> {
     let all = transactions(log);
@@ -179,6 +197,16 @@ pub(super) fn run_steps(leader: &mut Leader, steps: &[Step], tv2: bool) {
         let partition = &leader.partition;
         let expected = naive_stable(partition.log(), partition.high_watermark());
         assert_eq!(partition.last_stable_offset(), expected);
+        let aborted = Vec::from_iter(partition.aborted().iter().copied());
+        assert_eq!(aborted, naive_aborted(partition.log()));
+        let verifications = partition.verifications();
+        if verifications.iter().next().is_none() {
+            assert_eq!(
+                *verifications,
+                Verifications::default(),
+                "a guard is still held"
+            );
+        }
     }
 }
 

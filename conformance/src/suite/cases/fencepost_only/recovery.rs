@@ -123,7 +123,7 @@ pub(super) const CASES: &[Case] = &[
         "load/06",
         "corrupt-snapshot-or-index",
         "ProducerStateManager, TransactionIndex: a corrupt file is discarded",
-        "Corruption of a producer snapshot or transaction index is detected.",
+        "A partition whose producer snapshot is corrupt recovers its producers and transaction index from its log.",
         |s| {
             setup::complete(s, 1, Abort, 4)?;
             coordinator::init(s)?;

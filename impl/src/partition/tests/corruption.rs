@@ -1,8 +1,10 @@
-//! `FaultCommand::ReadDamaged`: corrupt producer snapshots and transaction indexes must be rejected.
+//! Corrupt producer snapshots and transaction indexes are rejected.
 
-use bytes::{Bytes, BytesMut};
-use fencepost::partition::{AbortedIndex, ENTRY_LEN, Partition, Snapshot};
-use fencepost::types::Offset;
+use bytes::BytesMut;
+use proptest::prelude::*;
+
+use super::reference::{any_step, run_steps};
+use super::*;
 
 /// A snapshot's checksum, which covers all bytes after it.
 const CRC: std::ops::Range<usize> = 2..6;
@@ -20,17 +22,23 @@ const FIELDS: [usize; 4] = [2, 10, 18, 26];
 const FIRST: usize = FIELDS[1];
 const LAST: usize = FIELDS[2];
 
-/// Panics if a corrupt form of the partition's snapshot or transaction index is accepted.
-pub(super) fn assert_detected(partition: &Partition) {
-    let snapshot = partition.snapshot();
-    let offset = snapshot.offset;
-    for bytes in snapshots(&snapshot.to_bytes(), offset) {
-        let read = Snapshot::from_bytes(offset, &bytes);
-        assert!(read.is_err(), "a corrupt snapshot is accepted: {read:?}");
-    }
-    for bytes in indexes(&partition.aborted().to_bytes()) {
-        let read = AbortedIndex::from_bytes(&bytes);
-        assert!(read.is_err(), "a corrupt index is accepted: {read:?}");
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(50))]
+
+    #[test]
+    fn every_corrupt_snapshot_and_index_is_rejected(steps in proptest::collection::vec(any_step(), 0..40), tv2: bool) {
+        let mut leader = if tv2 { Leader::tv2() } else { Leader::tv1() };
+        run_steps(&mut leader, &steps, tv2);
+        let snapshot = leader.partition.snapshot();
+        prop_assert!(Snapshot::from_bytes(snapshot.offset, &snapshot.to_bytes()).is_ok());
+        for bytes in snapshots(&snapshot.to_bytes(), snapshot.offset) {
+            prop_assert!(Snapshot::from_bytes(snapshot.offset, &bytes).is_err(), "{bytes:?}");
+        }
+        let index = leader.partition.aborted();
+        prop_assert_eq!(&AbortedIndex::from_bytes(&index.to_bytes()).unwrap(), index);
+        for bytes in indexes(&index.to_bytes()) {
+            prop_assert!(AbortedIndex::from_bytes(&bytes).is_err(), "{bytes:?}");
+        }
     }
 }
 
