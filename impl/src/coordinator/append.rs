@@ -46,11 +46,10 @@ impl Coordinator {
             // Leadership has moved, and the new coordinator's load determines the outcome.
             (AppendOutcome::Written, Err(error)) => respond(&then, Err(error), effects),
             (AppendOutcome::Failed(error), led) => {
-                let error = error.of_state_topic();
                 if let Ok(led) = led {
                     led.not_written(&id, &then, error, protocol_fixes);
                 }
-                respond(&then, Err(error), effects);
+                respond(&then, Err(error.of_state_topic()), effects);
             }
         }
     }
@@ -83,7 +82,7 @@ impl LedPartition {
         }
     }
 
-    /// The state is rolled back, except that a completion is retried after a retriable error, and TV1 fencing keeps its
+    /// The state is rolled back, except that a completion is retried while this broker leads, and TV1 fencing keeps its
     /// bumped epoch, which no client has received (KAFKA-9666).
     fn not_written(
         &mut self,
@@ -96,7 +95,8 @@ impl LedPartition {
             return;
         };
         match then {
-            Then::Complete if error == ErrorCode::CoordinatorNotAvailable => {
+            // Kafka also gives up after a storage or size error, which blocks the transactional ID until the next election.
+            Then::Complete if error != ErrorCode::NotLeaderOrFollower => {
                 self.retry_later(id);
                 if let Some(pending) = self.pending_mut(id) {
                     pending.stage = Stage::CompletionQueued;

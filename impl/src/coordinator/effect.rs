@@ -58,7 +58,7 @@ pub enum Effect {
         /// The cause.
         error: RecordError,
     },
-    /// A marker failed with a non-retriable error. The transaction stays prepared until the next election.
+    /// A marker was fenced. The transaction stays prepared until the next election.
     MarkerAbandoned {
         /// The marker.
         ticket: MarkerTicket,

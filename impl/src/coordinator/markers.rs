@@ -28,8 +28,6 @@ pub(super) enum MarkerRow {
     Resend,
     /// Fenced by a newer coordinator or producer epoch: abandon the transaction. Other partitions still get their markers.
     Abandon,
-    /// An unexpected error: abandon the transaction and report it.
-    AbandonAndReport,
 }
 
 /// The table of the marker's outcomes.
@@ -43,16 +41,11 @@ pub(super) fn marker_row(outcome: MarkerOutcome) -> MarkerRow {
             ErrorCode::UnsupportedForMessageFormat | ErrorCode::UnsupportedVersion => {
                 MarkerRow::Done
             }
-            ErrorCode::UnknownTopicOrPartition
-            | ErrorCode::NotLeaderOrFollower
-            | ErrorCode::NotEnoughReplicas
-            | ErrorCode::NotEnoughReplicasAfterAppend
-            | ErrorCode::RequestTimedOut
-            | ErrorCode::KafkaStorageError => MarkerRow::Resend,
             ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced => {
                 MarkerRow::Abandon
             }
-            _senseless => MarkerRow::AbandonAndReport,
+            // Kafka retries only some of these, and exits on the others. Giving up would leave the transaction open.
+            _ => MarkerRow::Resend,
         },
     }
 }
@@ -170,8 +163,7 @@ impl Coordinator {
             match marker_row(outcome) {
                 MarkerRow::Done => done.push(partition),
                 MarkerRow::Resend => resend.push(partition),
-                MarkerRow::Abandon => abandoned = true,
-                MarkerRow::AbandonAndReport => {
+                MarkerRow::Abandon => {
                     abandoned = true;
                     effects.push(report(ticket, partition, outcome));
                 }

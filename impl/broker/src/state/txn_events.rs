@@ -42,7 +42,7 @@ pub(super) fn log(effect: &Effect) {
             topic = partition.topic.as_str(),
             partition = partition.partition,
             ?error,
-            "marker rejected with a non-retriable error: the transaction stays open in this partition"
+            "marker fenced: only a newer coordinator can complete the transaction"
         ),
         Effect::Loaded { .. }
         | Effect::LoadFailed { .. }

@@ -117,7 +117,7 @@ fn a_prepared_state_without_a_pending_transition_follows_the_decision_table() {
             Ok(Some(producer(7, 2)))
         );
         fixture.marker(MarkerOutcome::Answered(ErrorCode::None));
-        fixture.append(AppendOutcome::Failed(ErrorCode::KafkaStorageError));
+        fixture.append(AppendOutcome::Failed(ErrorCode::NotLeaderOrFollower));
         assert!(fixture.slot().pending().is_none());
         assert_eq!(
             fixture.end(end(5, claim(7, 1), result)),

@@ -43,11 +43,11 @@ fn write_txn_markers_error_table() {
         (LeaderNotAvailable, MarkerRow::Resend),
         (Answered(InvalidProducerEpoch), MarkerRow::Abandon),
         (Answered(TransactionCoordinatorFenced), MarkerRow::Abandon),
-        (Answered(CorruptMessage), MarkerRow::AbandonAndReport),
-        (Answered(MessageTooLarge), MarkerRow::AbandonAndReport),
-        (Answered(RecordListTooLarge), MarkerRow::AbandonAndReport),
-        (Answered(InvalidRequiredAcks), MarkerRow::AbandonAndReport),
-        (Answered(UnknownServerError), MarkerRow::AbandonAndReport),
+        (Answered(CorruptMessage), MarkerRow::Resend),
+        (Answered(MessageTooLarge), MarkerRow::Resend),
+        (Answered(RecordListTooLarge), MarkerRow::Resend),
+        (Answered(InvalidRequiredAcks), MarkerRow::Resend),
+        (Answered(UnknownServerError), MarkerRow::Resend),
     ];
     for (outcome, row) in rows {
         assert_eq!(marker_row(outcome), row, "{outcome:?}");
@@ -154,16 +154,18 @@ fn a_fenced_marker_abandons_completion_until_the_next_election() {
         ErrorCode::TransactionCoordinatorFenced,
     ] {
         let mut fixture = prepared(TV2);
+        let (ticket, partition) = fixture.markers[0].clone();
         fixture.marker(MarkerOutcome::Answered(error));
         fixture.marker(WRITTEN);
         fixture.step(Input::RetryCompletions);
+        assert_eq!((fixture.appends.len(), fixture.markers.len()), (0, 0));
         assert_eq!(
-            (
-                fixture.appends.len(),
-                fixture.markers.len(),
-                fixture.others.len()
-            ),
-            (0, 0, 0)
+            fixture.others,
+            [Effect::MarkerAbandoned {
+                ticket,
+                partition,
+                error
+            }]
         );
         assert_eq!(
             fixture
@@ -206,19 +208,6 @@ fn a_fenced_marker_does_not_stop_retries_for_other_partitions() {
         fixture.step(Input::RetryCompletions);
         assert_eq!((fixture.markers.len(), fixture.appends.len()), (0, 0));
     }
-}
-
-#[test]
-fn an_unexpected_marker_error_is_reported() {
-    let mut fixture = prepared(TV2);
-    let (ticket, partition) = fixture.markers[0].clone();
-    fixture.marker(MarkerOutcome::Answered(ErrorCode::CorruptMessage));
-    let reported = Effect::MarkerAbandoned {
-        ticket,
-        partition,
-        error: ErrorCode::CorruptMessage,
-    };
-    assert_eq!(fixture.others, [reported]);
 }
 
 #[test]
@@ -282,6 +271,8 @@ fn a_failed_completion_append_blocks_the_transactional_id_and_is_retried() {
         ErrorCode::NotEnoughReplicasAfterAppend,
         ErrorCode::RequestTimedOut,
         ErrorCode::UnknownTopicOrPartition,
+        ErrorCode::KafkaStorageError,
+        ErrorCode::MessageTooLarge,
     ] {
         let mut fixture = prepared(TV2);
         fixture.marker(WRITTEN);
