@@ -11,7 +11,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Properties;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -19,10 +21,12 @@ import kafka.server.KafkaConfig;
 import kafka.server.KafkaRaftServer;
 import kafka.tools.StorageTool;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewPartitionReassignment;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
@@ -34,7 +38,9 @@ import org.apache.kafka.common.utils.Time;
 record Harness(String bootstrap, Admin admin, String name) {
     static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Properties CONFIG = new Properties();
+    private static final String CLUSTER = Uuid.randomUuid().toString();
     private static KafkaRaftServer server;
+    private static boolean hasSecondBroker;
 
     interface Reproduction {
         String run(Harness kafka, boolean fault) throws Exception;
@@ -53,7 +59,7 @@ record Harness(String bootstrap, Admin admin, String name) {
             System.out.println(reproduction.getClass().getNestHost().getName() + ", transaction.version " + transactionVersion);
             for (boolean hasFault : List.of(false, true)) {
                 var kafka = new Harness(bootstrap, admin, hasFault ? "fault" : "control");
-                admin.createTopics(List.of(new NewTopic(kafka.name, 2, (short) 1))).all().get();
+                admin.createTopics(List.of(new NewTopic(kafka.name, Map.of(0, List.of(1), 1, List.of(1))))).all().get();
                 String outcome = reproduction.run(kafka, hasFault);
                 String expected = hasFault ? fault : control;
                 isAsExpected &= outcome.equals(expected);
@@ -93,21 +99,52 @@ record Harness(String bootstrap, Admin admin, String name) {
                 log.cleaner.dedupe.buffer.size=2097152
                 """.formatted(bootstrap, controller.getLocalPort(), directory);
         }
-        String file = Files.writeString(directory.resolve("server.properties"), text).toString();
-        String feature = "transaction.version=" + transactionVersion;
-        String[] format = {"format", "-t", Uuid.randomUuid().toString(), "-c", file, "--feature", feature};
-        StorageTool.execute(format, new PrintStream(OutputStream.nullOutputStream()));
         CONFIG.load(new StringReader(text));
-        restartBroker();
+        format(CONFIG, transactionVersion);
+        server = start(CONFIG);
         return bootstrap;
     }
 
-    static void restartBroker() {
-        if (server != null) {
-            server.shutdown();
+    private static void format(Properties config, int transactionVersion) throws Exception {
+        Path file = Files.createTempFile("server", ".properties");
+        try (var writer = Files.newBufferedWriter(file)) {
+            config.store(writer, null);
         }
-        server = new KafkaRaftServer(KafkaConfig.fromProps(CONFIG), Time.SYSTEM);
-        server.startup();
+        String[] format = {"format", "-t", CLUSTER, "-c", file.toString(), "--feature", "transaction.version=" + transactionVersion};
+        StorageTool.execute(format, new PrintStream(OutputStream.nullOutputStream()));
+    }
+
+    private static KafkaRaftServer start(Properties config) {
+        var started = new KafkaRaftServer(KafkaConfig.fromProps(config), Time.SYSTEM);
+        started.startup();
+        return started;
+    }
+
+    static void restartBroker(Call whileStopped) throws Exception {
+        server.shutdown();
+        whileStopped.run();
+        server = start(CONFIG);
+    }
+
+    /** The first segment of broker 1's transaction log. */
+    static Path transactionLog() {
+        return Path.of(CONFIG.getProperty("log.dirs"), "__transaction_state-0", "00000000000000000000.log");
+    }
+
+    /** Sets the replicas of an internal topic and elects the first. Broker 2 starts when it is first needed. */
+    void assign(String topic, Integer... replicas) throws Exception {
+        if (!hasSecondBroker) {
+            var config = (Properties) CONFIG.clone();
+            config.putAll(Map.of("process.roles", "broker", "node.id", "2", "listeners", "PLAINTEXT://127.0.0.1:0",
+                "log.dirs", Files.createTempDirectory("kafka").toString()));
+            format(config, 2);
+            start(config);
+            hasSecondBroker = true;
+        }
+        var partition = new TopicPartition(topic, 0);
+        admin.alterPartitionReassignments(Map.of(partition, Optional.of(new NewPartitionReassignment(List.of(replicas))))).all().get();
+        await("the reassignment", () -> admin.listPartitionReassignments().reassignments().get().isEmpty());
+        admin.electLeaders(ElectionType.PREFERRED, Set.of(partition)).partitions().get();
     }
 
     /** A new instance of the transactional ID. */

@@ -32,7 +32,7 @@ public final class LostFence {
         String send = Harness.attempt(() -> credit.get(15, TimeUnit.SECONDS));
         String state = kafka.state();
         if (!credit.isDone()) {
-            Harness.restartBroker();
+            Harness.restartBroker(() -> { });
         }
         String commit = Harness.attempt(producer::commitTransaction);
         return "send " + send + " in state " + state + ", commit " + commit + ", " + kafka.read();

@@ -13,25 +13,38 @@ final class Pause {
     private final EventRequest breakpoint;
     private EventSet hit;
 
-    private Pause(Location location) {
+    private Pause(Location location, int arrival) {
         breakpoint = machine.eventRequestManager().createBreakpointRequest(location);
         breakpoint.setSuspendPolicy(EventRequest.SUSPEND_EVENT_THREAD);
-        breakpoint.addCountFilter(1);
+        breakpoint.addCountFilter(arrival);
         breakpoint.enable();
     }
 
     /** Suspends the next thread that enters the method. */
     static Pause atEntry(String type, String name) throws Exception {
-        return new Pause(method(type, name).location());
+        return atEntry(type, name, 1);
+    }
+
+    /** The same for a later call, counting from 1. */
+    static Pause atEntry(String type, String name, int arrival) throws Exception {
+        return new Pause(method(type, name).location(), arrival);
     }
 
     /** Suspends the next thread that reaches the method's last instruction. */
     static Pause atReturn(String type, String name) throws Exception {
         Method method = method(type, name);
-        return new Pause(method.locationOfCodeIndex(method.bytecodes().length - 1));
+        return new Pause(method.locationOfCodeIndex(method.bytecodes().length - 1), 1);
     }
 
-    private static Method method(String type, String name) throws Exception {
+    /** Suspends the thread whose name starts with the prefix, until the result is run. */
+    static Harness.Call thread(String prefix) throws Exception {
+        attach();
+        var thread = machine.allThreads().stream().filter(candidate -> candidate.name().startsWith(prefix)).findAny().orElseThrow();
+        thread.suspend();
+        return thread::resume;
+    }
+
+    private static void attach() throws Exception {
         if (machine == null) {
             var connector = Bootstrap.virtualMachineManager().attachingConnectors().stream()
                 .filter(candidate -> candidate.name().equals("com.sun.jdi.ProcessAttach")).findAny().orElseThrow();
@@ -39,6 +52,10 @@ final class Pause {
             arguments.get("pid").setValue(Long.toString(ProcessHandle.current().pid()));
             machine = connector.attach(arguments);
         }
+    }
+
+    private static Method method(String type, String name) throws Exception {
+        attach();
         // The debugger sees only loaded classes.
         Class.forName(type);
         return machine.classesByName(type).get(0).methodsByName(name).get(0);
