@@ -100,7 +100,7 @@ faults! {
     LateCallback "late-callback",
     /// The group coordinator moves, and the deposed one may still run.
     OffsetsFailOver "offsets-fail-over",
-    /// An append or marker fails with any code that Kafka can return there.
+    /// An append, a marker or a load fails with any error that Kafka can get there.
     UnexpectedError "unexpected-error",
 }
 

@@ -5,8 +5,8 @@
 
 use crate::exit::Failure;
 use crate::model::{Model, Target};
-use crate::search::{Counterexample, Searched, search};
-use crate::traces::{Cause, Execution, known_defect};
+use crate::search::{Counterexample, Searched, search, search_without_known_causes};
+use crate::traces::{Cause, Execution, Trace, known_defect, replay};
 use fencepost_search::Options;
 use fencepost_spec::extended::Id;
 use fencepost_spec::fault::Budgets;
@@ -36,7 +36,7 @@ pub fn baseline(written: Target) -> Target {
 
 impl Comparison {
     /// Compares a search of `target` with its [`baseline`], and replaces the counterexample of each regression by one that shows it.
-    /// Without `options`, it searches nothing and finds no regression.
+    /// Without `options`, it searches nothing, and only replays the counterexamples without the known cause.
     pub fn of(
         target: Target,
         baseline: Target,
@@ -44,8 +44,9 @@ impl Comparison {
         options: Option<&Options>,
     ) -> Result<Self, Failure> {
         let mut comparison = Self::by_faults(target, baseline, searched, options)?;
-        if let Some(options) = options {
-            comparison.by_cause(target, searched, options)?;
+        match options {
+            Some(options) => comparison.by_cause(target, searched, options)?,
+            None => comparison.by_replay(target, searched),
         }
         Ok(comparison)
     }
@@ -59,10 +60,14 @@ impl Comparison {
     ) -> Result<(), Failure> {
         let mut known = target.known_violations();
         known.retain(|id| searched.trace(*id).is_some() && !self.regressions.contains(id));
-        let Some(remedy) = remedy(target).filter(|_| !known.is_empty()) else {
+        if known.is_empty() {
             return Ok(());
+        }
+        let remedied = match (target.entry(), remedied(target)) {
+            (None, _) => search_without_known_causes(target, options)?,
+            (Some(_), Some(remedied)) => search(remedied, None, options)?,
+            (Some(_), None) => return Ok(()),
         };
-        let remedied = search(target.with_lines(remedy), None, options)?;
         if let Some(reason) = remedied.stats.incomplete {
             searched.stats.incomplete =
                 Some(format!("in the search without the known cause, {reason}"));
@@ -72,12 +77,36 @@ impl Comparison {
             let mut shown = searched.counterexamples.iter_mut();
             if let Some(shown) = shown.find(|shown| shown.property == id && known.contains(&id)) {
                 *shown = found;
-                self.masked.retain(|masked| *masked != id);
-                self.regressions.push(id);
-                self.of_another_cause.push(id);
+                self.add_of_another_cause(id);
             }
         }
         Ok(())
+    }
+
+    /// For a search that is not exhaustive: a counterexample has another cause if it is still one without the known cause.
+    fn by_replay(&mut self, target: Target, searched: &mut Searched) {
+        let known = target.known_violations();
+        for found in &mut searched.counterexamples {
+            let Some(target) =
+                remedied(found.trace.target).filter(|_| known.contains(&found.property))
+            else {
+                continue;
+            };
+            let trace = Trace {
+                target,
+                ..found.trace.clone()
+            };
+            if replay(&trace).is_ok_and(|replayed| replayed.as_expected) {
+                found.trace = trace;
+                self.add_of_another_cause(found.property);
+            }
+        }
+    }
+
+    fn add_of_another_cause(&mut self, id: Id) {
+        self.masked.retain(|masked| *masked != id);
+        self.regressions.push(id);
+        self.of_another_cause.push(id);
     }
 
     fn by_faults(
@@ -128,7 +157,7 @@ impl Comparison {
     pub fn cause(&self, found: &Counterexample, run: &Execution) -> Option<Cause> {
         let (target, id) = (found.trace.target, found.property);
         if self.of_another_cause.contains(&id) {
-            let text = "not the scenario's known one, which the scenario of this trace removes";
+            let text = "not the scenario's known one, which this trace does not need";
             return Some(Cause::new(text, &[]));
         }
         if self.regressions.contains(&id) {
@@ -157,11 +186,14 @@ impl Comparison {
     }
 }
 
-/// The scenario lines that remove the cause of the target's known violations. A user who declares violations states no cause.
-fn remedy(target: Target) -> Option<&'static str> {
-    let (entry, rules) = target.entry()?;
-    let is_of_catalogue = !target.fair && !entry.has_line("breaks") && !entry.is_fixed();
-    entry.cause(rules).filter(|_| is_of_catalogue)?.remedy
+/// A target of the protocol model without the causes of its known violations. A user who declares violations states no cause.
+fn remedied(target: Target) -> Option<Target> {
+    let (entry, rules) = target
+        .entry()
+        .filter(|(entry, _)| !entry.has_line("breaks"))?;
+    let remedied = target.with_lines(&entry.remedy(rules)?);
+    // An `assume` rule has no search of cycles, and that of the states has applied it already.
+    Some(remedied).filter(|remedied| !target.fair || remedied.protocol().is_some())
 }
 
 /// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.
@@ -198,7 +230,11 @@ mod tests {
     use crate::address;
 
     fn compare(scenario: &str, rules: &str) -> (Comparison, Searched) {
-        let target = address::target(scenario, rules, "none").expect("a target");
+        compare_mutant(scenario, rules, "none")
+    }
+
+    fn compare_mutant(scenario: &str, rules: &str, mutant: &str) -> (Comparison, Searched) {
+        let target = address::target(scenario, rules, mutant).expect("a target");
         let options = Options::default();
         let mut searched = search(target, None, &options).expect("a search");
         let comparison = Comparison::of(target, baseline(target), &mut searched, Some(&options));
@@ -230,6 +266,51 @@ mod tests {
             ["log.refused_completion_clears_pending=off"]
         );
         assert_eq!(compare("bump-retry", "tv2").0.regressions, []);
+    }
+
+    #[test]
+    fn every_model_and_fault_pair_recognizes_its_known_violations_by_cause() {
+        for (scenario, rules, mutant, id) in [
+            ("power-cut-retry", "tv1", "J06", Id::S7),
+            ("cluster-expired-batch", "tv1", "R13", Id::S7),
+            ("replicas-unclean", "tv2", "I04", Id::S2),
+            ("replicas-compaction", "tv2", "I06", Id::S2),
+            ("consumer-two-revocations", "tv2", "G02", Id::S6),
+            ("group-deleted-topic-by-name", "tv2", "O01", Id::S6),
+        ] {
+            assert_eq!(
+                compare_mutant(scenario, rules, "none").0.regressions,
+                [],
+                "{scenario}"
+            );
+            assert!(
+                compare_mutant(scenario, rules, mutant)
+                    .0
+                    .of_another_cause
+                    .contains(&id),
+                "{scenario}"
+            );
+        }
+        let pair = "like: alone.given-up-produce.election";
+        assert_eq!(compare(pair, "tv2").0.regressions, []);
+        assert_eq!(
+            compare(&format!("{pair};routing: stale"), "tv2")
+                .0
+                .of_another_cause,
+            [Id::S7]
+        );
+    }
+
+    #[test]
+    fn without_a_further_search_a_counterexample_is_replayed_without_the_known_cause() {
+        let regressions = |scenario: &str| {
+            let target = address::target(scenario, "tv2", "none").expect("a target");
+            let mut searched = search(target, None, &Options::default()).expect("a search");
+            let comparison = Comparison::of(target, baseline(target), &mut searched, None);
+            comparison.expect("a comparison").regressions
+        };
+        assert_eq!(regressions("bump-retry"), []);
+        assert_eq!(regressions("like: bump-retry;routing: stale"), [Id::S7]);
     }
 
     #[test]

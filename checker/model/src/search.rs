@@ -5,7 +5,7 @@ use crate::model::{Model, Target, with_model};
 use crate::modes::{Method, Observed};
 use crate::select;
 use crate::traces::{Trace, replay};
-use fencepost_search::{Hit, HitPlace, Options, Reason, Verdict};
+use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict, run_bfs};
 use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::scenario::pairs::Faults;
 use fencepost_spec::world::World;
@@ -70,17 +70,46 @@ pub fn search(
 ) -> Result<Searched, Failure> {
     match target.scenario.protocol().filter(|_| target.fair) {
         Some(entry) => fair_cycles(&World::build(entry, target), target, options),
-        None => with_model!(target, |model| states(&model, target, method, options)),
+        None => with_model!(target, |model| {
+            let (outcome, observed) = model.search(target, method, options)?;
+            searched(&model, target, outcome, observed)
+        }),
     }
 }
 
-fn states<M: Model>(
-    model: &M,
+/// Searches the states that no [known cause](Model::is_known_cause) precedes.
+pub(crate) fn search_without_known_causes(
     target: Target,
-    method: Option<&Method>,
     options: &Options,
 ) -> Result<Searched, Failure> {
-    let (outcome, observed) = model.search(target, method, options)?;
+    with_model!(target, |model| {
+        let outcome = run_bfs(&model, &checks_without_known_causes()?, options);
+        searched(&model, target, outcome, Observed::default())
+    })
+}
+
+fn checks_without_known_causes<M: Model>() -> Result<Checks<M>, Failure> {
+    // A run may end before a fault, but not before another step that was left out.
+    let terminal = |model: &M, state: &M::State| {
+        let is_fault = |(_, next): &(_, M::State)| M::faults_left(next) < M::faults_left(state);
+        match model.successors(state).iter().all(is_fault) {
+            true => u64::from(model.terminal_violations(state)),
+            false => 0,
+        }
+    };
+    let violated = |model: &M, state: &M::State| u64::from(model.violations(state));
+    let checks = Checks::new(M::PROPERTIES.iter().copied(), violated, terminal)?;
+    Ok(checks.stepping(|model, from, action, to| {
+        model.step_into(from, &action, to, &mut None) && !model.is_known_cause(from, &action, to)
+    }))
+}
+
+fn searched<M: Model>(
+    _: &M,
+    target: Target,
+    outcome: Outcome<M::State, M::Action>,
+    observed: Observed,
+) -> Result<Searched, Failure> {
     let mut counterexamples = Vec::new();
     for (at, hit) in outcome.violations.iter().enumerate() {
         let property = select::property(&hit.name)?;

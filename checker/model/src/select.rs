@@ -30,10 +30,19 @@ pub fn of_world(entry: &'static Entry) -> Result<&'static Entry, Failure> {
     }
     let faults = Vec::from_iter(ExtendedFault::ALL.iter().map(|fault| fault.name()));
     Err(Failure::Usage(format!(
-        "this command cannot run scenario `{}`: only check, find, explore and replay support an `assume` rule or the faults {}",
+        "this command cannot run scenario `{}`: only check, find, explore and replay support `assume` and `allow` rules; \
+         they and conform support the faults {}",
         entry.name,
         faults.join(", ")
     )))
+}
+
+/// As [`of_world`], for lockstep, which has counterparts of the extended faults.
+pub fn of_lockstep(entry: &'static Entry) -> Result<&'static Entry, Failure> {
+    match entry.changes_environment() {
+        true => of_world(entry),
+        false => Ok(entry),
+    }
 }
 
 /// The scenario with this name or inline definition, such as `like: late;faults: timer 2`.
@@ -86,6 +95,15 @@ pub fn property(name: &str) -> Result<Id, Failure> {
 /// The runs of the named scenarios under the selected rule sets. A scenario that is named alone must support every rule set that
 /// is named.
 pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
+    runs_for(of_world, names, rules)
+}
+
+/// The same for a command that runs the scenarios that `accept` returns.
+pub fn runs_for(
+    accept: fn(&'static Entry) -> Result<&'static Entry, Failure>,
+    names: &[String],
+    rules: RulesArg,
+) -> Result<Vec<Run>, Failure> {
     let mut runs = Vec::new();
     for name in names {
         // Some scenarios have the same name as a fault.
@@ -94,10 +112,10 @@ pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
             None => pairs::named(name),
         };
         if combinations.is_empty() {
-            runs.extend(some_runs_of(scenario(name)?, rules)?);
+            runs.extend(selected_runs(accept(entry(name)?)?, rules)?);
         }
         for entry in combinations {
-            runs.extend(some_runs_of(entry, rules)?);
+            runs.extend(selected_runs(entry, rules)?);
         }
     }
     Ok(runs)
@@ -110,7 +128,11 @@ pub fn is_known(name: &str) -> bool {
 
 /// The runs of one scenario under the selected rule sets. Fails if there are none.
 pub fn some_runs_of(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
-    let runs: Vec<_> = runs_of(of_world(entry)?, rules).collect();
+    selected_runs(of_world(entry)?, rules)
+}
+
+fn selected_runs(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
+    let runs: Vec<_> = runs_of(entry, rules).collect();
     if runs.is_empty() {
         return Err(not_under_these(
             entry.name,

@@ -14,7 +14,8 @@ pub const ASSUMPTIONS: [&str; 14] = [
      unclean elections, and Kafka 4.4.0 needs fix F5 for it (storage.compact_after_replicas=on).",
     "A partition keeps a producer's epoch for as long as a verification that it fenced can still arrive \
      (producer.id.expiration.ms, delete.retention.ms).",
-    "Each record of the transaction log is computed from the previous one, and is never lost once replicated.",
+    "Each record of the transaction log is computed from the previous one, and is never lost once replicated. \
+     Kafka 4.4.0 ignores the records after an unreadable one.",
     "A coordinator acts on a record that it loads only once that record is below the high watermark. \
      Kafka 4.4.0 does not wait for this (KAFKA-21349).",
     "A producer ID is allocated only once.",
@@ -23,10 +24,30 @@ pub const ASSUMPTIONS: [&str; 14] = [
     "No operator writes markers (KIP-664).",
     "A producer commits or prepares only after every send of the transaction has succeeded with acks=all, and sends no more.",
     "An instance that takes over a transaction commits it only if it was prepared (KIP-939).",
-    "A transaction reads its input from an offset that it fetched with require_stable (KIP-447).",
+    "A transaction reads its input from an offset that it fetched with require_stable (KIP-447) from the group's current coordinator. \
+     In Kafka 4.4.0 a deposed one may respond.",
     "An offset commit carries the generation in which that offset was fetched, and the group rejects any other generation.",
     "In one generation, only members with one transactional ID fetch the offset of an input partition.",
     "Only transactions change the committed offset: it neither expires nor is reset or committed outside one.",
+];
+
+/// For each assumption, why Kafka satisfies it, or the scenarios that lift it.
+#[doc(hidden)]
+pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
+    "The scenario `leaderless` lifts this.",
+    "The scenarios `replicas-unclean` and `replicas-compaction` lift this.",
+    "Both default to a day (KIP-854), and `rule: storage.evict_only_when_quiet=off` lifts this.",
+    "`TransactionMetadata` allows one pending transition. The scenarios `replicas-log-unclean` and `unexpected-error` lift this.",
+    "The scenario `uncommitted-load` lifts this.",
+    "The controller commits each block of IDs before a broker uses it (KIP-730).",
+    "The scenarios `upgrade` and `any-client` lift this.",
+    "The scenario `operator` lifts this.",
+    "`KafkaProducer` flushes first (KIP-98), except in a race. The scenario `sender-race` lifts this.",
+    "`KafkaProducer.completeTransaction` compares it with the prepared state.",
+    "The scenarios `inputs-read-on` and `offsets-fail-over` lift this.",
+    "A classic group does (KIP-447). The scenario `consumer-two-revocations` lifts this.",
+    "Kafka's assignors ensure that (KIP-429); an application that assigns partitions itself must.",
+    "The scenarios `group-plain-commit` and `group.offset-expiry` lift this.",
 ];
 
 /// The name of each assumption, for `fencepost prove --without`.

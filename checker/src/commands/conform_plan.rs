@@ -89,7 +89,11 @@ impl Comparison {
         match self.scenario.source {
             Source::Protocol(entry) | Source::Extended(entry) => (
                 lockstep::reachable_states(entry, rules),
-                lockstep::deviations(entry, rules),
+                [
+                    lockstep::deviations(entry, rules),
+                    Deviation::of_extended_faults(entry, rules),
+                ]
+                .concat(),
             ),
             Source::Replicas(entry) => (
                 lockstep::reachable_replicas_states(entry, rules),
@@ -137,7 +141,9 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
     }
     for name in &args.names {
         let Some(scenario) = model::built_in(name).filter(|it| it.kind != Kind::Protocol) else {
-            let runs = select::runs(std::slice::from_ref(name), args.rules).map_err(of_a_broker)?;
+            let runs =
+                select::runs_for(select::of_lockstep, std::slice::from_ref(name), args.rules)
+                    .map_err(of_a_broker)?;
             all.extend(runs.into_iter().map(Comparison::of_protocol));
             continue;
         };
@@ -172,7 +178,7 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
         ConformProfile::Mutation => named(lockstep::MUTATION)?,
         ConformProfile::Nightly => {
             let defaults = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
-            let entries = defaults.filter_map(|scenario| scenario.protocol());
+            let entries = defaults.filter_map(|scenario| scenario.entry());
             entries.flat_map(runs_of).collect()
         }
         ConformProfile::Pairs => {
@@ -247,11 +253,6 @@ mod tests {
         let exhaustive = nightly.iter().filter(|run| run.max_paths == EXHAUSTIVE);
         let exhaustive = Vec::from_iter(exhaustive.map(|run| (run.scenario.name, run.rules)));
         for scenario in SCENARIOS.iter().filter(|it| it.profile == Profile::Default) {
-            // Lockstep cannot inject the extended faults, and `conform` rejects their scenarios.
-            if matches!(scenario.source, Source::Extended(_)) {
-                assert!(select::scenario(scenario.name).is_err());
-                continue;
-            }
             for run in scenario.rule_sets().map(|rules| (scenario.name, rules)) {
                 assert!(exhaustive.contains(&run), "{run:?}");
             }

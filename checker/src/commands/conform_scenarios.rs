@@ -17,7 +17,7 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
         } else if Path::new(name).is_file() {
             files.push(name.into());
         } else if name.contains(':') {
-            entries.push(select::scenario(name)?);
+            entries.push(select::of_lockstep(select::entry(name)?)?);
         } else {
             names.push(name.clone());
         }
@@ -25,7 +25,7 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
     files.extend(args.files.iter().cloned());
     let changes = Vec::new();
     for entry in (UserInputs { files, changes }).entries()? {
-        entries.push(select::of_world(entry)?);
+        entries.push(select::of_lockstep(entry)?);
     }
     let targets = entries.iter().map(|it| Target::from((*it, RuleSet::Tv2)));
     let mut warnings = warnings::of_scenarios(targets);

@@ -1,7 +1,8 @@
 //! The rules in which Fencepost deliberately differs from Kafka. A run compares it with the model under its own rules.
 
 use crate::{Run, keep_prepared, protocol_fixes, snapshots};
-use fencepost_spec::fault::Fault;
+use fencepost_spec::extended::{ExtendedFault, ExtendedWorld};
+use fencepost_spec::fault::{Budgets, Fault};
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::types::TransactionVersion;
@@ -85,6 +86,40 @@ impl Deviation {
         met.map(|(_, deviation)| deviation).collect()
     }
 
+    /// How lockstep treats each of the run's extended faults. It runs the scenario without them.
+    #[doc(hidden)]
+    pub fn of_extended_faults(entry: &Entry, rules: RuleSet) -> Vec<Self> {
+        let of = |fault| {
+            let (rule, reason) = match fault {
+                ExtendedFault::UnreplicatedTail => (
+                    "unreplicated-tail=0",
+                    "a Raft leader loads only once its log is committed, which `conform cluster-elections` compares",
+                ),
+                ExtendedFault::PausedHandler => (
+                    "paused-handler=0",
+                    "Fencepost's handlers and timers have no lock to release, so each is compared with the model's whole step",
+                ),
+                ExtendedFault::LateCallback => (
+                    "late-callback=0",
+                    "after each step, a copy of the coordinator must ignore the load, append results and marker responses of its previous epoch",
+                ),
+                ExtendedFault::OffsetsFailOver => (
+                    "offsets-fail-over=0",
+                    "a deposed leader has no quorum to respond with, which `conform cluster-offsets` compares",
+                ),
+                ExtendedFault::UnexpectedError => (
+                    "unexpected-error=0",
+                    "a failed append and a lost marker stand in, and a copy of the coordinator must treat rare errors alike; \
+                     an append to the journal never times out, and a log with a corrupt record is not served",
+                ),
+                _ => ("an extended fault=0", "lockstep has no counterpart of it"),
+            };
+            Self { rule, reason }
+        };
+        let faults = ExtendedWorld::new(entry, rules).faults();
+        faults.iter().map(|(fault, _)| of(fault)).collect()
+    }
+
     /// The fixes that every broker has.
     #[doc(hidden)]
     pub fn default_fixes() -> impl Iterator<Item = Self> {
@@ -151,21 +186,42 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
 /// Whether a deviation may remove one of the run's known violations.
 pub(super) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
     let remedy = entry.cause(rules).and_then(|cause| cause.remedy);
-    deviations(entry, rules).iter().any(|deviation| {
-        let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
-        !is_default_fix || remedy.is_none_or(|remedy| remedy.contains(deviation.rule))
-    })
+    entry.is_extended()
+        || deviations(entry, rules).iter().any(|deviation| {
+            let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
+            !is_default_fix || remedy.is_none_or(|remedy| remedy.contains(deviation.rule))
+        })
 }
 
 /// The scenario under Fencepost's rules. A trace of it records them.
 pub(super) fn implemented(entry: &'static Entry, rules: RuleSet) -> &'static Entry {
     let settings = Vec::from_iter(deviations(entry, rules).iter().map(Deviation::setting));
+    let entry = match entry.is_extended() {
+        true => entry
+            .with_line("faults: none")
+            .with_faults(budgets(entry, rules)),
+        false => entry,
+    };
     entry.with_settings(&settings)
+}
+
+/// The scenario's faults, with those that stand in for its extended ones.
+fn budgets(entry: &Entry, rules: RuleSet) -> Budgets {
+    let model = ExtendedWorld::new(entry, rules);
+    let own = model.world.scenario.budgets;
+    if !model.faults().has(ExtendedFault::UnexpectedError) {
+        return own;
+    }
+    let at_least_once = |budgets: Budgets, fault| budgets.with(fault, budgets.left(fault).max(1));
+    [Fault::FailedAppend, Fault::LoseMarker]
+        .into_iter()
+        .fold(own, at_least_once)
 }
 
 /// The model under Fencepost's rules.
 pub(super) fn implemented_world(entry: &Entry, rules: RuleSet) -> World {
     let mut world = World::new(entry.scenario(rules), entry.rules(rules));
+    world.scenario.budgets = budgets(entry, rules);
     for deviation in deviations(entry, rules) {
         deviation.setting().apply(&mut world.rules);
     }

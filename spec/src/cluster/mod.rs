@@ -19,8 +19,10 @@ pub use mutants::{MUTANTS, Mutant};
 pub use state::{Faults, State};
 
 use crate::journal::{self, Node};
+use crate::message::Message;
 use crate::scenario::RuleSet;
 use crate::types::TransactionVersion;
+use crate::world;
 use rules::Rules;
 use stateright::{Model, Property};
 use std::borrow::Cow;
@@ -53,9 +55,29 @@ impl Cluster {
             rules,
         }
     }
-}
 
-impl Cluster {
+    /// Whether a step is the cause of a known violation: one of the journal model, or the retry of an epoch bump at a new leader, which
+    /// does not know the last epoch (KAFKA-20357).
+    #[doc(hidden)]
+    pub fn is_known_cause(&self, state: &State, action: &Action) -> bool {
+        let Action::Leader(step) = action else {
+            return false;
+        };
+        if let journal::Action::Step(world::Action::Deliver {
+            message: Message::InitProducerId(request),
+            ..
+        }) = step
+            && let (Some(id), Some(expected)) = (request.transactional_id, request.expected)
+            && let Some(cached) =
+                state.leader.world.coordinators[0].slots[usize::from(id.0)].metadata
+        {
+            return state.faults.elections < self.scenario.faults.elections
+                && cached.last_producer_epoch.is_none()
+                && cached.producer_epoch == expected.producer_epoch.next();
+        }
+        self.leader.is_known_cause(&state.leader, step)
+    }
+
     /// The leader's state once it has loaded. Until then its partitions lack their indexes.
     pub(crate) fn loaded_leader<'a>(&self, state: &'a State) -> Cow<'a, journal::State> {
         let mut leader = Cow::Borrowed(&state.leader);

@@ -12,8 +12,8 @@ pub enum Action {
     Step(world::Action),
     /// The same step, changed by a fault.
     Varied(world::Action, Variation),
-    /// The paused thread of this broker runs to its end.
-    Resume(BrokerId),
+    /// A paused thread runs to its end. The number is its position among all paused threads.
+    Resume(BrokerId, u8),
 }
 
 /// How a fault changes a step.
@@ -30,6 +30,8 @@ pub enum Variation {
     AppendFails(AppendError),
     /// A partition rejects a marker.
     MarkerFails(MarkerError),
+    /// A load of the transaction log fails.
+    LoadFails(LoadError),
     /// The failover is that of the offsets partition.
     MovesGroup,
     /// An OffsetFetch reaches the deposed group coordinator.
@@ -78,12 +80,22 @@ pub enum MarkerError {
     UnknownTopicId,
 }
 
+/// The two ways in which `loadTransactionsForTxnTopicPartition` ends without having read the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum LoadError {
+    /// The first record is unreadable. The coordinator logs the exception, and serves the records before it.
+    CorruptMessage,
+    /// On trunk, the partition fails while the load waits for the high watermark. Nothing retries the load.
+    KafkaStorageError,
+}
+
 impl Action {
     /// The step of `World` that it takes or varies.
     pub fn base(&self) -> Option<&world::Action> {
         match self {
             Self::Step(base) | Self::Varied(base, _) => Some(base),
-            Self::Resume(_) => None,
+            Self::Resume(..) => None,
         }
     }
 
@@ -101,7 +113,9 @@ impl Action {
             Variation::Pauses(BeforeMarkers | BeforeRemoval | BeforeInstall) => {
                 ExtendedFault::LateCallback
             }
-            Variation::AppendFails(_) | Variation::MarkerFails(_) => ExtendedFault::UnexpectedError,
+            Variation::AppendFails(_) | Variation::MarkerFails(_) | Variation::LoadFails(_) => {
+                ExtendedFault::UnexpectedError
+            }
             Variation::MovesGroup => ExtendedFault::OffsetsFailOver,
             Variation::InPlace | Variation::ReachesDeposedGroup => return None,
         })

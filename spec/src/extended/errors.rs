@@ -1,17 +1,17 @@
-//! `unexpected-error`: an append or marker fails with a code that no other fault produces.
+//! `unexpected-error`: an append, a marker or a load fails with an error that no other fault produces.
 //!
 //! SOURCE: the error tables of `TransactionStateManager.appendTransactionToLog`, `TransactionMarkerChannelManager.tryAppendToLog`
-//! and `TransactionMarkerRequestCompletionHandler.onComplete`.
+//! and `TransactionMarkerRequestCompletionHandler.onComplete`, and the `catch` of `TransactionStateManager.loadTransactionMetadata`.
 
 use super::ExtendedWorld;
-use super::action::{AppendError, MarkerError};
+use super::action::{AppendError, LoadError, MarkerError};
 use super::state::State;
-use crate::coordinator::Then;
+use super::tail::has_tail;
+use crate::coordinator::{Then, TransactionLog};
 use crate::error_code::ErrorCode;
 use crate::message::{AppendTxnRecordAnswer, Message};
 use crate::partition::marker_response;
 use crate::step::{Out, Step};
-use crate::types::BrokerId;
 use crate::world::{Action as Base, take_message};
 
 impl ExtendedWorld {
@@ -91,27 +91,45 @@ impl ExtendedWorld {
             MarkerError::InvalidProducerEpoch => {
                 out.send(marker_response(&marker, ErrorCode::InvalidProducerEpoch))
             }
+            // `NetworkClient` logs the exception, and nothing sends the marker again.
             MarkerError::UnknownTopicId => {
-                if state
+                state.ghost_has_thrown |= state
                     .coordinator(marker.broker)
-                    .leads_at(marker.coordinator_epoch)
-                {
-                    self.throw_in_marker_sender(state, marker.broker, out);
-                }
+                    .leads_at(marker.coordinator_epoch);
             }
         }
         Step::Handled
     }
 
-    /// `InterBrokerSendThread` turns any exception into a `FatalExitError`, so the broker exits and is restarted.
-    fn throw_in_marker_sender(&self, state: &mut State, broker: BrokerId, out: &mut Out) {
-        let ctx = self.world.context(state.world.version);
-        state.ghost_has_thrown = true;
-        state.coordinator(broker).resign(&ctx, out);
-        state.coordinator(broker).crash();
-        if state.world.log.leader == broker {
-            state.world.log.elect(broker);
+    /// Ends a load without the log's records.
+    pub(super) fn fail_load(
+        &self,
+        state: &mut State,
+        base: &Base,
+        error: LoadError,
+        out: &mut Out,
+    ) -> Step {
+        let Base::Load(broker) = *base else {
+            return Step::NotEnabled;
+        };
+        let is_possible = match error {
+            LoadError::CorruptMessage => !self.must_wait_to_load(state, broker),
+            LoadError::KafkaStorageError => {
+                self.rules.load_waits_for_high_watermark && has_tail(&state.world.log)
+            }
+        };
+        // A load that is retried is merely a slow one.
+        if !is_possible || self.rules.errors_are_retried {
+            return Step::NotEnabled;
         }
-        self.end_thread(state, broker, out);
+        let ctx = self.world.context(state.world.version);
+        if error == LoadError::KafkaStorageError {
+            state.coordinator(broker).resign(&ctx, out);
+            state.has_stale_cache = true;
+            return Step::Handled;
+        }
+        let mut read = TransactionLog::new(state.world.log.committed.len());
+        read.epoch = state.world.log.epoch;
+        state.coordinator(broker).load(&ctx, &read, out)
     }
 }

@@ -6,9 +6,9 @@
 //! [`Id`], `Row`, `Expect` and the lists of properties are supersets of the released items of the same names.
 
 mod action;
+mod environment;
 mod errors;
 mod group;
-mod late_messages;
 mod properties;
 mod state;
 mod step;
@@ -22,7 +22,7 @@ pub use crate::property_id::extended::Id;
 pub use crate::property_id::extended::{NAMES, PROPERTIES, Row};
 #[doc(hidden)]
 pub use crate::trace::expect::Expect;
-pub use action::{Action, AppendError, MarkerError, Pause, Variation};
+pub use action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
 #[doc(hidden)]
 pub use properties::{ON_CYCLES, WITH_LASSOS, Witness, witness};
 pub use state::State;
@@ -61,13 +61,7 @@ impl ExtendedWorld {
 
     /// The assumptions and reductions that exclude some of Kafka's behaviour, each as a sentence.
     pub fn stated_assumptions(&self) -> Vec<&'static str> {
-        let mut all = self.world.assumptions_with(self.faults);
-        if self.faults.has(ExtendedFault::PausedHandler)
-            || self.faults.has(ExtendedFault::LateCallback)
-        {
-            all.push("At most one thread is paused at a time. Kafka does not guarantee this, and no scenario lifts it.");
-        }
-        all
+        self.world.assumptions_with(self.faults, self.rules)
     }
 }
 

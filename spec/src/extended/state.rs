@@ -18,8 +18,9 @@ pub struct State {
     pub budgets: ExtendedBudgets,
     /// One bit for each unreplicated record of the transaction log whose append has timed out.
     pub(super) timed_out: u8,
-    pub(super) paused: Option<Box<Thread>>,
-    /// Whether an older load has replaced the leader's cache. It then serves nothing until the next election.
+    /// Oldest first.
+    pub(super) paused: Vec<Thread>,
+    /// Whether the leader's load has failed, or an older one has replaced its cache. It then serves nothing until the next election.
     pub(super) has_stale_cache: bool,
     pub(super) deposed_group: Option<Box<DeposedGroup>>,
     pub(super) ghost_has_thrown: bool,
@@ -83,7 +84,7 @@ impl State {
             world,
             budgets,
             timed_out: 0,
-            paused: None,
+            paused: Vec::new(),
             has_stale_cache: false,
             deposed_group: None,
             ghost_has_thrown: false,
@@ -94,10 +95,13 @@ impl State {
         &mut self.world.coordinators[usize::from(broker.0)]
     }
 
-    /// The work of this broker's paused thread.
-    pub(super) fn paused_on(&self, broker: BrokerId) -> Option<&Work> {
-        let thread = self.paused.as_deref()?;
-        (thread.broker == broker).then_some(&thread.work)
+    /// The work of this broker's paused threads.
+    pub(super) fn paused_on(&self, broker: BrokerId) -> impl Iterator<Item = &Work> {
+        let own = self
+            .paused
+            .iter()
+            .filter(move |thread| thread.broker == broker);
+        own.map(|thread| &thread.work)
     }
 
     /// Appends the state's encoding, which only this build can decode.

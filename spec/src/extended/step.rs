@@ -1,6 +1,6 @@
 //! Which actions to try in a state, and which function applies each.
 
-use super::action::{Action, AppendError, MarkerError, Pause, Variation};
+use super::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
 use super::state::State;
 use super::{ExtendedFault, ExtendedWorld};
 use crate::fault::Fault;
@@ -15,12 +15,8 @@ impl ExtendedWorld {
         let mut steps = Vec::with_capacity(32);
         self.world.candidates(&state.world, &mut steps);
         actions.extend(steps.iter().copied().map(Action::Step));
-        actions.extend(
-            state
-                .paused
-                .iter()
-                .map(|thread| Action::Resume(thread.broker)),
-        );
+        let threads = (0..).zip(&state.paused);
+        actions.extend(threads.map(|(at, thread)| Action::Resume(thread.broker, at)));
         let mut offer = |base, variation| {
             let action = Action::Varied(base, variation);
             if action.fault().is_none_or(|fault| state.budgets.has(fault)) {
@@ -62,6 +58,9 @@ impl ExtendedWorld {
         }
         self.world
             .finish_step(&state.world, action.base(), &mut next.world, &mut out);
+        if self.rules.older_coordinator {
+            Self::forget_coordinators(next);
+        }
         true
     }
 
@@ -84,15 +83,17 @@ impl ExtendedWorld {
         if action
             .fault()
             .is_some_and(|fault| !state.budgets.spend(fault))
-            || action
-                .base()
-                .is_some_and(|base| self.is_blocked(state, base))
         {
             return Step::NotEnabled;
         }
         let (base, variation) = match action {
+            Action::Resume(_, at) => return self.resume(state, usize::from(*at), out),
+            // A load can also fail while it waits.
+            Action::Varied(base, variation @ Variation::LoadFails(_)) => (base, *variation),
+            Action::Step(base) | Action::Varied(base, _) if self.is_blocked(state, base) => {
+                return Step::NotEnabled;
+            }
             Action::Step(base) => return self.step(state, base, out),
-            Action::Resume(_) => return self.resume(state, out),
             Action::Varied(base, variation) => (base, *variation),
         };
         match variation {
@@ -101,6 +102,7 @@ impl ExtendedWorld {
             Variation::Pauses(point) => self.pause(state, base, point, out),
             Variation::AppendFails(error) => self.fail_append(state, base, error, out),
             Variation::MarkerFails(error) => self.fail_marker(state, base, error, out),
+            Variation::LoadFails(error) => self.fail_load(state, base, error, out),
             Variation::MovesGroup => self.move_group(state, out),
             Variation::ReachesDeposedGroup => self.fetch_from_deposed(state, base, out),
         }
@@ -109,7 +111,10 @@ impl ExtendedWorld {
     /// Whether a step of `World` must wait for something that only this state has.
     fn is_blocked(&self, state: &State, base: &Base) -> bool {
         match *base {
-            Base::Deliver { message, .. } => overtakes_sequence_error(&state.world, &message),
+            Base::Deliver { message, .. } => {
+                overtakes_sequence_error(&state.world, &message)
+                    || self.adds_deleted_topic(state, &message)
+            }
             Base::Timeout(broker, _) | Base::ExpireId(broker, _) => {
                 self.is_scheduler_busy(state, broker)
             }
@@ -117,7 +122,7 @@ impl ExtendedWorld {
             Base::LearnElected(_) => state.has_stale_cache,
             Base::Materialise => self.marker_awaits_replication(state),
             Base::LoseMarkerAnswer(marker) => {
-                self.is_late(state, &Message::WriteTxnMarkers(marker))
+                self.is_lost(state, &Message::WriteTxnMarkers(marker))
             }
             _ => false,
         }
@@ -126,7 +131,7 @@ impl ExtendedWorld {
     /// A step of `World`, with its effects on the rest of the state.
     pub(super) fn step(&self, state: &mut State, base: &Base, out: &mut Out) -> Step {
         match *base {
-            Base::Deliver { message, .. } if self.is_late(state, &message) => {
+            Base::Deliver { message, .. } if self.is_lost(state, &message) => {
                 world::take_message(&mut state.world, &message);
                 return Step::Handled;
             }
@@ -148,12 +153,15 @@ impl ExtendedWorld {
             } => {
                 Self::note_fetch_from_successor(state, correlation.producer);
             }
+            Base::DeleteTopic(partition) if self.rules.early_topic_deletion => {
+                return Self::delete_topic(state, partition, out);
+            }
             Base::CommitRecord => return Self::commit_record(state, out),
             Base::Load(broker) => return self.load(state, broker, out),
             Base::Resign(broker) => Self::cancel_load(state, broker),
             Base::CrashCoordinator(broker) => {
                 let step = self.apply_base(state, base, out);
-                self.end_thread(state, broker, out);
+                self.end_threads(state, broker, out);
                 return step;
             }
             _ => {}
@@ -180,7 +188,11 @@ fn variations(state: &State, base: &Base, mut offer: impl FnMut(Variation)) {
             .map(Pauses)
             .into_iter()
             .for_each(offer),
-        Base::Load(_) => offer(Pauses(Pause::BeforeInstall)),
+        Base::Load(_) => {
+            offer(Pauses(Pause::BeforeInstall));
+            offer(LoadFails(LoadError::CorruptMessage));
+            offer(LoadFails(LoadError::KafkaStorageError));
+        }
         Base::Deliver { message, .. } => match message {
             Message::InitProducerId(_) => offer(Pauses(Pause::AfterFence)),
             Message::AppendTxnRecordAnswer(_) => {

@@ -40,10 +40,9 @@ impl ExtendedWorld {
     }
 
     pub(super) fn must_wait_to_load(&self, state: &State, broker: BrokerId) -> bool {
-        let is_under_way = matches!(
-            state.paused_on(broker),
-            Some(Work::Install(log)) if log.epoch == state.world.log.epoch
-        );
+        let is_under_way = state
+            .paused_on(broker)
+            .any(|work| matches!(work, Work::Install(log) if log.epoch == state.world.log.epoch));
         is_under_way
             || self.is_scheduler_busy(state, broker)
             || self.rules.load_waits_for_high_watermark && has_tail(&state.world.log)

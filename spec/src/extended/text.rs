@@ -1,6 +1,6 @@
 //! Actions and states as text. A varied step is its line in `World` with one more field.
 
-use super::action::{Action, AppendError, MarkerError, Pause, Variation};
+use super::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
 use super::state::{State, Work};
 use crate::trace::{self, Fact, FactList, Line};
 
@@ -15,10 +15,10 @@ impl Action {
                 line.fields.push((key.to_owned(), value));
                 line
             }
-            Self::Resume(broker) => Line {
+            Self::Resume(broker, at) => Line {
                 actor: format!("coordinator/{}", broker.0),
                 verb: "resume".to_owned(),
-                fields: Vec::new(),
+                fields: Vec::from_iter((*at > 0).then(|| ("thread".to_owned(), at.to_string()))),
             },
         }
     }
@@ -35,7 +35,12 @@ impl Action {
                 let (_, value, effect) = variation.text();
                 format!("{}, but {}", of(base), effect.replace('#', &value))
             }
-            Self::Resume(broker) => format!("coordinator/{}: its paused thread resumes", broker.0),
+            Self::Resume(broker, 0) => {
+                format!("coordinator/{}: its paused thread resumes", broker.0)
+            }
+            Self::Resume(broker, at) => {
+                format!("coordinator/{}: paused thread {at} resumes", broker.0)
+            }
         }
     }
 }
@@ -83,6 +88,16 @@ impl Variation {
             | Self::MarkerFails(MarkerError::KafkaStorageError) => fails("KAFKA_STORAGE_ERROR"),
             Self::MarkerFails(MarkerError::InvalidProducerEpoch) => fails("INVALID_PRODUCER_EPOCH"),
             Self::MarkerFails(MarkerError::UnknownTopicId) => fails("UNKNOWN_TOPIC_ID"),
+            Self::LoadFails(LoadError::CorruptMessage) => (
+                "fails",
+                "CORRUPT_MESSAGE",
+                "it stops at an unreadable record (#)",
+            ),
+            Self::LoadFails(LoadError::KafkaStorageError) => (
+                "fails",
+                "KAFKA_STORAGE_ERROR",
+                "its wait for the high watermark fails with #",
+            ),
             Self::MovesGroup => ("group", "moves", "the old group coordinator does not know"),
             Self::ReachesDeposedGroup => ("at", "deposed", "the deposed coordinator responds"),
         };
@@ -97,7 +112,7 @@ impl State {
         for (fault, left) in self.budgets.iter() {
             facts.add("cluster", format!("faults left: {}", fault.name()), left);
         }
-        if let Some(thread) = &self.paused {
+        for (at, thread) in self.paused.iter().enumerate() {
             let actor = format!("coordinator/{}", thread.broker.0);
             let (id, work) = match thread.work {
                 Work::Fence(id, _) => (Some(id), "fence an overdue transaction"),
@@ -121,7 +136,11 @@ impl State {
             }
             facts.add(
                 actor,
-                "paused thread",
+                if at == 0 {
+                    "paused thread".to_owned()
+                } else {
+                    format!("paused thread {at}")
+                },
                 format!("will {work}, from coordinator epoch {}", thread.epoch.0),
             );
         }
@@ -132,7 +151,7 @@ impl State {
             facts.add(
                 format!("coordinator/{}", self.world.log.leader.0),
                 "cache",
-                "of an earlier epoch",
+                "missing, or of an earlier epoch",
             );
         }
         if let Some(deposed) = &self.deposed_group {

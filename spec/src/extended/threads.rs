@@ -30,9 +30,6 @@ impl ExtendedWorld {
         point: Pause,
         out: &mut Out,
     ) -> Step {
-        if state.paused.is_some() {
-            return Step::NotEnabled;
-        }
         let paused = match *base {
             Base::Timeout(broker, id) => self.pause_timer(state, (broker, id), point),
             Base::Load(broker) => {
@@ -53,11 +50,11 @@ impl ExtendedWorld {
             return Step::NotEnabled;
         };
         let epoch = state.coordinator(broker).epoch;
-        state.paused = Some(Box::new(Thread {
+        state.paused.push(Thread {
             broker,
             epoch,
             work,
-        }));
+        });
         Step::Handled
     }
 
@@ -133,16 +130,16 @@ impl ExtendedWorld {
         Some((broker, Work::QueueMarkers(id, then, prepared)))
     }
 
-    /// Runs the paused thread to its end.
-    pub(super) fn resume(&self, state: &mut State, out: &mut Out) -> Step {
-        let Some(thread) = state.paused.take() else {
+    /// Runs a paused thread to its end.
+    pub(super) fn resume(&self, state: &mut State, at: usize, out: &mut Out) -> Step {
+        if at >= state.paused.len() {
             return Step::NotEnabled;
-        };
+        }
         let Thread {
             broker,
             epoch,
             work,
-        } = *thread;
+        } = state.paused.remove(at);
         let ctx = self.world.context(state.world.version);
         let coordinator = state.coordinator(broker);
         let is_in_time = coordinator.leads_at(epoch);
@@ -186,7 +183,7 @@ impl ExtendedWorld {
             Work::QueueMarkers(id, _, prepared) => {
                 queue_late_markers(&ctx, coordinator, epoch, (id, prepared), out)
             }
-            Work::Remove(response) => remove_late(state, broker, response.transactional_id),
+            Work::Remove(response) => remove_late(state, broker, response.transactional_id, out),
             Work::Install(log) => install_late(&ctx, state, broker, &log, out),
         }
         Step::Handled
@@ -274,14 +271,14 @@ impl ExtendedWorld {
         out: &mut Out,
     ) -> Step {
         let id = request.transactional_id;
-        let meets_fence = state.paused.as_deref().is_some_and(|thread| {
+        let fencing = state.paused.iter().position(|thread| {
             thread.broker == broker
                 && state.world.coordinators[usize::from(broker.0)].leads_at(thread.epoch)
                 && matches!(thread.work, Work::Abort(fence) if fence.is_pending && fence.id == id)
         });
-        if !meets_fence || self.rules.fence_is_exclusive {
+        let Some(fencing) = fencing.filter(|_| !self.rules.fence_is_exclusive) else {
             return self.apply_base(state, base, out);
-        }
+        };
         let held = state.coordinator(broker).slot(id).pending.take();
         let step = self.apply_base(state, base, out);
         let slot = state.coordinator(broker).slot(id);
@@ -303,11 +300,7 @@ impl ExtendedWorld {
                 );
             }
             (Some(_), TransactionResult::Abort) => {
-                if let Some(Thread {
-                    work: Work::Abort(fence),
-                    ..
-                }) = state.paused.as_deref_mut()
-                {
+                if let Work::Abort(fence) = &mut state.paused[fencing].work {
                     fence.is_pending = false;
                 }
             }
@@ -327,7 +320,7 @@ impl ExtendedWorld {
 
     /// One thread runs a broker's loads, timeouts and expiries. A load that waits for the high watermark does not occupy it.
     pub(super) fn is_scheduler_busy(&self, state: &State, broker: BrokerId) -> bool {
-        state.paused_on(broker).is_some_and(|work| match work {
+        state.paused_on(broker).any(|work| match work {
             Work::Fence(..) => true,
             Work::Abort(fence) => fence.request.is_none(),
             Work::Install(_) => !self.rules.load_waits_for_high_watermark,
@@ -345,21 +338,31 @@ impl ExtendedWorld {
         Step::Handled
     }
 
-    /// Becoming a follower cancels a load. A broker that leads again by the time it learns of a new epoch never becomes one.
+    /// Becoming a follower cancels one load, even if several are under way. A broker that leads again by the time it learns of a new
+    /// epoch never becomes one.
     pub(super) fn cancel_load(state: &mut State, broker: BrokerId) {
+        let is_load =
+            |thread: &Thread| thread.broker == broker && matches!(thread.work, Work::Install(_));
         if state.world.log.leader != broker
-            && matches!(state.paused_on(broker), Some(Work::Install(_)))
+            && let Some(at) = state.paused.iter().position(is_load)
         {
-            state.paused = None;
+            state.paused.remove(at);
         }
     }
 
-    /// Ends the thread of a broker that has crashed. Its client, if it has one, looks for the coordinator again.
-    pub(super) fn end_thread(&self, state: &mut State, broker: BrokerId, out: &mut Out) {
-        match state.paused_on(broker) {
-            Some(Work::Abort(_) | Work::Respond(..)) => _ = self.resume(state, out),
-            Some(_) => state.paused = None,
-            None => {}
+    /// Ends the threads of a broker that has crashed. Their clients look for the coordinator again.
+    pub(super) fn end_threads(&self, state: &mut State, broker: BrokerId, out: &mut Out) {
+        while let Some(at) = state
+            .paused
+            .iter()
+            .position(|thread| thread.broker == broker)
+        {
+            match state.paused[at].work {
+                Work::Abort(_) | Work::Respond(..) => _ = self.resume(state, at, out),
+                Work::Fence(..) | Work::QueueMarkers(..) | Work::Remove(_) | Work::Install(_) => {
+                    _ = state.paused.remove(at)
+                }
+            }
         }
     }
 }
@@ -412,6 +415,11 @@ fn queue_late_markers(
     log.epoch = epoch;
     log.committed[usize::from(id.0)] = Some(prepared);
     send_markers_of(ctx, coordinator.broker, &log, out);
+    stop_completion(coordinator, id, out);
+}
+
+/// Ends a completion that is writing its markers. They are in the sender thread's queue, which still sends them.
+fn stop_completion(coordinator: &mut Coordinator, id: TransactionalId, out: &mut Out) {
     let stage = coordinator.slot(id).pending.map(|pending| pending.stage);
     if let Some(Stage::WritingMarkers { queued, .. }) = stage {
         for partition in queued.iter() {
@@ -423,11 +431,12 @@ fn queue_late_markers(
 
 /// `removeFromCacheCallback` takes the ID from the current cache without checking that it is there, and clears its pending
 /// transition if the epoch differs.
-fn remove_late(state: &mut State, broker: BrokerId, id: TransactionalId) {
+fn remove_late(state: &mut State, broker: BrokerId, id: TransactionalId, out: &mut Out) {
     let coordinator = state.coordinator(broker);
     if coordinator.role != Role::Leader {
         return;
     }
+    stop_completion(coordinator, id, out);
     let slot = coordinator.slot(id);
     slot.pending = None;
     let is_missing = slot.metadata.is_none() && slot.created.is_none();

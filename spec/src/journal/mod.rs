@@ -26,7 +26,8 @@ pub use text::facts;
 pub(crate) use text::held;
 
 use crate::properties;
-use crate::world::World;
+use crate::types::TransactionVersion;
+use crate::world::{self, World};
 use stateright::{Model, Property};
 
 /// A node: a scenario under rules, as a stateright [`Model`].
@@ -58,6 +59,21 @@ impl Node {
             .into_iter()
             .filter_map(|action| self.take(state, &action).map(|next| (action, next)))
             .collect()
+    }
+
+    /// Whether a step is the cause of a known violation: power loss without fsync, or a late message under TV1.
+    #[doc(hidden)]
+    pub fn is_known_cause(&self, state: &State, action: &Action) -> bool {
+        match action {
+            Action::CutPower => {
+                self.scenario.fsync == Fsync::Never && !state.journal.unflushed.is_empty()
+            }
+            Action::Step(world::Action::Deliver { message, .. }) => {
+                state.world.version == TransactionVersion::Tv1
+                    && self.world.lateness(&state.world, message).is_some()
+            }
+            _ => false,
+        }
     }
 
     /// The safety properties that `state` violates, as a mask of bits.

@@ -11,7 +11,7 @@ use crate::world::World;
 impl Observable for ExtendedWorld {
     /// The released `ErrorCode` lacks these errors, so no response condition can name them.
     #[rustfmt::skip]
-    const WORDS: &[&str] = &["resume", "REQUEST_TIMED_OUT", "MESSAGE_TOO_LARGE", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_ID"];
+    const WORDS: &[&str] = &["resume", "CORRUPT_MESSAGE", "REQUEST_TIMED_OUT", "MESSAGE_TOO_LARGE", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_ID"];
 
     fn has_word(action: &Action, word: &str) -> bool {
         let line = action.line();

@@ -5,7 +5,7 @@ use super::Rule;
 
 macro_rules! switches {
     ($( $(#[doc = $doc:literal])+ $group:ident.$field:ident = $source:literal, )+) => {
-        /// All are off in Kafka 4.4.0.
+        /// All are off by default.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
         pub(crate) struct ExtendedRules {
             $( $(#[doc = $doc])+ pub $field: bool, )+
@@ -31,7 +31,7 @@ switches! {
     repair.prepare_stays_pending = "KAFKA-20785",
     /// A callback or load does nothing once a later coordinator epoch has begun on its broker.
     repair.callbacks_check_epoch = "KAFKA-16352",
-    /// Every marker or append error is retriable, and an append that times out stays pending until it is replicated.
+    /// Every error of a marker, an append or a load is retriable, and an append that times out stays pending until it is replicated.
     repair.errors_are_retried = "KAFKA-9749",
     /// A group coordinator confirms its leadership before it responds to OffsetFetch.
     repair.group_confirms_leadership = "KIP-447",
@@ -45,11 +45,19 @@ switches! {
     assume.no_late_write = "KAFKA-12671",
     /// No marker arrives after its transaction has completed.
     assume.no_late_marker = "KIP-890",
+    /// A client or partition leader may return to a deposed coordinator after its successor has responded.
+    allow.older_coordinator = "KAFKA-21181",
+    /// A topic may be deleted at any time, and a client then cannot add its partition to a transaction.
+    allow.early_topic_deletion = "KAFKA-20077",
 }
 
 impl ExtendedRules {
     /// Whether they have an effect without an extended fault.
-    pub(crate) fn drops_late_messages(self) -> bool {
-        self.no_late_coordinator_request || self.no_late_write || self.no_late_marker
+    pub(crate) fn changes_environment(self) -> bool {
+        self.no_late_coordinator_request
+            || self.no_late_write
+            || self.no_late_marker
+            || self.older_coordinator
+            || self.early_topic_deletion
     }
 }

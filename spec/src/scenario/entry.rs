@@ -144,8 +144,13 @@ impl Entry {
 
     /// Whether it has a fault or rule that [`World`](crate::world::World) lacks, and so needs [`crate::extended`].
     pub fn is_extended(&self) -> bool {
-        self.extended_faults() != ExtendedBudgets::default()
-            || !self.settings().is_empty() && self.extended_rules().drops_late_messages()
+        self.extended_faults() != ExtendedBudgets::default() || self.changes_environment()
+    }
+
+    /// Whether it has an `assume` or `allow` rule.
+    #[doc(hidden)]
+    pub fn changes_environment(&self) -> bool {
+        !self.settings().is_empty() && self.extended_rules().changes_environment()
     }
 
     /// The properties that it is known to violate, including those that [`Self::runs`] cannot hold.

@@ -3,6 +3,8 @@
 
 use super::entry::{Entry, RuleSet};
 use super::fixes::TRUNK;
+use super::lookup::find;
+use super::pairs::{self, reasons};
 use crate::property_id::extended::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
@@ -186,7 +188,7 @@ const LATE_REQUEST: &str = "rule: assume.no_late_coordinator_request=on";
 const LAST_EPOCH: &str = "rule: log.log_last_epoch=on";
 const FAILED_COMPLETION: &str = "rule: log.refused_completion_clears_pending=off";
 
-/// The remedy of a row of [`KNOWN_BREAKS`]. The nightly scenarios have none, because a second search would take too long.
+/// The remedy of a row of [`KNOWN_BREAKS`], unless it follows from the scenario's faults.
 fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
     Some(match scenario {
         "leaderless" => "rule: markers.drop_leaderless=off",
@@ -206,7 +208,7 @@ fn remedy(scenario: &str, rules: RuleSet) -> Option<&'static str> {
         "offsets" => "rule: assume.no_late_write=on",
         "hanging" => "rule: verification=on",
         "inputs-read-on" => "P: 3 transactions, fetch offset, send p0, commit offset, 2 inputs",
-        "late-bump" => "rule: init.ongoing_compares_epoch=on",
+        "late-bump" | "election-two-transactions" => "rule: init.ongoing_compares_epoch=on",
         "sender-race" => "rule: client.end_waits_for_registration=on",
         "pipeline" => "rule: repair.sequence_follows_state=on",
         _ => return None,
@@ -247,7 +249,7 @@ fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
             "rule: repair.group_confirms_leadership=on",
         ),
         ("unexpected-error", _) => (
-            "the coordinator gives up after an append or marker error",
+            "the coordinator gives up after an error of an append, a marker or a load",
             None,
             "rule: repair.errors_are_retried=on",
         ),
@@ -288,12 +290,23 @@ impl Entry {
             })
         })
     }
+
+    /// Scenario lines that remove the causes of the known violations of the built-in scenario with this one's name.
+    #[doc(hidden)]
+    pub fn remedy(&self, rules: RuleSet) -> Option<String> {
+        if let Some(remedy) = self.cause(rules).and_then(|cause| cause.remedy) {
+            return Some(remedy.to_owned());
+        }
+        // A fault that the user has added is no known cause.
+        let built_in = find(self.name).or_else(|| pairs::named(self.name).pop())?;
+        reasons::remedy(built_in.scenario(rules).budgets, rules)
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::CATALOGUE;
+    use crate::scenario::{CATALOGUE, EXTENDED, named};
 
     #[test]
     fn every_run_with_a_known_violation_has_exactly_one_explanation() {
@@ -312,5 +325,16 @@ mod tests {
             }
         }
         assert!(used.iter().all(|used| *used), "{used:?}");
+    }
+
+    #[test]
+    fn every_known_violation_has_a_remedy() {
+        for entry in CATALOGUE.iter().chain(EXTENDED).chain(pairs::all()) {
+            for (rules, _) in entry.runs.iter().filter(|(_, known)| !known.is_empty()) {
+                let remedy = entry.remedy(*rules).expect(entry.name);
+                let text = format!("like: {};{remedy}", entry.name);
+                assert!(named(&text).is_ok(), "{text}");
+            }
+        }
     }
 }

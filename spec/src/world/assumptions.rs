@@ -6,6 +6,7 @@ use crate::coordinator::Role;
 use crate::error_code::ErrorCode;
 use crate::fault::{ExtendedBudgets, ExtendedFault, Fault};
 use crate::message::{Correlation, Message, Produce};
+use crate::rules::ExtendedRules;
 use crate::scenario::Granularity;
 use crate::types::*;
 
@@ -13,15 +14,19 @@ impl World {
     /// The assumptions and reductions that exclude some of Kafka's behaviour from this world, each as a sentence.
     #[doc(hidden)]
     pub fn stated_assumptions(&self) -> Vec<&'static str> {
-        self.assumptions_with(ExtendedBudgets::default())
+        self.assumptions_with(ExtendedBudgets::default(), ExtendedRules::default())
     }
 
-    /// The same where these faults lift some of them.
-    pub(crate) fn assumptions_with(&self, faults: ExtendedBudgets) -> Vec<&'static str> {
+    /// The same where these faults and rules lift some of them.
+    pub(crate) fn assumptions_with(
+        &self,
+        faults: ExtendedBudgets,
+        rules: ExtendedRules,
+    ) -> Vec<&'static str> {
         let absent = ExtendedFault::ALL
             .iter()
             .filter(|fault| !faults.has(**fault));
-        let mut all = self.assumptions(true);
+        let mut all = self.assumptions(true, rules);
         all.extend(absent.filter_map(|fault| self.assumed_without(*fault)));
         all
     }
@@ -42,7 +47,7 @@ impl World {
                 "The group coordinator never moves; `faults: offsets-fail-over 1` lifts this."
             }
             ExtendedFault::UnexpectedError => {
-                "A failed append is not in the log, and appends and markers fail only with expected errors; `faults: unexpected-error 1` lifts this."
+                "A failed append is not in the log, appends and markers fail only with expected errors, and loads succeed; `faults: unexpected-error 1` lifts this."
             }
         };
         self.scenario.lacks_for(fault).is_none().then_some(sentence)
@@ -51,10 +56,10 @@ impl World {
     /// The same inside another model, whose scenarios have no lines that could lift an assumption.
     #[doc(hidden)]
     pub fn fixed_assumptions(&self) -> Vec<&'static str> {
-        self.assumptions(false)
+        self.assumptions(false, ExtendedRules::default())
     }
 
-    fn assumptions(&self, is_editable: bool) -> Vec<&'static str> {
+    fn assumptions(&self, is_editable: bool, lifted: ExtendedRules) -> Vec<&'static str> {
         macro_rules! liftable {
             ($assumption:literal, $line:literal) => {
                 match is_editable {
@@ -92,12 +97,14 @@ impl World {
                 liftable!("Only one kind of request is resent", "resend: all"),
             ),
             (
-                has(Fault::Election),
-                "No client or leader returns to a coordinator older than one that has responded to it. Kafka does not guarantee this, \
-                 because FindCoordinator may respond from stale metadata, and no scenario lifts it.",
+                has(Fault::Election) && !lifted.older_coordinator,
+                liftable!(
+                    "No client or leader returns to a coordinator older than one that has responded to it",
+                    "rule: allow.older_coordinator=on"
+                ),
             ),
             (
-                has(Fault::Election) && !scenario.stale_routing,
+                has(Fault::Election) && !scenario.stale_routing && !lifted.older_coordinator,
                 liftable!(
                     "A producer and a leader share what they know of the coordinator",
                     "routing: stale"
@@ -105,7 +112,7 @@ impl World {
             ),
             (
                 scenario.workloads.iter().any(|it| it.max_in_flight > 1),
-                "A producer's batches for one partition arrive in order, except for retries, because they share a connection.",
+                "A producer's batches for one partition arrive in order, except for retries, because they share a connection, whose requests Kafka's `SocketServer` handles one at a time.",
             ),
             (
                 has(Fault::Eviction) && self.rules.storage.evict_only_when_quiet,
@@ -115,13 +122,15 @@ impl World {
                 ),
             ),
             (
-                has(Fault::TopicDeletion),
-                "A topic is deleted only while a decided transaction awaits its markers. Kafka does not guarantee this (KAFKA-20077), \
-                 and no scenario lifts it.",
+                has(Fault::TopicDeletion) && !lifted.early_topic_deletion,
+                liftable!(
+                    "A topic is deleted only while a decided transaction awaits its markers",
+                    "rule: allow.early_topic_deletion=on"
+                ),
             ),
             (
                 has(Fault::FailOver) || has(Fault::Promotion),
-                "A new partition leader has every replicated record, as after any clean election. The scenario `replicas-unclean` has an unclean one.",
+                "A new partition leader has every replicated record, as after any clean election. The scenario `replicas-unclean` lifts this.",
             ),
             (
                 self.rules.transaction_version == TransactionVersion::Tv2
@@ -141,7 +150,7 @@ impl World {
             ),
             (
                 scenario.workloads.iter().any(|it| it.two_phase),
-                "The external transaction manager records one prepared transaction, and makes one decision.",
+                "The external transaction manager records one prepared transaction, and makes one decision, as KIP-939 requires.",
             ),
         ];
         let applicable = assumptions.into_iter().filter(|(applies, _)| *applies);

@@ -8,6 +8,7 @@ mod assumptions;
 mod enabled;
 mod encoding;
 pub(crate) mod exemptions;
+mod late_messages;
 mod monitor;
 mod normalise;
 mod part;
@@ -24,6 +25,7 @@ pub use activity::{Activity, Idle};
 pub(crate) use apply::take_message;
 pub(crate) use assumptions::overtakes_sequence_error;
 pub(crate) use enabled::is_to_coordinator_role;
+pub(crate) use late_messages::Late;
 pub use part::Part;
 pub use state::{Manager, State};
 

@@ -1,21 +1,23 @@
 //! The actor model against `World`: the same states without reductions, and the same verdicts with them.
 
+use super::extended::search_extended;
 use super::search::{checks, search, world};
 use fencepost_search::{Fingerprint, Options, run_bfs};
 use fencepost_spec::actor_model::{ActorSystem, Report};
+use fencepost_spec::extended::{self, ExtendedWorld};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::mutants::{Expect, MUTANTS};
 use fencepost_spec::properties::{self, Id, Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
 use fencepost_spec::world::{State, World};
-use stateright::{Model, Path};
+use stateright::{Checker, Model, Path};
 use std::collections::{BTreeSet, HashSet};
 use std::hash::Hash;
 
 /// A run is compared by default if it has at most this many states without reductions.
 const SMALL: u64 = 25_000;
 
-/// The states that the ignored test generates for each larger run, unless `FENCEPOST_STATES` is set.
+/// The actors of a run fit in memory if it has at most this many states without reductions, unless `FENCEPOST_STATES` is set.
 const LARGE_LIMIT: usize = 3_000_000;
 
 fn safety_properties() -> BTreeSet<Id> {
@@ -102,23 +104,47 @@ fn small_default_runs_have_the_same_verdicts() {
 
 #[test]
 #[ignore = "searches millions of states for each large run"]
-fn large_default_runs_have_the_same_verdicts_up_to_a_limit() {
-    let limit =
-        std::env::var("FENCEPOST_STATES").map_or(LARGE_LIMIT, |it| it.parse().expect("a number"));
-    let mut different = Vec::new();
+fn the_actors_of_every_default_run_that_fits_in_memory_have_the_same_verdicts() {
+    let limit = std::env::var("FENCEPOST_STATES")
+        .map_or(LARGE_LIMIT as u64, |limit| limit.parse().expect("a number"));
     for (name, system, expected) in default_runs(false) {
-        let report = check(&system, Some(limit));
-        let found = report.violated();
-        println!(
-            "{name}: {} states, complete: {}, {found:?}",
-            report.distinct, report.is_complete
-        );
-        let is_subset = found.iter().all(|it| expected.contains(it));
-        if !is_subset || report.is_complete && found != expected {
-            different.push((name, found, expected));
+        if !search_up_to(system.world(), limit).1 {
+            println!("{name}: skipped, over {limit} states");
+            continue;
+        }
+        let report = check(&system, None);
+        println!("{name}: {} states", report.distinct);
+        assert!(report.is_complete, "{name}");
+        assert_eq!(report.violated(), expected, "{name}");
+    }
+}
+
+#[test]
+#[ignore = "searches every default run twice"]
+fn with_reductions_stateright_completes_every_default_run() {
+    let entries = CATALOGUE.iter().chain(extended::CATALOGUE);
+    let mut total = 0;
+    for entry in entries.filter(|entry| entry.profile == Profile::Default) {
+        for (rules, _) in entry.runs {
+            let name = format!("{} {}", entry.name, rules.name());
+            // Without an extended fault it has the states of `World`, and it also checks terminal states.
+            let model = ExtendedWorld::new(entry, *rules);
+            let ours = search_extended(&model).distinct;
+            let checker = model.checker().threads(2).spawn_bfs().join();
+            assert_eq!(checker.unique_state_count() as u64, ours, "{name}");
+            let known = entry.known_violations(*rules).into_iter();
+            let known = known
+                .filter(|id| id.row().kind == Kind::Safety)
+                .map(extended::Id::name);
+            assert_eq!(
+                BTreeSet::from_iter(checker.discoveries().into_keys()),
+                known.collect(),
+                "{name}"
+            );
+            total += ours;
         }
     }
-    assert_eq!(different, []);
+    println!("{total} states");
 }
 
 #[test]

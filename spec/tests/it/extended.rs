@@ -11,7 +11,7 @@ fn model(scenario: &str, rules: RuleSet) -> ExtendedWorld {
     ExtendedWorld::new(named(scenario).expect("a scenario"), rules)
 }
 
-fn search_extended(model: &ExtendedWorld) -> Outcome<State, Action> {
+pub(crate) fn search_extended(model: &ExtendedWorld) -> Outcome<State, Action> {
     let checks = Checks::new(
         NAMES.iter().copied(),
         |model: &ExtendedWorld, state| u64::from(model.violated(state)),
@@ -56,22 +56,10 @@ fn without_an_extended_fault_it_has_the_states_and_verdicts_of_world() {
 }
 
 #[test]
-fn every_fault_has_a_scenario_with_a_cause_and_a_remedy() {
+fn every_fault_has_a_scenario() {
     for fault in ExtendedFault::ALL {
         let mut models = CATALOGUE.iter().map(|entry| ExtendedWorld::new(entry, Tv2));
         assert!(models.any(|model| model.faults().has(*fault)), "{fault:?}");
-    }
-    for entry in CATALOGUE {
-        for (rules, _) in entry.runs {
-            let remedy = entry
-                .cause(*rules)
-                .and_then(|cause| cause.remedy)
-                .expect(entry.name);
-            assert!(
-                named(&format!("like: {};{remedy}", entry.name)).is_ok(),
-                "{remedy}"
-            );
-        }
     }
 }
 
@@ -107,7 +95,7 @@ fn reverting_any_one_repair_brings_a_violation_back() {
 }
 
 #[test]
-fn the_changes_since_a_release_decide_these_violations() {
+fn a_single_rule_decides_each_of_these_violations() {
     let pipeline = "P: send p0, send p0, 2 in flight;faults: partition-fail-over";
     for (scenario, rules, rule, expected) in [
         // KAFKA-20634.
@@ -136,6 +124,20 @@ fn the_changes_since_a_release_decide_these_violations() {
             Tv2,
             "later.load_waits_for_high_watermark",
             ("L2", false, true),
+        ),
+        // KAFKA-20077.
+        (
+            "P: send p0;faults: topic-deletion",
+            Tv1,
+            "allow.early_topic_deletion",
+            ("L4", false, true),
+        ),
+        // KAFKA-21181.
+        (
+            "P: send p0, 2 transactions;faults: election",
+            Tv2,
+            "allow.older_coordinator",
+            ("S7", false, true),
         ),
         // KAFKA-15591.
         (
@@ -166,4 +168,20 @@ fn stateright_finds_the_same_states_and_every_state_decodes() {
         state.encode(&mut bytes);
         assert_eq!(State::decode(&bytes).as_ref(), Some(state));
     }
+}
+
+#[test]
+fn several_threads_are_paused_at_once() {
+    let model = model("like: paused-fence;faults: paused-handler 2, timer 1", Tv2);
+    let is_second = |action: &Action| matches!(action, Action::Resume(_, 1));
+    let checks = Checks::none().witnesses(["two threads"], move |model: &ExtendedWorld, state| {
+        u64::from(
+            model
+                .next_steps(state)
+                .iter()
+                .any(|(action, _)| is_second(action)),
+        )
+    });
+    let outcome = run_bfs(&model, &checks.expect("one witness"), &Options::default());
+    assert_eq!(outcome.witnesses.len(), 1);
 }

@@ -41,12 +41,16 @@ impl Model for Cluster {
 
     fn assumptions(&self) -> Vec<&'static str> {
         let mut all = self.leader.assumptions();
-        all.push("Raft elects a leader that has every committed record, and conditions refer to that leader.");
+        all.push("Raft elects a leader that has every committed record, as section 5.4 of its paper proves and `simulate --nodes 3` checks. Conditions refer to that leader.");
         all
     }
 
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
         self.leader.blind_spot(condition)
+    }
+
+    fn is_known_cause(&self, from: &State, action: &Action, _: &State) -> bool {
+        self.is_known_cause(from, action)
     }
 
     fn bounds(&self) -> Bounds {

@@ -32,9 +32,14 @@ impl Model for ConsumerGroup {
 
     fn assumptions(&self) -> Vec<&'static str> {
         vec![
-            "A transaction ends in one step, and only S6 and S7 are checked.",
+            "A transaction ends in one step, and only S6 and S7 are checked. The scenario `rebalance` lifts this for a classic group.",
             "`group committed offset` is the sum over both partitions.",
         ]
+    }
+
+    /// A commit that fix F8 would have rejected.
+    fn is_known_cause(&self, from: &State, action: &Action, to: &State) -> bool {
+        Self::clone(self).fixed().differs(from, action, to)
     }
 
     fn bounds(&self) -> Bounds {

@@ -58,6 +58,16 @@ pub trait Model:
         None
     }
 
+    /// Whether a step causes one of the known violations. The protocol model removes its causes by scenario lines instead.
+    fn is_known_cause(&self, _from: &Self::State, _: &Self::Action, _to: &Self::State) -> bool {
+        false
+    }
+
+    /// Whether this model lacks a step that another has.
+    fn differs(&self, from: &Self::State, action: &Self::Action, to: &Self::State) -> bool {
+        self.next_state(from, *action).as_ref() != Some(to)
+    }
+
     /// The invariants that a state violates, as a mask of [`Id::bit`]s.
     fn violations(&self, state: &Self::State) -> u32;
 

@@ -64,9 +64,10 @@ impl Model for Node {
     fn assumptions(&self) -> Vec<&'static str> {
         let mut all = self.world.fixed_assumptions();
         all.push(match self.scenario.stepwise {
-            true => "A transaction log append completes in the step that starts it; conditions see no state in between.",
-            false => "A request completes in one step with its verification, log appends and markers; conditions see no state in \
-                      between, such as PrepareCommit.",
+            true => "A transaction log append completes in the step that starts it, as in Fencepost's `Router::apply`; conditions see no state \
+                     in between. The scenario `election` lifts this.",
+            false => "A request completes in one step with its verification, log appends and markers, as in Fencepost's \
+                      `Router::run`; conditions see no state in between, such as PrepareCommit. The scenario `power-cut` lifts this.",
         });
         all.push("Conditions on a log see records before they are durable; consumers do not. A crash that loses them violates S10 only if a consumer of the scenario \
                   has read them, S1 only if they were acknowledged, and never S12.");
@@ -80,6 +81,10 @@ impl Model for Node {
             .names_protocol_step()
             .then_some("a node takes several protocol steps as one");
         merged.or(hidden).or(self.world.blind_spot(condition))
+    }
+
+    fn is_known_cause(&self, from: &State, action: &Action, _: &State) -> bool {
+        self.is_known_cause(from, action)
     }
 
     fn bounds(&self) -> Bounds {

@@ -30,9 +30,16 @@ impl Model for Group {
 
     fn assumptions(&self) -> Vec<&'static str> {
         vec![
-            "A transaction ends in one step, and only properties of the group's offsets are checked.",
+            "A transaction ends in one step, and only properties of the group's offsets are checked. The scenario `offsets` lifts this.",
             "`group committed offset` is that of the first topic, or 0 if it has none.",
         ]
+    }
+
+    /// A commit that the topic's ID would have rejected.
+    fn is_known_cause(&self, from: &State, action: &Action, to: &State) -> bool {
+        let mut with_ids = *self;
+        with_ids.rules.topics_have_ids = true;
+        with_ids.differs(from, action, to)
     }
 
     fn bounds(&self) -> Bounds {

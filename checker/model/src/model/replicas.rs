@@ -8,7 +8,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
-use fencepost_spec::replicas::{self, Action, CATALOGUE, Entry, MUTANTS, Replicas, State};
+use fencepost_spec::replicas::{self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::world::World;
@@ -36,13 +36,28 @@ impl Model for Replicas {
     fn assumptions(&self) -> Vec<&'static str> {
         let mut all = self.world.fixed_assumptions();
         all.push(
-            "A former leader stops serving at once, and conditions on a log refer to its leader.",
+            "A former leader stops serving at once, and conditions on a log refer to its leader. The scenario `stale-coordinator` lifts this for the transaction log; a former leader of a data partition cannot advance its high watermark (KIP-101).",
         );
         all
     }
 
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
         self.world.blind_spot(condition)
+    }
+
+    /// An unclean election that loses a record, or a cleaner that does not wait for a replica.
+    fn is_known_cause(&self, from: &State, action: &Action, to: &State) -> bool {
+        match action {
+            Action::Replica(_, _, Event::ElectUnclean) => {
+                to.world.partitions[0].log_end < from.world.partitions[0].high_watermark
+                    || to.world.log.committed != from.world.log.committed
+            }
+            Action::Replica(_, _, Event::Clean) => self
+                .clone()
+                .compacting_after_replicas()
+                .differs(from, action, to),
+            _ => false,
+        }
     }
 
     fn bounds(&self) -> Bounds {

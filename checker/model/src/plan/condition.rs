@@ -2,9 +2,7 @@
 //!
 //! Each operand of the outermost `or` is planned alone, so that adding an alternative never hides a match.
 
-use super::{
-    has_cycle_search, is_small, lacks_cycle_search, may_retry_for_ever, unsound_reduction,
-};
+use super::{has_cycle_search, is_small, lacks_cycle_search, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Kind, Model, Target, with_model};
 use fencepost_spec::query::{Query, QueryModel};
@@ -168,9 +166,6 @@ impl Plan {
             self.push(condition, (written, target), Stage::Confirmation);
         }
         self.assumed.push(target);
-        if let Some(hidden) = unsound_reduction(target) {
-            self.skip(written, &format!("it skips {hidden}"));
-        }
         if let Some(reason) = with_model!(target, |model| model.blind_spot(condition)) {
             self.skip(written, reason);
         }
@@ -310,7 +305,8 @@ mod tests {
         for target in other_models() {
             let stated = with_model!(target, |model| Model::assumptions(&model));
             assert!(!stated.is_empty(), "{}", target.title());
-            assert!(!stated.concat().contains("lifts this"), "{stated:?}");
+            // A line follows a semicolon, whereas another scenario gets a sentence of its own.
+            assert!(!stated.concat().contains("; `"), "{stated:?}");
         }
     }
 }

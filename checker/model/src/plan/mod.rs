@@ -5,9 +5,7 @@ pub mod condition;
 pub mod properties;
 
 use crate::model::Target;
-use fencepost_spec::extended::{ExtendedFault, ExtendedWorld};
 use fencepost_spec::properties::fair::FAIR_SCENARIOS;
-use fencepost_spec::scenario::Granularity;
 
 /// Whether retriable errors are sent, so that a lack of progress is a cycle instead of a terminal state.
 fn may_retry_for_ever(target: Target) -> bool {
@@ -29,14 +27,4 @@ fn has_cycle_search(target: Target) -> bool {
 /// Whether a lack of progress may be a cycle that no search finds, because only `World` has fairness constraints.
 fn lacks_cycle_search(target: Target) -> bool {
     may_retry_for_ever(target) && !has_cycle_search(target)
-}
-
-/// What the scenario's own reduction hides. Queued markers are lost otherwise only with their coordinator, whose successor sends them.
-fn unsound_reduction(target: Target) -> Option<&'static str> {
-    let (entry, rules) = target.entry().filter(|(entry, _)| entry.is_extended())?;
-    let faults = ExtendedWorld::new(entry, rules).faults();
-    let is_hidden = faults.has(ExtendedFault::LateCallback)
-        && entry.scenario(rules).granularity != Granularity::E0;
-    is_hidden
-        .then_some("a late callback that discards queued markers, which needs `answers: in steps`")
 }

@@ -1,6 +1,6 @@
 //! The searches that check a target's properties: one of its states, terminal ones included, and one of its fair cycles.
 
-use super::{has_cycle_search, lacks_cycle_search, may_retry_for_ever, unsound_reduction};
+use super::{has_cycle_search, lacks_cycle_search, may_retry_for_ever};
 use crate::args::Engine;
 use crate::exit::Failure;
 use crate::model::Target;
@@ -50,7 +50,6 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
         required.retain(|id| !ON_CYCLES.contains(id));
         skipped.extend(lacks_cycle_search(target).then_some(NO_CYCLES));
     }
-    skipped.extend(unsound_reduction(target));
     let states = Search {
         target,
         baseline: baseline(written),
@@ -117,8 +116,7 @@ pub fn violations(
 /// What [`violations`] cannot search, although the `wanted` property may be violated there.
 pub fn skipped(target: Target, wanted: Option<Id>) -> Option<&'static str> {
     let needs_cycles = wanted.is_none_or(|id| WITH_LASSOS.contains(&id));
-    let cycles = (needs_cycles && lacks_cycle_search(target)).then_some(NO_CYCLES);
-    cycles.or(unsound_reduction(target))
+    (needs_cycles && lacks_cycle_search(target)).then_some(NO_CYCLES)
 }
 
 impl Search {

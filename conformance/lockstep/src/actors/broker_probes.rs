@@ -1,12 +1,13 @@
-//! Stale responses, timer deadlines and other forms of inputs at the transaction coordinator.
+//! Stale responses, late callbacks, rare errors, timer deadlines and other forms of inputs at the transaction coordinator.
 
+use super::broker::LOG_PARTITION;
 use super::broker_timeline::Timeline;
 use super::request_shapes::Shapes;
 use super::{Broker, Difference, expect_ignored};
 use crate::map::{self, Clock};
 use fencepost::coordinator::{
-    AppendOutcome, AppendTicket, Effect, Input, MarkerOutcome, MarkerTicket, Request, Response,
-    Stage,
+    AppendOutcome, AppendTicket, Effect, Input, Leadership, MarkerOutcome, MarkerTicket, Request,
+    Response, Stage, Then,
 };
 use fencepost::error_code::ErrorCode;
 use fencepost::types::{
@@ -16,7 +17,83 @@ use fencepost_spec::coordinator::{Coordinator, Role};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::types::{PartitionIndex, TransactionalId};
 
+/// One error for each arm of Kafka's tables that does not retry, except those that fence.
+const RARE_ERRORS: [ErrorCode; 3] = [
+    ErrorCode::KafkaStorageError,
+    ErrorCode::MessageTooLarge,
+    ErrorCode::UnknownServerError,
+];
+
 impl Broker {
+    /// `late-callback`: a load or an expiry of the previous coordinator epoch ends now.
+    pub(super) fn probe_late_callbacks(&self) -> Result<(), Difference> {
+        let Some(coordinator_epoch) = CoordinatorEpoch::from_wire(self.impl_epoch().get() - 1)
+        else {
+            return Ok(());
+        };
+        let partition = LOG_PARTITION;
+        let expiry = AppendTicket::Tombstones {
+            partition,
+            coordinator_epoch,
+            transactional_ids: vec![map::transactional_id(TransactionalId(0))],
+        };
+        self.ignores_append_result(&expiry)?;
+        let load = Input::Leadership(Leadership::Loaded {
+            partition,
+            coordinator_epoch,
+        });
+        expect_ignored("a stale load", &self.core, |core| {
+            core.step(load, self.now())
+        })
+    }
+
+    /// `unexpected-error`: a marker or a completion that this step has begun is retried after a rare error, as after a timeout.
+    pub(super) fn probe_rare_errors(&self, before: &Self) -> Result<(), Difference> {
+        let is_retried = |input: &dyn Fn(ErrorCode) -> Input| {
+            let after = |error| {
+                let mut core = self.core.clone();
+                (core.step(input(error), self.now()), core)
+            };
+            let expected = after(ErrorCode::RequestTimedOut);
+            match RARE_ERRORS
+                .into_iter()
+                .find(|error| after(*error) != expected)
+            {
+                Some(error) => Err(Difference::effect(
+                    "a rare error",
+                    format_args!("no retry after {error:?}"),
+                )),
+                None => Ok(()),
+            }
+        };
+        for (id, sending) in &self.sending {
+            if !before.sending.contains_key(id) {
+                let partitions = self.topics.partitions(sending.queued);
+                is_retried(&|error| {
+                    let outcomes = partitions
+                        .iter()
+                        .map(|partition| (partition.clone(), MarkerOutcome::Answered(error)));
+                    Input::MarkersAnswered(sending.ticket.clone(), outcomes.collect())
+                })?;
+            }
+        }
+        for (id, ticket) in &self.appending {
+            if matches!(
+                ticket,
+                AppendTicket::Transition {
+                    then: Then::Complete,
+                    ..
+                }
+            ) && before.appending.get(id) != Some(ticket)
+            {
+                is_retried(&|error| {
+                    Input::AppendFinished(ticket.clone(), AppendOutcome::Failed(error))
+                })?;
+            }
+        }
+        Ok(())
+    }
+
     /// Delivers the responses that this step has made stale. Older ones are represented by the hardest to recognize: those
     /// that differ from an awaited response in one field.
     pub(super) fn probe_stale_responses(&self, before: &Self) -> Result<(), Difference> {

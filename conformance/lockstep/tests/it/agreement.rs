@@ -24,6 +24,20 @@ fn report(runs: &Report) -> String {
         .collect()
 }
 
+#[test]
+fn production_has_none_of_the_defects_of_kafkas_threads_and_error_tables() {
+    for name in ["paused-timeout", "late-callback", "unexpected-error"] {
+        let entry = find(name).expect("a scenario");
+        let run = fencepost_lockstep::run_case(entry, RuleSet::Tv2, Options::default());
+        assert!(
+            run.complete && run.divergence.is_none(),
+            "{name}: {:?}",
+            run.divergence
+        );
+        assert_eq!(run.properties.violated, [""; 0], "{name}");
+    }
+}
+
 /// No catalogue scenario has a lagging offsets partition, offset expiry beside members, or two membership faults.
 #[test]
 fn fault_pairs_of_a_group_agree_on_random_walks() {

@@ -127,7 +127,7 @@ const LATE_CALLBACK: Entry = Entry {
     name: "late-callback",
     says: "A callback or load of one coordinator epoch runs in the next.",
     profile: Profile::Default,
-    runs: &[(Tv1, &[S1, S9, L1, L2, L4]), (Tv2, &[S1, S9, L1, L2, L4])],
+    runs: &[(Tv1, &[S9, L1, L2, L4]), (Tv2, &[S9, L1, L2, L4])],
     build: Build::Extended(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
@@ -163,7 +163,7 @@ const OFFSETS_FAIL_OVER: Entry = Entry {
 
 const UNEXPECTED_ERROR: Entry = Entry {
     name: "unexpected-error",
-    says: "An append times out after it was written, or an append or marker fails with a rare error.",
+    says: "An append times out after it was written, or an append, a marker or a load fails with a rare error.",
     profile: Profile::Default,
     runs: &[
         (Tv1, &[S1, S7, S9, S12, L1, L2, L4]),
@@ -173,6 +173,7 @@ const UNEXPECTED_ERROR: Entry = Entry {
         |_| {
             Scenario::plain(vec![Workload::sending(&[0, 1], 1)], 2)
                 .fault(Fault::Timer, 1)
+                .fault(Fault::CoordinatorCrash, 1)
                 .eager()
         },
         &Extension {

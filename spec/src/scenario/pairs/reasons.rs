@@ -2,10 +2,11 @@
 //! violation in [`found`](super::found) has a reason, and that every reason is used.
 
 use super::{ClientSet, FaultCombination, Faults};
-use crate::fault::Fault;
+use crate::fault::{Budgets, Fault};
 use crate::property_id::Id::{self, *};
 use crate::property_id::PROPERTIES;
 use crate::scenario::RuleSet::{self, *};
+use itertools::Itertools;
 
 /// The explanation of a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -202,9 +203,17 @@ pub const REASONS: &[Reason] = &[
     },
 ];
 
-/// Violations that need more than a fault pair: several transactions of two instances, or repeated faults. Random walks
-/// through a crowded scenario find them.
+/// Violations that need more than a fault pair, such as several transactions of two instances, or that a shorter one of
+/// [`REASONS`] hides. Random walks through a crowded scenario find them.
 pub const CROWDED: &[Reason] = &[
+    Reason {
+        faults: &[Fault::ResendRequest, Fault::Upgrade],
+        casts: &[],
+        rules: &[Upgrade],
+        breaks: &[S7],
+        says: "a delayed copy of an epoch bump aborts its sender's next transaction",
+        reported: None,
+    },
     Reason {
         faults: &[Fault::GiveUp],
         casts: &[],
@@ -224,6 +233,42 @@ pub const CROWDED: &[Reason] = &[
 ];
 
 impl Reason {
+    /// The scenario lines that remove this cause.
+    fn remedy(&self) -> &'static [&'static str] {
+        use Fault::{
+            Compaction, CoordinatorCrash, Election, GiveUp, IdExpiry, Leaderless, OffsetExpiry,
+            OperatorMarker, Promotion, ResendBatch, ResendMarker, ResendRequest, Stranger,
+            TopicDeletion, Upgrade,
+        };
+        const LATE_WRITE: &str = "rule: assume.no_late_write=on";
+        match (self.faults, self.rules) {
+            ([Leaderless], _) => &["rule: markers.drop_leaderless=off"],
+            ([Promotion, Compaction], _) => &["rule: storage.compact_after_replicas=on"],
+            ([OperatorMarker], _) => &["faults: operator-marker 0"],
+            ([Stranger], _) => &["faults: stranger 0"],
+            ([OffsetExpiry], _) => &["faults: offset-expiry 0"],
+            ([ResendRequest], _) => &["rule: assume.no_late_coordinator_request=on", LATE_WRITE],
+            ([ResendMarker], [Tv2]) => &["rule: repair.guard_only_for_tv1=on"],
+            ([ResendMarker], _) => &["rule: assume.no_late_marker=on"],
+            ([ResendBatch], _) => &["rule: repair.sequence_follows_state=on"],
+            // The swapped response lets a write pass after its transaction has ended.
+            ([ResendRequest, ResendBatch] | [ResendRequest | ResendBatch, GiveUp], _) => {
+                &[LATE_WRITE]
+            }
+            ([GiveUp, Election] | [Election, TopicDeletion], [Tv2]) => {
+                &["rule: log.refused_completion_clears_pending=off"]
+            }
+            ([GiveUp, Election | CoordinatorCrash] | [Election | CoordinatorCrash, Upgrade], _) => {
+                &["rule: log.log_last_epoch=on"]
+            }
+            ([Upgrade], _) => &["rule: repair.retry_needs_tv2=on"],
+            ([GiveUp, Upgrade], _) => &["rule: repair.entry_version_follows_epoch=on"],
+            ([GiveUp] | [ResendRequest, Upgrade], _) => &["rule: init.ongoing_compares_epoch=on"],
+            ([GiveUp, IdExpiry], _) => &["rule: repair.bump_needs_mapping=on"],
+            _ => &[],
+        }
+    }
+
     /// Whether it explains this run's violation of this property.
     pub fn explains(&self, combination: FaultCombination, rules: RuleSet, id: Id) -> bool {
         self.faults
@@ -240,6 +285,18 @@ pub fn of(combination: FaultCombination, rules: RuleSet, id: Id) -> Option<&'sta
     REASONS
         .iter()
         .find(|reason| reason.explains(combination, rules, id))
+}
+
+/// The scenario lines that remove every known cause that these faults allow.
+pub(crate) fn remedy(budgets: Budgets, rules: RuleSet) -> Option<String> {
+    let applies = |reason: &&Reason| {
+        // An upgrade has the old rules before it and the new ones after.
+        (rules == Upgrade || reason.rules.contains(&rules))
+            && reason.faults.iter().all(|fault| budgets.left(*fault) > 0)
+    };
+    let reasons = REASONS.iter().chain(CROWDED).filter(applies);
+    let lines = reasons.flat_map(Reason::remedy).unique().join(";");
+    (!lines.is_empty()).then_some(lines)
 }
 
 /// The known violations of these faults under this rule set, over all casts.

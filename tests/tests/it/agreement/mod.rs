@@ -52,7 +52,7 @@ fn rare_questions_have_one_verdict() {
         "P: send p0;faults: failed-append 1;rule: log.failure_clears_pending=off",
         "P: send p0;faults: failed-append 1;rule: log.failure_clears_pending=off;retriable: sent",
         "P: send p0;faults: paused-handler 1;retriable: sent",
-        "P: send p0;faults: election 1, id-expiry 1, late-callback 1;answers: at once",
+        "P: send p0;faults: election 1, id-expiry 1, late-callback 2, paused-handler 1",
         "P: send p0;faults: rebalance 1, paused-handler 1, unexpected-error 1",
         "P: send p0;faults: lost-marker 1;rule: markers.resend_lost=off",
         "power-cut-timer",

@@ -10,8 +10,9 @@ use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::suite::wire::{
     Batch, Connection, ErrorCode, InitProducerId, TopicPartition, TopicSpec,
 };
+use fencepost_proof::assumptions::{ASSUMPTIONS, GROUNDS};
 use fencepost_spec::extended::PROPERTIES;
-use fencepost_spec::scenario::KEYS;
+use fencepost_spec::scenario::{KEYS, pairs};
 use fencepost_tests::program::program;
 use kafka_protocol::messages::ApiKey;
 use serde_json::Value;
@@ -37,6 +38,37 @@ fn generated_blocks_are_current() {
     });
 }
 
+#[test]
+fn every_assumption_is_lifted_or_has_a_source() {
+    let listed = assumptions();
+    let scenarios = stdout(&["scenarios", "--json"]);
+    let models = listed.lines().filter_map(|line| line.strip_prefix("- "));
+    // These only define what a condition sees.
+    let models = models.filter(|line| {
+        !line.starts_with("Conditions") && !line.starts_with("`group committed offset`")
+    });
+    for line in models.chain(GROUNDS) {
+        let grounds = [
+            "lifts this",
+            "lift this",
+            "KIP-",
+            "`SocketServer`",
+            "`KafkaProducer",
+            "of its paper",
+        ];
+        assert!(grounds.iter().any(|ground| line.contains(ground)), "{line}");
+        let named = line
+            .split_once("The scenario")
+            .map_or("", |(_, names)| names);
+        let names = named.split(" lift").next().unwrap_or_default().split('`');
+        for name in names.skip(1).step_by(2) {
+            let is_known =
+                scenarios.contains(&format!("\"{name}\"")) || !pairs::named(name).is_empty();
+            assert!(is_known, "{name}");
+        }
+    }
+}
+
 fn regenerate(page: &Page) -> String {
     let mut result = String::new();
     let mut lines = page.text.split_inclusive('\n');
@@ -54,7 +86,11 @@ fn generate(name: &str, page: &Page) -> String {
     match name {
         "apis" => with_broker(apis),
         "assumptions" => assumptions(),
-        "proof-assumptions" => bullets(fencepost_proof::assumptions::ASSUMPTIONS.iter().copied()),
+        "proof-assumptions" => {
+            let rows = ASSUMPTIONS.iter().zip(GROUNDS);
+            rows.map(|(assumption, ground)| format!("- {assumption} {ground}\n"))
+                .collect()
+        }
         "metrics" => with_broker(metrics),
         "pairs" => pair_grid(),
         "properties" => table(

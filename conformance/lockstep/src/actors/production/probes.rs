@@ -17,6 +17,8 @@ impl Production {
     ) -> Result<(), Difference> {
         for (after, before) in changed(&self.brokers, &before.brokers) {
             after.probe_stale_responses(before)?;
+            after.probe_late_callbacks()?;
+            after.probe_rare_errors(before)?;
             after.probe_marker_shapes(before)?;
             after.probe_timers(&model.coordinators[usize::from(after.id.0)], frame.rules)?;
         }
