@@ -198,7 +198,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             TopicAdmin::new(config, replicas, store, ids, image, now),
             controller,
         ),
-        ApiKey::OffsetCommit => offset_commit::handle(cx, replicas),
+        ApiKey::OffsetCommit => offset_commit::handle(cx, replicas, image.registry()),
         ApiKey::OffsetFetch => offset_fetch::handle(cx, &replicas.groups),
         ApiKey::FindCoordinator => find_coordinator::handle(cx, config, &replicas.topics),
         ApiKey::JoinGroup => join_group::handle(cx, config, &replicas.groups, ids),
@@ -230,7 +230,9 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::AddOffsetsToTxn => add_offsets_to_txn::handle(cx),
         ApiKey::EndTxn => end_txn::handle(cx),
         ApiKey::WriteTxnMarkers => write_txn_markers::handle(cx, replicas),
-        ApiKey::TxnOffsetCommit => txn_offset_commit::handle(cx, &replicas.topics),
+        ApiKey::TxnOffsetCommit => {
+            txn_offset_commit::handle(cx, &replicas.topics, image.registry())
+        }
         ApiKey::CreateAcls => create_acls::handle(cx, log(image, store)),
         ApiKey::DeleteAcls => delete_acls::handle(cx, log(image, store)),
         ApiKey::DescribeAcls => describe_acls::handle(cx),

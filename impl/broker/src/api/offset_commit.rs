@@ -9,25 +9,31 @@ use kafka_protocol::messages::offset_commit_response::{
 use kafka_protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
 
 use super::context::{Handled, RequestContext};
-use super::convert::{by_topic, member_identity, offset_to_commit};
+use super::convert::{before_lost_records, by_topic, member_identity, offset_to_commit};
 use super::verdicts::Verdicts;
+use crate::metadata_log::registry::Registry;
 use crate::security::authorization::acl::Resource;
 use crate::state::replicas::Replicas;
 
 /// The first version with member epochs (KIP-848) and GROUP_ID_NOT_FOUND.
 const MEMBER_EPOCH_VERSION: i16 = 9;
 
-pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled {
+pub(super) fn handle(
+    mut cx: RequestContext<'_>,
+    replicas: &Replicas,
+    registry: &Registry,
+) -> Handled {
     let (request, version): (OffsetCommitRequest, _) = (cx.decode()?, cx.version());
     let (mut topics, mut offsets) = (Vec::new(), Vec::new());
     for topic in request.topics {
         offsets.extend(topic.partitions.iter().map(|it| {
-            offset_to_commit(
+            let commit = offset_to_commit(
                 TopicPartition::new(&topic.name, it.partition_index),
                 it.committed_offset,
                 it.committed_leader_epoch,
                 it.committed_metadata.as_deref(),
-            )
+            );
+            before_lost_records(commit, &replicas.topics, registry)
         }));
         topics.push((
             topic.name,

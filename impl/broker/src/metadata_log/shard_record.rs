@@ -58,9 +58,17 @@ pub(crate) struct Truncation {
     pub(crate) id: Uuid,
     /// The log end offset of each partition afterwards. A later partition was empty.
     pub(crate) ends: Vec<i64>,
+    /// The records that follow it have at least this leader epoch.
+    pub(crate) epoch: i32,
 }
 
-wire!(struct Truncation { id, ends });
+impl Truncation {
+    pub(crate) fn end_of(&self, partition: i32) -> i64 {
+        self.ends.get(partition as usize).copied().unwrap_or(0)
+    }
+}
+
+wire!(struct Truncation { id, ends, epoch });
 wire!(struct Registration { lineages, members });
 wire!(struct ShardMember { node, address, is_voter });
 wire!(struct Fencing { recoveries, fenced_below });

@@ -78,20 +78,11 @@ impl Limits {
         let is_affected = topics.placements.shard(at.topic, at.partition) == self.owner
             // An offset of a deleted topic of that name is never served.
             && offset.value.topic_id.is_none_or(|id| id == at.topic.into_bytes());
-        let end_after = |truncation: &Truncation| {
-            truncation
-                .ends
-                .get(at.partition as usize)
-                .copied()
-                .unwrap_or(0)
-        };
-        let end = Offset::from_wire(
-            self.differences
-                .get(&at.topic)?
-                .iter()
-                .map(end_after)
-                .min()?,
-        )?;
+        let truncations = self.differences.get(&at.topic)?.iter();
+        let end = truncations
+            .map(|truncation| truncation.end_of(at.partition))
+            .min()?;
+        let end = Offset::from_wire(end)?;
         (is_affected && offset.value.offset > end).then_some(end)
     }
 

@@ -138,7 +138,15 @@ fn own_truncations(state: &State) -> Truncations {
                 let end =
                     |partition| end_after(topics, &TopicPartition::new(name, partition), loss);
                 let ends = (0..topic.partition_count()).map(end).collect();
-                truncations.push(Truncation { id, ends });
+                let epoch = match loss {
+                    Loss::Recovery(Some(term)) => epoch_of_term(*term),
+                    Loss::Recovery(None) | Loss::Topics(_) => topics.leader_epoch,
+                };
+                truncations.push(Truncation {
+                    id,
+                    ends,
+                    epoch: epoch.get(),
+                });
             }
         }
         (!truncations.is_empty()).then_some((topic.id, truncations))

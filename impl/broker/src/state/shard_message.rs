@@ -223,6 +223,7 @@ mod tests {
                     vec![Truncation {
                         id: topic,
                         ends: vec![12],
+                        epoch: 13,
                     }],
                 )],
             ),

@@ -43,11 +43,19 @@ pub(super) struct Expected {
     pub has_user: bool,
 }
 
-/// The only member of a group, with its position in each topic.
+/// The only consumer of a group, with its position in each topic.
 pub(super) struct Consumer {
     group: String,
-    epoch: i32,
-    positions: Vec<(String, u64, i64)>,
+    /// `None` if it assigns its own partitions, and so is no member.
+    epoch: Option<i32>,
+    positions: Vec<Position>,
+}
+
+struct Position {
+    topic: String,
+    number: u64,
+    offset: i64,
+    leader_epoch: i32,
 }
 
 #[derive(Default)]
@@ -239,7 +247,7 @@ impl Clients {
         }
     }
 
-    /// A member joins a group that has read every topic.
+    /// A consumer starts in a group that has read every topic.
     pub(super) fn start_consumer(&mut self, cluster: &mut Deployment) -> Consumer {
         let group = pick(
             &mut cluster.random,
@@ -248,11 +256,19 @@ impl Clients {
         let mut positions = Vec::new();
         for (name, topic) in self.expected.topics.clone() {
             self.consume(cluster, &name, 100);
-            positions.push((
-                name,
-                topic.number,
-                self.offsets[&(group.clone(), topic.number)],
-            ));
+            positions.push(Position {
+                offset: self.offsets[&(group.clone(), topic.number)],
+                leader_epoch: leader(cluster, &name, &cluster.hosts(topic.shard)).1,
+                topic: name,
+                number: topic.number,
+            });
+        }
+        if cluster.random.chance(50) {
+            return Consumer {
+                group,
+                epoch: None,
+                positions,
+            };
         }
         // It sends no heartbeats, so its session must outlast a recovery.
         let session = set_config(
@@ -268,7 +284,7 @@ impl Clients {
         });
         Consumer {
             group,
-            epoch: response.member_epoch,
+            epoch: Some(response.member_epoch),
             positions,
         }
     }
@@ -280,17 +296,20 @@ impl Clients {
             epoch,
             positions,
         } = consumer;
-        for (topic, number, position) in positions {
-            if self
-                .expected
-                .topics
-                .get(&topic)
-                .is_some_and(|current| current.number == number)
-            {
-                let mut commit = commit_offset(&group, &topic, 0)
-                    .with_member_id(name(MEMBER))
-                    .with_generation_id_or_member_epoch(epoch);
-                commit.topics[0].partitions[0].committed_offset = position;
+        for position in positions {
+            let current = self.expected.topics.get(&position.topic);
+            if current.is_some_and(|current| current.number == position.number) {
+                let mut commit = commit_offset(&group, &position.topic, 0);
+                let partition = &mut commit.topics[0].partitions[0];
+                partition.committed_offset = position.offset;
+                match epoch {
+                    Some(epoch) => {
+                        commit = commit
+                            .with_member_id(name(MEMBER))
+                            .with_generation_id_or_member_epoch(epoch)
+                    }
+                    None => partition.committed_leader_epoch = position.leader_epoch,
+                }
                 let host = coordinator(cluster, &group, false);
                 cluster.succeed(host, 9, &commit);
             }
