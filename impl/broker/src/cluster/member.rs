@@ -342,6 +342,8 @@ impl Member {
     fn compare_links(&mut self, from: i32, theirs: &BTreeSet<ShardId>) {
         let now = self.clock.elapsed;
         if self.membership.other_leader() == Some(from) {
+            let probes = self.shards.directory.probe_unreached(now);
+            self.outputs.extend(probes.map(Output::Engine));
             let offer = self.shards.offer_links(theirs, now);
             self.outputs
                 .extend(offer.map(|offer| Output::Engine(offer.to(from))));

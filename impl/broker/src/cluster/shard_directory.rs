@@ -52,6 +52,10 @@ pub(super) struct ShardDirectory {
     /// address never receives that. Its heartbeats would pass for the original's, and the responses would stop the original.
     owns_address: bool,
     heartbeats_sent: u64,
+    /// When each shard last reported that it receives no heartbeats from this one.
+    unheard: BTreeMap<ShardId, Duration>,
+    /// When each shard last responded to a probe of this member.
+    responded: BTreeMap<ShardId, Duration>,
     /// The last reason for which each shard was rejected.
     rejections: BTreeMap<ShardId, String>,
 }
@@ -66,6 +70,8 @@ impl ShardDirectory {
             candidates: Candidates::default(),
             owns_address: false,
             heartbeats_sent: 0,
+            unheard: BTreeMap::new(),
+            responded: BTreeMap::new(),
             rejections: BTreeMap::new(),
         }
     }
@@ -168,12 +174,45 @@ impl ShardDirectory {
         self.of(from).is_some()
     }
 
-    /// The shards whose heartbeats have been arriving for at least `duration`.
+    pub(super) fn note_unheard(&mut self, by: ShardId, now: Duration) {
+        self.unheard.insert(by, now);
+    }
+
+    pub(super) fn note_response(&mut self, from: ShardId, now: Duration) {
+        self.responded.insert(from, now);
+    }
+
+    /// The shards that this shard's leader does not reach. The reports end with the first heartbeat of a new leader.
+    fn unreached(&self, now: Duration) -> impl Iterator<Item = ShardId> {
+        let recent = self
+            .unheard
+            .iter()
+            .filter(move |(_, at)| now < **at + self.timeout / 2);
+        recent.map(|(shard, _)| *shard)
+    }
+
+    /// The engine's inputs that test whether this member reaches the shards that its leader does not.
+    pub(super) fn probe_unreached(&self, now: Duration) -> impl Iterator<Item = Input> {
+        self.unreached(now)
+            .filter_map(|shard| self.send(shard, &ShardPeerMessage::Probe))
+    }
+
+    /// The shards whose heartbeats have been arriving for at least `duration`, unless this member's messages do not reach them.
     pub(super) fn reachable(&self, duration: Duration, now: Duration) -> BTreeSet<ShardId> {
         let lasts =
             |received: &Received| (received.since + duration..received.expires).contains(&now);
         let reachable = self.last.iter().filter(|(_, received)| lasts(received));
-        reachable.map(|(shard, _)| *shard).collect()
+        let mut reachable = BTreeSet::from_iter(reachable.map(|(shard, _)| *shard));
+        // A follower probes once per timeout, when its leader asks.
+        let has_responded = |shard: &ShardId| {
+            self.responded
+                .get(shard)
+                .is_some_and(|at| now < *at + self.timeout * 2)
+        };
+        for shard in self.unreached(now).filter(|shard| !has_responded(shard)) {
+            reachable.remove(&shard);
+        }
+        reachable
     }
 
     fn of(&self, from: &ShardSender) -> Option<&Received> {
@@ -246,10 +285,9 @@ impl ShardDirectory {
             _ => to_others.to(address),
         };
         let has_expired = |shard: &ShardId| self.last.get(shard).is_none_or(|it| it.expires <= now);
-        let publishes = self.own.shard == CONTROLLER && !probes;
         let unheard = addresses
             .iter()
-            .filter(|(_, shard)| publishes && has_expired(shard));
+            .filter(|(_, shard)| !probes && has_expired(shard));
         let unheard =
             Vec::from_iter(unheard.map(|(address, _)| ShardPeerMessage::Unheard.to(address)));
         addresses.into_iter().map(send).chain(unheard).collect()

@@ -120,14 +120,20 @@ impl ShardLinks {
                 // The sender has just started, and drops this shard's packets until it has a heartbeat.
                 self.send_heartbeats(local);
             }
-            ShardPeerMessage::ProbeResponse(true) => self.contact(from.shard, now),
-            // Only a leader can confirm metadata, so a follower is not worth waiting for.
-            ShardPeerMessage::ProbeResponse(false) => {}
-            ShardPeerMessage::Unheard => {
-                if self.directory.knows(&from) {
+            ShardPeerMessage::ProbeResponse(is_leading) => {
+                self.directory.note_response(from.shard, now);
+                // Only a leader can confirm metadata, so a follower is not worth waiting for.
+                if is_leading {
+                    self.contact(from.shard, now);
+                }
+            }
+            ShardPeerMessage::Unheard if self.directory.knows(&from) => {
+                self.directory.note_unheard(from.shard, now);
+                if from.shard == CONTROLLER {
                     self.freshness.doubt(now);
                 }
             }
+            ShardPeerMessage::Unheard => {}
             ShardPeerMessage::Heartbeat(progress, heartbeat) => {
                 let registry = local.nodes.registry();
                 match (self.directory).admit(&from, (&progress, &heartbeat), registry, now) {

@@ -559,9 +559,23 @@ impl Operator {
         let leader = self
             .cluster
             .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
-        self.note(format!("cut host {leader} off from the other shards"));
-        let others = self.cluster.other_hosts(shard);
-        self.cluster.bed.separate(&[leader], &others);
+        let (inbound, outbound) = pick(
+            &mut self.cluster.random,
+            &[(true, true), (true, false), (false, true)],
+        );
+        self.note(format!(
+            "cut host {leader} off from the other shards; inbound: {inbound}, outbound: {outbound}"
+        ));
+        for other in self.cluster.other_hosts(shard) {
+            self.cluster
+                .bed
+                .cut
+                .extend(inbound.then_some((other, leader)));
+            self.cluster
+                .bed
+                .cut
+                .extend(outbound.then_some((leader, other)));
+        }
         clients::await_incomplete_lists(&mut self.cluster, leader);
         self.cluster.bed.run_for(LONG);
         self.cluster.await_health();
