@@ -32,6 +32,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("config changes", node::configs::check),
     ("consumer group", node::consumer_group::check),
     ("damaged files", storage::corruption::check),
+    ("damage after a crash", storage::damage::check),
     ("encodings", encodings::check),
     ("fetch limits", node::fetch::check),
     ("flush policy", storage::flush::check),

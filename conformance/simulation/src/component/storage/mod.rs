@@ -2,6 +2,7 @@
 
 pub(super) mod compaction;
 pub(super) mod corruption;
+pub(super) mod damage;
 mod fixture;
 pub(super) mod flush;
 pub(super) mod maintenance;
