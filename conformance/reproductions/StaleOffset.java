@@ -33,13 +33,19 @@ public final class StaleOffset {
         kafka.assign(OFFSETS, 1);
 
         long committed = 0;
-        for (int transaction = 0; transaction < 2; transaction++) {
-            // What an application does after an abort. The abort itself does not matter here.
-            committed = consumer.committed(Set.of(input)).get(input).offset();
-            consumer.seek(input, committed);
+        // The application commits, aborts and commits. At its start and after an abort, it rewinds to the committed offset.
+        for (int transaction = 0; transaction < 3; transaction++) {
+            if (transaction != 1) {
+                committed = consumer.committed(Set.of(input)).get(input).offset();
+                consumer.seek(input, committed);
+            }
             var record = consumer.poll(Harness.TIMEOUT).records(input).get(0);
             producer.beginTransaction();
-            producer.send(kafka.record(1, "output of " + record.value()));
+            producer.send(kafka.record(1, "output of " + record.value())).get();
+            if (transaction == 1) {
+                producer.abortTransaction();
+                continue;
+            }
             producer.sendOffsetsToTransaction(Map.of(input, new OffsetAndMetadata(record.offset() + 1)), consumer.groupMetadata());
             producer.commitTransaction();
         }
