@@ -4,7 +4,7 @@
 //! faults of a known violation is told apart by the known cause: it is new if it survives the removal of that cause.
 
 use crate::exit::Failure;
-use crate::model::{Model, Target};
+use crate::model::{Model, Source, Target};
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
 use crate::traces::{Cause, Execution, Trace, known_defect, replay};
 use fencepost_search::Options;
@@ -21,6 +21,12 @@ pub struct Comparison {
     pub masked: Vec<Id>,
     /// The regressions that remain without the known cause.
     of_another_cause: Vec<Id>,
+    /// The mutant or rule change.
+    modification: Option<String>,
+    /// The unexpected violations whose counterexample does not need the change.
+    pub unchanged: Vec<Id>,
+    /// The violations that a `breaks` line declares, and so have no cause to compare with.
+    declared: Vec<Id>,
 }
 
 /// The rules to which a scenario's known violations apply: its own if it declares them, and otherwise Kafka's.
@@ -44,6 +50,13 @@ impl Comparison {
         options: Option<&Options>,
     ) -> Result<Self, Failure> {
         let mut comparison = Self::by_faults(target, baseline, searched, options)?;
+        comparison.modification = target.modification();
+        if target.title() != baseline.title() {
+            let found = searched.counterexamples.iter();
+            let found = found.filter(|found| !target.known_violations().contains(&found.property));
+            let unchanged = found.filter(|found| replayed_on(baseline, found).is_some());
+            comparison.unchanged = unchanged.map(|found| found.property).collect();
+        }
         match options {
             Some(options) => comparison.by_cause(target, searched, options)?,
             None => comparison.by_replay(target, searched),
@@ -66,7 +79,11 @@ impl Comparison {
         let remedied = match (target.entry(), remedied(target)) {
             (None, _) => search_without_known_causes(target, options)?,
             (Some(_), Some(remedied)) => search(remedied, None, options)?,
-            (Some(_), None) => return Ok(()),
+            (Some((entry, _)), None) => {
+                known.retain(|id| entry.has_line("breaks") && !self.masked.contains(id));
+                self.declared = known;
+                return Ok(());
+            }
         };
         if let Some(reason) = remedied.stats.incomplete {
             searched.stats.incomplete =
@@ -87,16 +104,10 @@ impl Comparison {
     fn by_replay(&mut self, target: Target, searched: &mut Searched) {
         let known = target.known_violations();
         for found in &mut searched.counterexamples {
-            let Some(target) =
-                remedied(found.trace.target).filter(|_| known.contains(&found.property))
-            else {
-                continue;
-            };
-            let trace = Trace {
-                target,
-                ..found.trace.clone()
-            };
-            if replay(&trace).is_ok_and(|replayed| replayed.as_expected) {
+            if known.contains(&found.property)
+                && let Some(trace) =
+                    remedied(found.trace.target).and_then(|target| replayed_on(target, found))
+            {
                 found.trace = trace;
                 self.add_of_another_cause(found.property);
             }
@@ -145,11 +156,24 @@ impl Comparison {
                     Some(format!("in the search with fewer faults, {reason}"));
             }
         }
+        // An edited scenario inherits known violations that it may have only with the change.
+        if let Some(options) = options
+            .filter(|_| matches!(target.scenario.source, Source::Extended(_)) && !masked.is_empty())
+        {
+            let before = search(baseline, None, options)?;
+            match &before.stats.incomplete {
+                None => regressions.extend(masked.iter().filter(|id| before.trace(**id).is_none())),
+                Some(reason) => {
+                    searched.stats.incomplete =
+                        Some(format!("in the search without the change, {reason}"))
+                }
+            }
+        }
         masked.retain(|id| !regressions.contains(id));
         Ok(Self {
             regressions,
             masked,
-            of_another_cause: Vec::new(),
+            ..Self::default()
         })
     }
 
@@ -158,7 +182,21 @@ impl Comparison {
         let (target, id) = (found.trace.target, found.property);
         if self.of_another_cause.contains(&id) {
             let text = "not the scenario's known one, which this trace does not need";
-            return Some(Cause::new(text, &[]));
+            let change = self
+                .modification
+                .iter()
+                .map(|change| format!(". The change is {change}"));
+            return Some(Cause::new(
+                &format!("{text}{}", String::from_iter(change)),
+                &[],
+            ));
+        }
+        if self.unchanged.contains(&id) {
+            let text = format!(
+                "not {}; the same steps violate it without that",
+                self.modification.as_ref()?
+            );
+            return Some(Cause::new(&text, &[]));
         }
         if self.regressions.contains(&id) {
             return Cause::of_modification(target);
@@ -177,13 +215,28 @@ impl Comparison {
 
     /// What the result does not cover, as a sentence without its full stop.
     pub fn warning(&self) -> Option<String> {
-        let ids = Vec::from_iter(self.masked.iter().map(|id| id.name())).join(", ");
-        (!ids.is_empty()).then(|| {
-            format!(
-                "the known violation of {ids} can hide a new one; also check a scenario without it"
-            )
-        })
+        let names = |ids: &[Id]| Vec::from_iter(ids.iter().map(|id| id.name())).join(", ");
+        match (&self.masked[..], &self.declared[..]) {
+            ([], []) => None,
+            ([], declared) => Some(format!(
+                "the `breaks` line accepts any violation of {}; a scenario with `like:` accepts only those of the known cause",
+                names(declared)
+            )),
+            (masked, _) => Some(format!(
+                "the known violation of {} can hide a new one; also check a scenario without it",
+                names(masked)
+            )),
+        }
     }
+}
+
+/// The counterexample as a trace of another target, if it is one there too.
+fn replayed_on(target: Target, found: &Counterexample) -> Option<Trace> {
+    let trace = Trace {
+        target,
+        ..found.trace.clone()
+    };
+    replay(&trace).ok()?.as_expected.then_some(trace)
 }
 
 /// A target of the protocol model without the causes of its known violations. A user who declares violations states no cause.
@@ -314,6 +367,42 @@ mod tests {
     }
 
     #[test]
+    fn a_renamed_scenario_keeps_its_known_cause() {
+        let (comparison, _) = compare(
+            "like: leaderless;scenario: mine;faults: operator-marker 1",
+            "tv2",
+        );
+        assert_eq!(comparison.of_another_cause, [Id::S1]);
+    }
+
+    #[test]
+    fn an_inherited_violation_that_only_the_change_brings_about_is_new() {
+        let edited = "like: late-callback;faults: election 2, id-expiry 0;answers: at once";
+        let (comparison, _) = compare(
+            &format!("{edited};rule: later.load_waits_for_high_watermark=on"),
+            "tv2",
+        );
+        assert_eq!(
+            (comparison.regressions.len(), comparison.masked),
+            (2, vec![Id::L2])
+        );
+    }
+
+    #[test]
+    fn a_change_is_not_blamed_for_a_violation_that_does_not_need_it() {
+        let unchanged = |rule| {
+            compare(
+                &format!("P: send p0;faults: leaderless-partition;{rule}"),
+                "tv2",
+            )
+            .0
+            .unchanged
+        };
+        assert_eq!(unchanged("rule: produce.window=4"), [Id::S1, Id::L1]);
+        assert!(!unchanged(NO_COMMIT).contains(&Id::S7));
+    }
+
+    #[test]
     fn a_harmless_change_gets_only_a_warning() {
         let (comparison, _) = compare("like: stale-coordinator;rule: log.log_last_epoch=on", "tv2");
         assert_eq!(comparison.regressions, []);
@@ -326,5 +415,10 @@ mod tests {
             compare(&format!("P: send p0;{NO_COMMIT};breaks: tv2 S7"), "tv2");
         assert!(searched.trace(Id::S7).is_some());
         assert!(comparison.regressions.is_empty() && comparison.masked.is_empty());
+        assert!(
+            comparison
+                .warning()
+                .is_some_and(|warning| warning.contains("any violation of S7"))
+        );
     }
 }

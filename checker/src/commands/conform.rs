@@ -208,11 +208,8 @@ fn compare(comparison: Comparison) -> Outcome<Compared> {
 fn share(runs: &[Compared]) -> String {
     let compared: u64 = runs.iter().map(|it| it.run.model_states).sum();
     let reachable: u64 = runs.iter().map(|it| it.reachable_states).sum();
-    let rules: BTreeSet<_> = runs
-        .iter()
-        .flat_map(|it| &it.deviations)
-        .map(|it| it.rule)
-        .collect();
+    let rules = runs.iter().flat_map(|it| &it.deviations).map(|it| it.rule);
+    let (faults, rules): (BTreeSet<_>, BTreeSet<_>) = rules.partition(|rule| rule.ends_with("=0"));
     let differing: u64 = runs.iter().map(|it| it.run.differing_responses()).sum();
     let share = match runs.iter().filter(|it| !it.is_whole()).count() {
         0 if differing == 0 => {
@@ -224,6 +221,13 @@ fn share(runs: &[Compared]) -> String {
         cut => format!(
             "Only {compared} of {reachable} reachable states were compared, because exclusions end paths in {cut} of {} runs.",
             runs.len()
+        ),
+    };
+    let faults = Vec::from_iter(faults.iter().map(|fault| fault.trim_end_matches("=0"))).join(", ");
+    let share = match faults.is_empty() {
+        true => share,
+        false => format!(
+            "{share} That is without the faults {faults}; each run says what stands in for them."
         ),
     };
     if rules.is_empty() {

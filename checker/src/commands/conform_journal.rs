@@ -9,7 +9,7 @@ use fencepost_model::output::bold;
 pub(super) fn claim(runs: &[Replay]) -> String {
     let compared: usize = runs.iter().map(|it| it.model_states).sum();
     let reachable: usize = runs.iter().map(|it| it.reachable_states).sum();
-    let subject = "The broker follows the journal, cluster and shards models";
+    let subject = "The broker follows the replayed scenarios";
     match runs.iter().filter(|it| !it.is_complete()).count() {
         _ if runs.is_empty() => String::new(),
         0 => format!("{subject} on every transition between their {reachable} reachable states."),

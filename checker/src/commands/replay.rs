@@ -12,7 +12,7 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         return replay_list::run(json);
     };
     let protocol = |trace: Trace| {
-        let error = "--bootstrap needs a trace of the protocol model without extended faults, and --on impl one of that or the shards model";
+        let error = "only a trace of the protocol model without extended faults can be replayed on a broker; --on impl also takes one of the shards model";
         trace.protocol().ok_or(Failure::Usage(error.to_owned()))
     };
     if args.bootstrap.is_some() || args.on == On::Impl {

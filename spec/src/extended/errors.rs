@@ -118,9 +118,12 @@ impl ExtendedWorld {
                 self.rules.load_waits_for_high_watermark && has_tail(&state.world.log)
             }
         };
-        // A load that is retried is merely a slow one.
-        if !is_possible || self.rules.errors_are_retried {
+        if !is_possible {
             return Step::NotEnabled;
+        }
+        // The coordinator serves nothing until a later load succeeds.
+        if self.rules.errors_are_retried {
+            return Step::Handled;
         }
         let ctx = self.world.context(state.world.version);
         if error == LoadError::KafkaStorageError {

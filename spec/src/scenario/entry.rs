@@ -81,6 +81,8 @@ pub(super) struct Definition {
     /// Whether it extends a [`Build::PausedSender`] scenario.
     pub sender_pauses: bool,
     pub settings: Vec<Setting>,
+    /// The built-in scenario that it extends, whatever its own name.
+    pub like: Option<&'static str>,
     /// The fault combination that generated it.
     pub combination: Option<FaultCombination>,
 }
@@ -224,6 +226,16 @@ impl Entry {
         match self.build {
             Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => self.name,
             Build::Defined(it) => &it.key,
+        }
+    }
+
+    /// The name of the built-in scenario that it is or extends, whose known violations it has.
+    pub(super) fn origin(&self) -> Option<&'static str> {
+        match self.build {
+            Build::Defined(definition) if definition.combination.is_none() => definition.like,
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Defined(_) => {
+                Some(self.name)
+            }
         }
     }
 

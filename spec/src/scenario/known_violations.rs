@@ -4,7 +4,7 @@
 use super::entry::{Entry, RuleSet};
 use super::fixes::TRUNK;
 use super::lookup::find;
-use super::pairs::{self, reasons};
+use super::pairs::reasons;
 use crate::property_id::extended::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
@@ -238,7 +238,12 @@ fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
             None,
             "rule: repair.fence_is_exclusive=on",
         ),
-        ("late-callback", _) => (
+        ("late-load", TRUNK) => (
+            "an older load replaces a newer cache, or a callback of an earlier coordinator epoch changes it",
+            None,
+            "rule: repair.callbacks_check_epoch=on",
+        ),
+        ("late-callback" | "late-load", _) => (
             "a callback of an earlier coordinator epoch changes the new cache",
             None,
             "rule: repair.callbacks_check_epoch=on",
@@ -272,33 +277,35 @@ fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
 pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
     match scenario {
         "sender-race" => Some(&[S1]),
+        "late-load" => Some(&[L1, L2, L4]),
         "leaderless" | "bump-retry" | "uncommitted-load" | "uncommitted-add" => Some(&[]),
         _ => None,
     }
 }
 
 impl Entry {
-    /// The cause of the known violations of the built-in scenario with this one's name.
+    /// The cause of the known violations of the built-in scenario that it extends, or else of the one with its name.
     #[doc(hidden)]
     pub fn cause(&self, rules: RuleSet) -> Option<Cause> {
-        extended_cause(self.name, self.rules_name(rules)).or_else(|| {
-            let known = KnownBreak::of(self.name, rules)?;
+        let name = self.origin().unwrap_or(self.name);
+        extended_cause(name, self.rules_name(rules)).or_else(|| {
+            let known = KnownBreak::of(name, rules)?;
             Some(Cause {
                 says: known.says,
                 reported: known.reported,
-                remedy: remedy(self.name, rules),
+                remedy: remedy(name, rules),
             })
         })
     }
 
-    /// Scenario lines that remove the causes of the known violations of the built-in scenario with this one's name.
+    /// Scenario lines that remove the causes of the known violations.
     #[doc(hidden)]
     pub fn remedy(&self, rules: RuleSet) -> Option<String> {
         if let Some(remedy) = self.cause(rules).and_then(|cause| cause.remedy) {
             return Some(remedy.to_owned());
         }
         // A fault that the user has added is no known cause.
-        let built_in = find(self.name).or_else(|| pairs::named(self.name).pop())?;
+        let built_in = find(self.origin()?)?;
         reasons::remedy(built_in.scenario(rules).budgets, rules)
     }
 }
@@ -306,7 +313,7 @@ impl Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::{CATALOGUE, EXTENDED, named};
+    use crate::scenario::{CATALOGUE, EXTENDED, named, pairs};
 
     #[test]
     fn every_run_with_a_known_violation_has_exactly_one_explanation() {

@@ -28,6 +28,10 @@ impl World {
             .filter(|fault| !faults.has(**fault));
         let mut all = self.assumptions(true, rules);
         all.extend(absent.filter_map(|fault| self.assumed_without(*fault)));
+        all.extend(faults.has(ExtendedFault::UnexpectedError).then_some(
+            "An error does not recur beyond its fault's budget, so a retry succeeds in the end. A lasting one needs another replica \
+             (KIP-112) or an operator.",
+        ));
         all
     }
 

@@ -37,7 +37,7 @@ impl Model for Shards {
             "A request waits instead of getting a retriable error, and no request of a client outlives its retry. The scenarios `answers` and `retry` lift this in the protocol model, and `simulate --shards 2` on shards.",
             "A leader handles an input and its local consequences in one step, whose records commit together. The scenario `cluster-elections` lifts this within a shard.",
             "A former leader stops at once, and conditions on a log refer to its leader, whose state may be uncommitted. The scenario `cluster-stale-leader` lifts this within a shard.",
-            "Conditions and properties do not see the log of a deleted topic.",
+            "Properties and conditions do not see the log of a deleted topic, because no client can read it (KIP-516).",
         ]
     }
 

@@ -17,6 +17,7 @@ pub(crate) const EXTENDED: &[Entry] = &[
     PAUSED_FENCE,
     LOST_FENCE,
     LATE_CALLBACK,
+    LATE_LOAD,
     OFFSETS_FAIL_OVER,
     UNEXPECTED_ERROR,
 ];
@@ -137,6 +138,24 @@ const LATE_CALLBACK: Entry = Entry {
         &Extension {
             fault: LateCallback,
             violates: THROWS,
+        },
+    ),
+};
+
+const LATE_LOAD: Entry = Entry {
+    name: "late-load",
+    says: "A load or callback of one coordinator epoch ends after two elections.",
+    profile: Profile::Default,
+    runs: &[(Tv2, &[L2])],
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
+                .fault(Fault::Election, 2)
+                .eager()
+        },
+        &Extension {
+            fault: LateCallback,
+            violates: &[],
         },
     ),
 };

@@ -34,6 +34,7 @@ impl Definition {
             variant: entry.variant(),
             sender_pauses: entry.sender_pauses(),
             settings: entry.settings().to_vec(),
+            like: entry.origin(),
             combination: None,
             key: entry.word().to_owned(),
         }
@@ -136,6 +137,7 @@ impl Definition {
                 variant: Variant::Release,
                 sender_pauses: false,
                 settings: Vec::new(),
+                like: None,
                 combination: None,
                 key: String::new(),
             },
@@ -196,7 +198,7 @@ impl Definition {
     pub(crate) fn select_trunk(&mut self) {
         let tv2 = self.runs.iter().filter(|(set, _)| *set == RuleSet::Tv2);
         let inherited = tv2.flat_map(|(_, ids)| ids).copied().collect();
-        let known = on_trunk(&self.name).map_or(inherited, <[Id]>::to_vec);
+        let known = on_trunk(self.like.unwrap_or(&self.name)).map_or(inherited, <[Id]>::to_vec);
         self.runs = vec![(RuleSet::Tv2, known)];
         self.variant = Variant::Trunk;
     }

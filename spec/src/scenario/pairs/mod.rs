@@ -49,6 +49,7 @@ impl FaultCombination {
             variant: super::fixes::Variant::Release,
             sender_pauses: false,
             settings: Vec::new(),
+            like: None,
             combination: Some(self),
         };
         definition.intern()

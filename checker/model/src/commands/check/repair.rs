@@ -24,7 +24,7 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     }
     let changed = !args.inputs.changes.is_empty()
         || (!entry.settings().is_empty() || entry.is_on_trunk()) && !says;
-    if !changed || report.mutant.is_some() || report.stats.incomplete.is_some() {
+    if !changed || report.stats.incomplete.is_some() {
         return report;
     }
     report.repaired = std::mem::take(&mut report.missing);

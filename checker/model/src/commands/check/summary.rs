@@ -288,6 +288,12 @@ fn list(others: &[&Violation]) -> String {
 fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) -> String {
     let new: Vec<_> = shown.iter().copied().filter(|it| !it.known).collect();
     let (violated, repaired) = (ids(&new, ", "), repair::ids(&report.runs).join(", "));
+    let caused = Vec::from_iter(report.runs.iter().flat_map(|run| {
+        let is_caused = |violation: &&Violation| {
+            !violation.known && !run.comparison.unchanged.contains(&violation.found.property)
+        };
+        run.violations.iter().filter(is_caused)
+    }));
     let masked = report.runs.iter().flat_map(|run| &run.comparison.masked);
     let masked = Vec::from_iter(BTreeSet::from_iter(masked).into_iter().map(|id| id.name()));
     let caveat = match masked.is_empty() {
@@ -322,7 +328,10 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
         (false, Some(mutant)) if new.iter().any(|it| kills_mutant(it)) => {
             format!("FOUND: {mutant} violates {violated}, as expected of this mutant")
         }
-        (false, Some(change)) => format!("FOUND: {change} violates {violated}"),
+        (false, Some(change)) if caused.is_empty() => {
+            format!("FOUND: unexpected violation of {violated}, also without {change}")
+        }
+        (false, Some(change)) => format!("FOUND: {change} violates {}", ids(&caused, ", ")),
         (false, None) if new.iter().all(|it| is_waived(it)) => {
             format!("FOUND: violation of {violated}, as expected in this scenario")
         }
