@@ -58,7 +58,7 @@ impl Comparison {
             comparison.unchanged = unchanged.map(|found| found.property).collect();
         }
         match options {
-            Some(options) => comparison.by_cause(target, searched, options)?,
+            Some(options) => comparison.by_cause(target, baseline, searched, options)?,
             None => comparison.by_replay(target, searched),
         }
         Ok(comparison)
@@ -68,6 +68,7 @@ impl Comparison {
     fn by_cause(
         &mut self,
         target: Target,
+        baseline: Target,
         searched: &mut Searched,
         options: &Options,
     ) -> Result<(), Failure> {
@@ -76,26 +77,56 @@ impl Comparison {
         if known.is_empty() {
             return Ok(());
         }
-        let remedied = match (target.entry(), remedied(target)) {
-            (None, _) => search_without_known_causes(target, options)?,
-            (Some(_), Some(remedied)) => search(remedied, None, options)?,
-            (Some((entry, _)), None) => {
-                known.retain(|id| entry.has_line("breaks") && !self.masked.contains(id));
-                self.declared = known;
-                return Ok(());
-            }
+        let Some(mut remedied) = search_remedied(target, options)? else {
+            let is_declared = target
+                .entry()
+                .is_some_and(|(entry, _)| entry.has_line("breaks"));
+            known.retain(|id| is_declared && !self.masked.contains(id));
+            self.declared = known;
+            return Ok(());
         };
         if let Some(reason) = remedied.stats.incomplete {
             searched.stats.incomplete =
                 Some(format!("in the search without the known cause, {reason}"));
         }
-        for found in remedied.counterexamples {
-            let id = found.property;
-            let mut shown = searched.counterexamples.iter_mut();
-            if let Some(shown) = shown.find(|shown| shown.property == id && known.contains(&id)) {
-                *shown = found;
-                self.add_of_another_cause(id);
+        remedied
+            .counterexamples
+            .retain(|found| known.contains(&found.property));
+        // Only the faults that a user has added can give the unchanged rules another cause.
+        let is_edited = target
+            .entry()
+            .is_some_and(|(entry, _)| entry.has_line("like"));
+        let is_changed = target.title() != baseline.title();
+        let without_change = match (
+            is_edited && !remedied.counterexamples.is_empty(),
+            is_changed,
+        ) {
+            (false, _) => Vec::new(),
+            (true, false) => known,
+            (true, true) => {
+                search_remedied(baseline, options)?.map_or(Vec::new(), |it| it.violated())
             }
+        };
+        for mut found in remedied.counterexamples {
+            let id = found.property;
+            match replayed_on(target, &found) {
+                Some(trace) => found.trace = trace,
+                // The remedy has a defect of its own under these faults, so the search decides nothing.
+                None if without_change.contains(&id) => {
+                    self.masked.retain(|masked| *masked != id);
+                    self.masked.push(id);
+                    continue;
+                }
+                None => {}
+            }
+            if is_changed && without_change.contains(&id) {
+                self.unchanged.push(id);
+            }
+            let mut shown = searched.counterexamples.iter_mut();
+            *shown
+                .find(|shown| shown.property == id)
+                .expect("it is known") = found;
+            self.add_of_another_cause(id);
         }
         Ok(())
     }
@@ -185,6 +216,7 @@ impl Comparison {
             let change = self
                 .modification
                 .iter()
+                .filter(|_| !self.unchanged.contains(&id))
                 .map(|change| format!(". The change is {change}"));
             return Some(Cause::new(
                 &format!("{text}{}", String::from_iter(change)),
@@ -232,11 +264,20 @@ impl Comparison {
 
 /// The counterexample as a trace of another target, if it is one there too.
 fn replayed_on(target: Target, found: &Counterexample) -> Option<Trace> {
+    let fair = found.trace.target.fair;
     let trace = Trace {
-        target,
+        target: Target { fair, ..target },
         ..found.trace.clone()
     };
     replay(&trace).ok()?.as_expected.then_some(trace)
+}
+
+/// `None` if the scenario states no cause.
+fn search_remedied(target: Target, options: &Options) -> Result<Option<Searched>, Failure> {
+    match target.entry() {
+        None => search_without_known_causes(target, options).map(Some),
+        Some(_) => (remedied(target).map(|remedied| search(remedied, None, options))).transpose(),
+    }
 }
 
 /// A target of the protocol model without the causes of its known violations. A user who declares violations states no cause.
@@ -313,11 +354,10 @@ mod tests {
     fn a_known_violation_does_not_hide_one_with_another_cause() {
         let (comparison, searched) = compare("like: bump-retry;routing: stale", "tv2");
         assert_eq!(comparison.regressions, [Id::S7]);
-        let trace = searched.trace(Id::S7).expect("a trace");
-        assert_eq!(
-            trace.target.changed_rules(),
-            ["log.refused_completion_clears_pending=off"]
-        );
+        let mut found = searched.counterexamples.iter();
+        let found = found.find(|it| it.property == Id::S7).expect("a trace");
+        assert!(found.trace.target.changed_rules().is_empty());
+        assert!(remedied(found.trace.target).is_some_and(|it| replayed_on(it, found).is_some()));
         assert_eq!(compare("bump-retry", "tv2").0.regressions, []);
     }
 
@@ -364,6 +404,31 @@ mod tests {
         };
         assert_eq!(regressions("bump-retry"), []);
         assert_eq!(regressions("like: bump-retry;routing: stale"), [Id::S7]);
+    }
+
+    #[test]
+    fn a_defect_of_the_remedy_is_not_reported_under_other_rules() {
+        let edited =
+            "like: uncommitted-load;P: send p0;partitions: 1;faults: timer 0, late-callback 1";
+        for rule in ["", ";rule: produce.window=4"] {
+            let (comparison, _) = compare(&format!("{edited}{rule}"), "tv2");
+            assert!(comparison.regressions.is_empty() && comparison.masked.contains(&Id::L1));
+        }
+    }
+
+    #[test]
+    fn a_change_is_not_blamed_for_another_cause_that_the_user_has_added() {
+        let (comparison, _) = compare(
+            "like: leaderless;faults: operator-marker 1;rule: produce.window=4",
+            "tv2",
+        );
+        assert_eq!(
+            (
+                comparison.of_another_cause,
+                comparison.unchanged.contains(&Id::S1)
+            ),
+            (vec![Id::S1], true)
+        );
     }
 
     #[test]

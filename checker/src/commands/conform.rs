@@ -318,7 +318,12 @@ fn text(
         properties.states,
         properties.steps,
         list(&properties.violated),
-        if properties.ok {
+        if properties.ok && properties.violated.len() < properties.expected.len() {
+            format!(
+                ", as expected; Kafka's rules violate {} in the full scenario",
+                list(&properties.expected)
+            )
+        } else if properties.ok {
             ", as expected".to_owned()
         } else {
             format!(", but the scenario declares {}", list(&properties.expected))

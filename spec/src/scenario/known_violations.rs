@@ -284,10 +284,16 @@ pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
 }
 
 impl Entry {
-    /// The cause of the known violations of the built-in scenario that it extends, or else of the one with its name.
+    /// The cause of the known violations of the built-in scenario that it extends, or of which it is a copy.
     #[doc(hidden)]
     pub fn cause(&self, rules: RuleSet) -> Option<Cause> {
-        let name = self.origin().unwrap_or(self.name);
+        let is_copy = |built_in: &&Entry| {
+            built_in.scenario(rules) == self.scenario(rules)
+                && built_in.extended_faults() == self.extended_faults()
+        };
+        let name = self
+            .origin()
+            .or_else(|| Some(find(self.name).filter(is_copy)?.name))?;
         extended_cause(name, self.rules_name(rules)).or_else(|| {
             let known = KnownBreak::of(name, rules)?;
             Some(Cause {
@@ -314,6 +320,19 @@ impl Entry {
 mod tests {
     use super::*;
     use crate::scenario::{CATALOGUE, EXTENDED, named, pairs};
+
+    #[test]
+    fn a_file_has_the_cause_of_its_namesake_only_while_it_is_a_copy() {
+        let copy = named("leaderless").expect("it is built in").file();
+        let has_cause = |text: &str| {
+            named(text)
+                .expect("it is valid")
+                .cause(RuleSet::Tv2)
+                .is_some()
+        };
+        assert!(has_cause(&copy));
+        assert!(!has_cause(&format!("{copy}faults: operator-marker 1\n")));
+    }
 
     #[test]
     fn every_run_with_a_known_violation_has_exactly_one_explanation() {

@@ -150,11 +150,15 @@ impl Target {
         settings.map(ToString::to_string).collect()
     }
 
-    /// The mutant's id, or else the changed rules; `None` under the unmodified rules.
+    /// The mutant's id and the changed rules; `None` under the unmodified rules.
     pub fn modification(self) -> Option<String> {
-        self.mutant_id()
+        let changes = self.scenario.entry().and_then(run::changes);
+        let parts = self
+            .mutant_id()
             .map(str::to_owned)
-            .or_else(|| run::changes(self.scenario.entry()?))
+            .into_iter()
+            .chain(changes);
+        parts.reduce(|mutant, changes| format!("{mutant} with {changes}"))
     }
 
     pub fn description(self) -> &'static str {

@@ -23,11 +23,16 @@ impl Cause {
         })
     }
 
-    /// The target's mutant, or else its rule change.
+    /// The target's mutant or rule change. With both, either may be the cause.
     pub fn of_modification(target: Target) -> Option<Self> {
-        target.mutant.map(Self::from).or_else(|| {
-            let change = target.modification()?;
-            Some(Self::new(&format!("The rule change {change}"), &[]))
+        let change = target.modification()?;
+        Some(match target.mutant {
+            Some(mutant) if change == mutant.id => mutant.into(),
+            Some(_) => Self::new(
+                &format!("{change}; check each alone to tell them apart"),
+                &[],
+            ),
+            None => Self::new(&format!("The rule change {change}"), &[]),
         })
     }
 

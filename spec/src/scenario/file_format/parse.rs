@@ -256,7 +256,17 @@ impl Definition {
         let mut words = value
             .split([' ', '\t', ','])
             .filter(|word| !word.is_empty());
-        let set = rule_set(words.next().unwrap_or_default())?;
+        let set = match words.next().unwrap_or_default() {
+            word if !word.eq_ignore_ascii_case(TRUNK) => rule_set(word)?,
+            _ if self.variant == Variant::Trunk => RuleSet::Tv2,
+            _ => {
+                let expected = "the line `rules: trunk` before it";
+                return Err((
+                    "it does not run under trunk".to_owned(),
+                    expected.to_owned(),
+                ));
+            }
+        };
         let ids = words.map(|word| {
             let known = || {
                 let names = Vec::from_iter(PROPERTIES.iter().map(|row| row.id.name()));

@@ -1,7 +1,7 @@
 //! Handles known violations of Kafka's rules that a rule change fixes, or that an edited scenario no longer reaches.
 
 use super::report::RunReport;
-use crate::args::Check;
+use crate::args::{Check, RulesArg};
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::KEYS;
 use std::fmt::Write;
@@ -23,6 +23,7 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
         report.ok = report.unexpected.is_empty() && report.stats.incomplete.is_none();
     }
     let changed = !args.inputs.changes.is_empty()
+        || args.rules == RulesArg::Trunk
         || (!entry.settings().is_empty() || entry.is_on_trunk()) && !says;
     if !changed || report.stats.incomplete.is_some() {
         return report;

@@ -76,7 +76,9 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     }
     let modification = mutant
         .map(|it| it.id.to_owned())
-        .or_else(|| args.inputs.title());
+        .into_iter()
+        .chain(args.inputs.title())
+        .reduce(|mutant, changes| format!("{mutant} with {changes}"));
     let is_modified = |run: &RunReport| run.target.modification().is_some();
     if !args.is_of_all() && report.is_ok() && report.runs.iter().any(is_modified) {
         out += &assumptions(report);
