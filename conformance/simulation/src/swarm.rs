@@ -24,6 +24,10 @@ pub(crate) struct Swarm {
     pub link: (Duration, Duration),
     /// The most padding in a record of a [`Role::Writer`].
     pub padding: u64,
+    /// The seed of the broker's internal bounds, if they are lower than in production.
+    pub bounds: Option<u64>,
+    /// Whether a member of a cluster takes several inputs before it sends anything, as it does under load.
+    pub batches_inputs: bool,
 }
 
 /// A client that uses the scratch topics and groups, which the history checker does not see.
@@ -110,8 +114,11 @@ impl Swarm {
         let clients = (400..)
             .zip(roles)
             .filter(|(_, (percent, _))| random.chance(*percent));
+        let internal = &mut plan.random(12);
         let mut swarm = Self {
             is_enabled: true,
+            bounds: internal.chance(40).then(|| internal.number()),
+            batches_inputs: internal.chance(35),
             clients: clients.map(|(number, (_, role))| (number, role)).collect(),
             varies_versions: random.chance(70),
             sizes: random.chance(70).then(|| Sizes::new(random)),
@@ -152,6 +159,15 @@ impl Swarm {
         self.clients.iter().any(|it| it.1 == role)
     }
 
+    /// Maps the production value of each internal bound to this seed's.
+    pub(crate) fn bounds(&self) -> impl FnMut(usize) -> usize {
+        let mut random = self.bounds.map(Random::new);
+        move |production| match &mut random {
+            Some(random) => pick(random, &[1, 1, 2, 1 + production / 4096, production]),
+            None => production,
+        }
+    }
+
     pub(crate) fn expiry(&self) -> Expiry {
         self.expiry.unwrap_or(Expiry::DEFAULT)
     }
@@ -171,7 +187,11 @@ impl Swarm {
         let clients = (!roles.is_empty()).then(|| format!("further clients: {roles:?}"));
         let sizes = self.sizes.map(|it| format!("{it:?}"));
         let expiry = self.expiry.map(|it| format!("{it:?}"));
-        [clients, sizes, expiry].into_iter().flatten().collect()
+        let bounds = self.bounds.map(|_| "low internal bounds".to_owned());
+        [clients, sizes, expiry, bounds]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 }
 

@@ -52,6 +52,8 @@ pub use codec::Wire;
 pub use directory::{Replica, init, init_shard, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
+#[doc(hidden)]
+pub use message::message_kind;
 pub use recovery::{
     DATA_LOSS_MARKER, DATA_LOSS_TERM, LastEntry, contents, differ_by_recovery, inspect, recover,
     set_cluster_id,

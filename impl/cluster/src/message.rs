@@ -196,6 +196,21 @@ impl Message {
     }
 }
 
+/// For the simulator: the tags of a sealed message's body and of its content, which together identify its kind.
+#[doc(hidden)]
+#[must_use]
+pub fn message_kind(sealed: Bytes) -> Option<[u8; 2]> {
+    let (message, ..) = Message::unseal(sealed).ok()?;
+    let (tag, content) = match message.body {
+        Body::Request(_, request) => (0, request.encode()),
+        Body::Response(_, response) => (1, response.encode()),
+        Body::Broker(payload) => (2, payload),
+        Body::Offer(_) => return Some([3, 0]),
+        Body::Shard(payload) => (4, payload),
+    };
+    Some([tag, *content.first()?])
+}
+
 #[cfg(test)]
 mod tests {
     use fencepost_storage::replica::EncodedGroup;

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use fencepost::types::{Offset, Timestamp};
 use uuid::Uuid;
 
+use crate::bounds::Bounds;
 use crate::checkpoint::Checkpoint;
 use crate::cleaner_state::CleanerState;
 use crate::failure::Failure;
@@ -28,24 +29,9 @@ use crate::settings::{Defaults, METADATA_TOPIC_ID};
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Scope {
     All,
-    /// As many as [`StepLimits`] allow.
+    /// As many as [`Bounds`] allow.
     Step,
 }
-
-/// The size of a checkpoint step, in partitions.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct StepLimits {
-    /// Fewer are fsynced individually, because a bulk sync also waits for other programs' writes.
-    pub(crate) bulk_threshold: usize,
-    pub(crate) with_bulk_sync: usize,
-    pub(crate) with_fsync: usize,
-}
-
-const STEP_LIMITS: StepLimits = StepLimits {
-    bulk_threshold: 32,
-    with_bulk_sync: 1024,
-    with_fsync: 128,
-};
 
 type Changed = BTreeMap<PartitionId, Arc<StoredLog>>;
 
@@ -65,7 +51,7 @@ pub struct Background {
     pub(crate) lagging: Lagging,
     /// The current series of steps ends when every log is stored up to here.
     step_target: Position,
-    pub(crate) step_limits: StepLimits,
+    pub(crate) bounds: Bounds,
     /// The position of the last truncation, or before the last return of a deleted topic.
     pub(crate) last_cut: Position,
     /// A checkpoint must precede the next entry, because segments were truncated or a topic is `returning`.
@@ -95,6 +81,12 @@ pub struct Stored {
 }
 
 impl Background {
+    /// For the simulator: `choose` maps the production value of each internal bound to the one to use.
+    #[doc(hidden)]
+    pub fn set_bounds(&mut self, choose: impl FnMut(usize) -> usize) {
+        self.bounds = Bounds::new(choose);
+    }
+
     pub(crate) fn new(
         logs: Arc<Logs>,
         defaults: Defaults,
@@ -111,7 +103,7 @@ impl Background {
             stored_to: replayed.begins(),
             lagging: Lagging::default(),
             step_target: Position(0),
-            step_limits: STEP_LIMITS,
+            bounds: Bounds::new(|production| production),
             last_cut: Position(0),
             chunks: [replayed].into(),
             must_store: false,
@@ -361,14 +353,14 @@ impl Background {
         now: Timestamp,
         scope: Scope,
     ) -> io::Result<(Changed, Lagging)> {
-        let is_large = dirty.len() >= self.step_limits.bulk_threshold;
+        let is_large = dirty.len() >= self.bounds.bulk_threshold;
         let bulk = is_large
             .then(|| self.logs.disk.bulk_sync(segments::DIR))
             .flatten();
         let limit = match (scope, &bulk) {
             (Scope::All, _) => usize::MAX,
-            (Scope::Step, Some(_)) => self.step_limits.with_bulk_sync,
-            (Scope::Step, None) => self.step_limits.with_fsync,
+            (Scope::Step, Some(_)) => self.bounds.with_bulk_sync,
+            (Scope::Step, None) => self.bounds.with_fsync,
         };
         // Stuck logs are retried in addition to the limit, or they could starve all others.
         let healthy = dirty

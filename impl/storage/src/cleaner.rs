@@ -16,9 +16,6 @@ use crate::segments::{self, Compaction, Step, StoredLog};
 /// Runs between two steps and returns whether to continue. It may write checkpoints.
 type Between<'a> = dyn FnMut(&mut Background) -> bool + 'a;
 
-/// The most small logs that are compacted together. Each checkpoint lists every partition, so they share theirs.
-const MAX_PASSES: usize = 256;
-
 /// A log with compacted segments that have not replaced the originals yet.
 struct Rewritten {
     at: PartitionId,
@@ -166,7 +163,7 @@ impl Background {
     ) -> Vec<(PartitionId, usize)> {
         let key_bytes = self.cleaner.key_bytes;
         let (mut due, mut total) = (Vec::new(), 0);
-        while due.len() < MAX_PASSES
+        while due.len() < self.bounds.compacted_logs
             && let Some(at) = waiting.pop_front()
         {
             let limits = || {
@@ -262,14 +259,19 @@ impl Background {
 
     fn step(&mut self, pass: &mut Pass, log: &SharedLog) -> io::Result<Step> {
         let stored = read(log).stored().clone();
-        let (reads, writes) = pass.compaction.next_io(&stored, self.cleaner.step_bytes);
+        let (reads, writes) = pass
+            .compaction
+            .next_io(&stored, self.bounds.compacted_bytes);
         if writes > 0 && !self.has_space_for(writes)? {
             let why = format!("not enough free disk space to rewrite {writes} bytes");
             return Err(io::Error::new(ErrorKind::StorageFull, why));
         }
         self.cleaner.throttle.charge(reads + writes);
-        pass.compaction
-            .step(&self.logs.files(pass.at), &stored, self.cleaner.step_bytes)
+        pass.compaction.step(
+            &self.logs.files(pass.at),
+            &stored,
+            self.bounds.compacted_bytes,
+        )
     }
 
     /// Replaces segments by their compacted versions.

@@ -13,8 +13,6 @@ use crate::segments::Compaction;
 pub(crate) struct CleanerState {
     /// `log.cleaner.dedupe.buffer.size`.
     pub(crate) key_bytes: usize,
-    /// The most that a pass reads before checkpoints get a turn.
-    pub(crate) step_bytes: u64,
     /// Failures that have been reported.
     pub(crate) failures: BTreeMap<PartitionId, Failure>,
     pub(crate) throttle: Throttle,
@@ -26,7 +24,6 @@ impl Default for CleanerState {
     fn default() -> Self {
         Self {
             key_bytes: 128 << 20,
-            step_bytes: 16 << 20,
             failures: BTreeMap::new(),
             throttle: Throttle::new(f64::MAX),
             paused: None,

@@ -70,6 +70,7 @@ compile_error!(
 );
 
 mod background;
+mod bounds;
 mod bulk_sync;
 mod checkpoint;
 mod cleaner;

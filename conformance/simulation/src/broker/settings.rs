@@ -35,6 +35,7 @@ impl Settings {
         node.producer_id_block = 3;
         node.held_bytes = plan.held_bytes;
         node.tamper = plan.tamper;
+        node.set_bounds(swarm.bounds());
         if swarm.has(Role::SecurityAdministrator) {
             node.enable_authorizer("User:ANONYMOUS");
         }
@@ -77,6 +78,7 @@ impl Settings {
     }
 
     pub(crate) fn apply_to(&self, background: &mut Background) {
+        background.set_bounds(self.swarm.bounds());
         if let Some(sizes) = self.swarm.sizes {
             background.set_dedupe_buffer_bytes(sizes.dedupe_buffer_bytes);
         }

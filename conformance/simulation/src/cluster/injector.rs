@@ -164,6 +164,13 @@ impl Injector {
                 nodes.record(node, &format!("the peer network is lossy for {duration:?}"));
                 nodes.peers.lossy_until = until;
             }
+            FaultKind::UnreliableKinds(seed) => {
+                nodes.record(
+                    node,
+                    &format!("some kinds of peer message are lost or repeated for {duration:?}"),
+                );
+                nodes.peers.unreliable_kinds = (until, seed);
+            }
             FaultKind::SlowNetwork {
                 delay,
                 bytes_per_second,

@@ -418,9 +418,9 @@ impl Nodes {
                     self.schedule(at, node, Event::Turn(number, Box::new(turn)));
                 }
                 Effect::Send(to, lane, message) => {
-                    for at in
-                        self.peers
-                            .arrivals((node, to), lane, message.len(), now, &mut self.random)
+                    for at in self
+                        .peers
+                        .arrivals((node, to), lane, &message, now, &mut self.random)
                     {
                         self.schedule(at, to, Event::Message(lane, message.clone()));
                     }

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencepost_cluster::Lane;
+use bytes::Bytes;
+use fencepost_cluster::{Lane, message_kind};
 use fencepost_storage::Random;
 
 use crate::broker::soon;
+use crate::swarm::pick;
 
 pub(super) fn address(node: i32) -> String {
     format!("node:{node}")
@@ -26,6 +28,8 @@ pub(super) struct Peers {
     pub shards_lossy_until: Duration,
     /// Until when bulk messages from other shards to each node are delayed.
     pub lagging_until: BTreeMap<i32, Duration>,
+    /// Until when some kinds of message are lost or repeated, and the seed that selects them.
+    pub unreliable_kinds: (Duration, u64),
     slow: Slow,
 }
 
@@ -59,12 +63,19 @@ impl Peers {
         self.slow.time_per_byte = Duration::from_secs(1) / bytes_per_second;
     }
 
+    /// Random loss rarely hits a rare message, and mostly stops the exchange before it is sent. This leaves the other kinds alone.
+    fn is_unreliable(&self, message: &Bytes, now: Duration) -> bool {
+        let (until, seed) = self.unreliable_kinds;
+        let is_selected = |kind| Random::new(seed ^ u64::from(u16::from_be_bytes(kind))).chance(25);
+        now < until && message_kind(message.clone()).is_some_and(is_selected)
+    }
+
     /// The arrival time of each copy of a message.
     pub(super) fn arrivals(
         &mut self,
         link: (i32, i32),
         lane: Lane,
-        bytes: usize,
+        message: &Bytes,
         now: Duration,
         random: &mut Random,
     ) -> Vec<Duration> {
@@ -93,9 +104,13 @@ impl Peers {
                 .map(|it| now + soon(random, *it))
                 .collect();
         }
+        if self.is_unreliable(message, now) {
+            let longest_micros = pick(random, &[&[][..], &[], &[1000], &[1000, 300_000]]);
+            return Vec::from_iter(longest_micros.iter().map(|it| now + soon(random, *it)));
+        }
         if now < self.slow.until {
             let busy_until = self.slow.busy_until.entry((link, lane)).or_default();
-            *busy_until = (now.max(*busy_until) + self.slow.time_per_byte * bytes as u32)
+            *busy_until = (now.max(*busy_until) + self.slow.time_per_byte * message.len() as u32)
                 .min(self.slow.until);
             return vec![*busy_until + self.slow.delay + Duration::from_micros(1)];
         }

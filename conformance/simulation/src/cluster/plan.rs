@@ -85,6 +85,8 @@ pub(super) enum FaultKind {
     PartialPartition,
     /// Peer messages are lost, delayed and duplicated.
     LossyNetwork,
+    /// Peer messages of the kinds that this seed selects are lost and repeated.
+    UnreliableKinds(u64),
     /// Each peer connection has this delay and this bandwidth.
     SlowNetwork {
         delay: Duration,
@@ -120,7 +122,7 @@ pub(super) enum FaultKind {
 }
 
 impl FaultKind {
-    pub(super) const NAMES: [&str; 21] = [
+    pub(super) const NAMES: [&str; 22] = [
         "kill",
         "power-loss",
         "blackout",
@@ -131,6 +133,7 @@ impl FaultKind {
         "no-outbound-link",
         "partial-partition",
         "lossy-network",
+        "unreliable-message-kinds",
         "slow-network",
         "cut",
         "clock-step",
@@ -169,6 +172,7 @@ impl FaultKind {
             Self::OneWay { inbound: false } => "no-outbound-link",
             Self::PartialPartition => "partial-partition",
             Self::LossyNetwork => "lossy-network",
+            Self::UnreliableKinds(_) => "unreliable-message-kinds",
             Self::SlowNetwork { .. } => "slow-network",
             Self::DropConnection => "cut",
             Self::ClockStep(_) => "clock-step",
@@ -253,6 +257,13 @@ impl Plan {
                 ..fault(random, plan.workload.time, nodes)
             });
         }
+        let own = &mut plan.workload.random(13);
+        plan.faults.extend(own.chance(30).then(|| Fault {
+            at: Duration::ZERO,
+            trigger: Trigger::Node(1),
+            kind: FaultKind::UnreliableKinds(own.number()),
+            duration: plan.workload.time,
+        }));
         plan.degradation = random.chance(60).then(|| pick(random, &DEGRADATIONS));
         if plan.degradation.is_some() {
             // Progress is promised for the default timeout, on correct clocks.

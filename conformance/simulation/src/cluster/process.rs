@@ -78,6 +78,7 @@ pub(crate) struct Process {
     member_thread: Thread,
     maintenance_thread: Thread,
     is_flushing: bool,
+    batches_inputs: bool,
     flush_micros: u64,
     clock_rate: u32,
     random: Random,
@@ -123,6 +124,7 @@ impl Process {
             member_thread: Thread::default(),
             maintenance_thread: Thread::default(),
             is_flushing: false,
+            batches_inputs: plan.swarm.batches_inputs,
             flush_micros: plan.workload.flush.as_micros() as u64,
             clock_rate,
             random,
@@ -211,7 +213,16 @@ impl Process {
     }
 
     fn step_member(&mut self, input: member::Input, clock: Clock) -> Result<Vec<Effect>, Fatal> {
+        let wake = Turn::Member(member::Input::Client(Event::Wake));
+        let is_request = matches!(
+            input,
+            member::Input::Client(Event::Request { .. }) | member::Input::Done(..)
+        );
         self.member.step(input, clock)?;
+        if self.batches_inputs && is_request {
+            let polls = clock.elapsed + soon(&mut self.random, 5000);
+            return Ok(vec![Effect::Schedule(polls, wake)]);
+        }
         let (now, outputs) = (clock.elapsed, self.member.poll().into_iter());
         let mut effects = Vec::from_iter(outputs.map(|output| match output {
             member::Output::Respond(connection, frame) => Effect::Reply(
@@ -222,7 +233,6 @@ impl Process {
             member::Output::Engine(input) => self.post(now, Turn::Engine(input)),
             member::Output::Job(tag, job) => self.post(now, Turn::Job(tag, job)),
         }));
-        let wake = Turn::Member(member::Input::Client(Event::Wake));
         effects.extend(self.member_thread.set_timer(now, self.member.wakes(), wake));
         Ok(effects)
     }

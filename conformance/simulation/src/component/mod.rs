@@ -30,6 +30,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("cluster operations", quorum::check),
     ("compaction delays", storage::compaction::check),
     ("config changes", node::configs::check),
+    ("config layers", node::layers::check),
     ("consumer group", node::consumer_group::check),
     ("damaged files", storage::corruption::check),
     ("damage after a crash", storage::damage::check),
@@ -40,11 +41,13 @@ const CHECKS: &[(&str, Check)] = &[
     ("group rollback", group_rollback::check),
     ("log operations", storage::operations::check),
     ("maintenance schedule", storage::maintenance::check),
+    ("mixed requests", node::mixed_requests::check),
     ("offset retention", node::offset_expiry::check),
     ("producer client", producer::check),
     ("record formats", node::records::check),
     ("request limits", node::limits::check_requests),
     ("snapshot transfer", storage::snapshot::check),
+    ("timers in every state", node::timers::check),
 ];
 
 /// Consecutive seeds take the checks in turn.

@@ -99,7 +99,7 @@ impl Node {
         let losses = Losses::take_from(&mut recovered.metadata);
         recovery::adopt_settings(&mut config, &recovered.metadata)?;
         let mut state = State::new(config, clock, watch);
-        state.store = Store::new(journal, reader, state.config.held_bytes);
+        state.store = Store::new(journal, reader, &state.config);
         state.replicas.topics.losses = losses;
         recovery::recover(&mut state, recovered)?;
         let mut node = Self::lead(state);

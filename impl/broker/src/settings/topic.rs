@@ -132,6 +132,13 @@ const ANY_INT: Domain = integers!(Int, -2147483648..=2147483647);
 const LOCAL_RETENTION: Domain = integers!(Long, -2.., "a number of at least -2");
 const COPY_LAG: Domain = integers!(Long, -1.., "a number of at least -1");
 
+/// The name of each topic config that has a broker-wide default, with the name of that default.
+pub fn with_synonyms() -> impl Iterator<Item = (&'static str, &'static str)> {
+    TOPIC_CONFIGS
+        .iter()
+        .filter_map(|it| Some((it.name, *it.synonyms.first()?)))
+}
+
 pub(crate) fn find(name: &str) -> Option<&'static TopicConfig> {
     TOPIC_CONFIGS.iter().find(|it| it.name == name)
 }

@@ -18,9 +18,6 @@ use crate::state::pending::Origin;
 use crate::state::shard_message::{MetadataUpdate, ShardMessage, TopicImage};
 use crate::state::topology::LeaderId;
 
-/// A subscriber that is further behind gets all the metadata again.
-const MAX_CHANGES: usize = 1024;
-
 #[derive(Debug, Default)]
 struct Subscriber {
     acknowledged: Option<u64>,
@@ -110,7 +107,8 @@ impl Publisher {
             .map(|it| it.acknowledged.unwrap_or(0))
             .min()
             .unwrap_or(self.version);
-        let needed = MAX_CHANGES.min(self.version.saturating_sub(copied) as usize);
+        let retained = state.config.bounds.metadata_changes;
+        let needed = retained.min(self.version.saturating_sub(copied) as usize);
         self.changes
             .drain(..self.changes.len().saturating_sub(needed));
         let due = self

@@ -10,6 +10,7 @@ use fencepost::partition::{Partition, PartitionConfig};
 use fencepost::types::{Timestamp, TransactionVersion};
 use fencepost_storage::Config;
 
+use super::bounds::Bounds;
 use super::topology::{Cluster, Topology};
 use crate::compat::Tamper;
 use crate::metadata_log::image::Image;
@@ -77,6 +78,7 @@ pub struct NodeConfig {
     /// `max.client.state.bytes`.
     pub(crate) max_client_state_bytes: usize,
     pub(crate) group_limits: GroupLimits,
+    pub(crate) bounds: Bounds,
     /// Overrides of the other fields, which the `effective_` methods apply.
     pub(crate) dynamic: DynamicSettings,
     pub(crate) authorizer: AuthorizerConfig,
@@ -133,6 +135,7 @@ impl NodeConfig {
             offset_expiry_interval: Duration::from_secs(600),
             producer_expiry_interval: Duration::from_secs(600),
             max_partitions: 100_000,
+            bounds: Bounds::default(),
             max_client_state_bytes: 512 << 20,
             group_limits: GroupLimits::default(),
             dynamic: DynamicSettings::default(),
@@ -188,6 +191,12 @@ impl NodeConfig {
         self.transactional_id_expiry_interval = interval;
         self.offset_expiry_interval = interval;
         self.producer_expiry_interval = interval;
+    }
+
+    /// For the simulator: `choose` maps the production value of each internal bound to the one to use.
+    #[doc(hidden)]
+    pub fn set_bounds(&mut self, choose: impl FnMut(usize) -> usize) {
+        self.bounds = Bounds::new(choose);
     }
 
     /// For the simulator: `max.partitions` and `max.client.state.bytes`.

@@ -1,5 +1,6 @@
 //! The parts of a node. Each owns its state; [`router::Router`] carries effects between them.
 
+mod bounds;
 pub(crate) mod budget;
 pub(crate) mod checks;
 pub(crate) mod config;

@@ -18,8 +18,6 @@ const MAX_TIMESTAMP: i64 = -3;
 const EARLIEST_LOCAL: i64 = -4;
 /// KIP-1005. Without tiered storage there is no such offset.
 const LATEST_TIERED: i64 = -5;
-/// Bytes per segment read.
-const CHUNK: usize = 1 << 20;
 
 /// The fields of a ListOffsets result, -1 where they do not apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,6 +107,7 @@ impl OffsetQuery {
                 query: self,
                 id,
                 reader: store.reader().cloned(),
+                read_bytes: store.bounds.search_bytes,
                 log: log.clone(),
                 bound,
             })),
@@ -123,6 +122,7 @@ pub(crate) struct Search {
     query: OffsetQuery,
     id: PartitionId,
     reader: Option<Reader>,
+    read_bytes: usize,
     log: Log,
     /// The end of what the consumer may see.
     bound: Offset,
@@ -194,7 +194,7 @@ impl Search {
             && let Some((reader, id)) = self.stored()
         {
             let stored = reader
-                .read(id, from, log.held_from(), CHUNK)
+                .read(id, from, log.held_from(), self.read_bytes)
                 .map_err(|_| ResponseError::KafkaStorageError)?;
             let Some(last) = stored.last() else { break };
             from = last.next_offset();

@@ -7,13 +7,12 @@ use fencepost::batch::RecordBatch;
 use fencepost::types::{Offset, TopicPartition};
 use fencepost_storage::{Entry, Group, Journal, Metadata, PartitionId, Position, Reader};
 
+use super::bounds::Bounds;
+use super::config::NodeConfig;
 use super::replicas::Replicas;
 use super::tail_cache::TailCache;
 use super::topics::Topics;
 use crate::metadata_log::{METADATA_PARTITION, METADATA_TOPIC};
-
-/// Bytes per read when a log is loaded.
-const CHUNK: usize = 4 << 20;
 
 /// A change that may complete a waiting fetch.
 #[derive(Debug)]
@@ -34,6 +33,7 @@ pub(crate) enum LogChange {
 #[derive(Debug, Default)]
 pub(crate) struct Store {
     disk: Option<Disk>,
+    pub(super) bounds: Bounds,
     /// A follower reads sizes and findings, but appends nothing.
     follower: Option<Reader>,
     /// Why a coordinator could not load its log.
@@ -57,9 +57,10 @@ struct Disk {
 }
 
 impl Store {
-    pub(crate) fn new(journal: Journal, reader: Reader, cache_bytes: usize) -> Self {
-        let cache = TailCache::new(cache_bytes);
+    pub(crate) fn new(journal: Journal, reader: Reader, config: &NodeConfig) -> Self {
+        let cache = TailCache::new(config.held_bytes);
         Self {
+            bounds: config.bounds,
             recovered: journal.last(),
             position: journal.last(),
             disk: Some(Disk {
@@ -172,12 +173,12 @@ impl Store {
         mut from: Offset,
         below: Offset,
     ) -> impl Iterator<Item = io::Result<Vec<RecordBatch>>> + use<> {
-        let reader = self.reader().cloned();
+        let (reader, bytes) = (self.reader().cloned(), self.bounds.load_bytes);
         std::iter::from_fn(move || {
             let chunk = reader
                 .as_ref()
                 .filter(|_| from < below)?
-                .read(id, from, below, CHUNK);
+                .read(id, from, below, bytes);
             from = match &chunk {
                 Ok(batches) => batches.last()?.next_offset(),
                 Err(_) => below,

@@ -129,7 +129,11 @@ impl Fixture {
     ) -> Result<Self, Box<dyn Error>> {
         // A restarted node must not repeat its topic and member IDs.
         config.seed += 1;
-        let (storage, recovered) = Storage::open(Arc::new(disk.clone()), options)?;
+        let (storage, recovered) = Storage::open_with_defaults(
+            Arc::new(disk.clone()),
+            options,
+            config.topic_defaults.clone(),
+        )?;
         let parts = (storage.journal, storage.reader);
         let node = Node::open(config.clone(), clock, Box::new(Unwatched), parts, recovered)?;
         let store = Box::new((storage.writer, storage.background));

@@ -21,8 +21,6 @@ use crate::segments::{self, Kind, Segment, StoredLog};
 
 /// A batch's base offset and length.
 const BATCH_PREFIX: usize = 12;
-/// The receiver fsyncs each file, so this bounds the time for one chunk.
-const MAX_PARTS: usize = 64;
 
 /// A file that remains to be sent.
 #[derive(Debug)]
@@ -46,6 +44,7 @@ pub struct Export {
     /// The sources of the current partition.
     sources: Vec<Source>,
     checkpoint: Bytes,
+    files_per_chunk: usize,
     _pin: Arc<()>,
     /// The counter of removals in spite of the pin, and its value at the start.
     forced_removals: (Arc<AtomicU64>, u64),
@@ -56,6 +55,7 @@ impl Export {
         disk: Arc<dyn Disk>,
         pin: Arc<()>,
         forced_removals: Arc<AtomicU64>,
+        files_per_chunk: usize,
     ) -> io::Result<Self> {
         let removals = forced_removals.load(Ordering::Relaxed);
         let checkpoint = Checkpoint::read_existing(disk.as_ref()).map_err(io::Error::other)?;
@@ -64,6 +64,7 @@ impl Export {
             partitions: checkpoint.partitions,
             sources: Vec::new(),
             disk,
+            files_per_chunk,
             _pin: pin,
             forced_removals: (forced_removals, removals),
         })
@@ -79,7 +80,7 @@ impl Export {
     /// Reads about `max_bytes`. Every batch is verified, so that corruption here never replaces another replica's data.
     pub fn next_chunk(&mut self, max_bytes: usize) -> io::Result<Bytes> {
         let mut chunk = Vec::new();
-        for _ in 0..MAX_PARTS {
+        for _ in 0..self.files_per_chunk {
             let Some(mut source) = self.next_source()? else {
                 put_bytes(&mut chunk, checkpoint::NAME.as_bytes());
                 put_bytes(&mut chunk, &self.checkpoint);

@@ -167,6 +167,7 @@ impl ReplicaStore {
             self.current.logs.disk.clone(),
             self.current.pin.clone(),
             self.current.forced_removals.clone(),
+            self.current.bounds.snapshot_files,
         )
     }
 
@@ -234,6 +235,7 @@ impl ReplicaStore {
     }
 
     fn replace(&mut self, mut next: Background) {
+        next.bounds = self.current.bounds;
         next.cleaner.key_bytes = self.current.cleaner.key_bytes;
         std::mem::swap(
             &mut next.cleaner.throttle,

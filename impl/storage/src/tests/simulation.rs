@@ -12,7 +12,6 @@ use super::consumer::Consumer;
 use super::faults::{Fault, FaultyDisk};
 use super::reference_log::{ReferenceLogs, reference_logs};
 use super::support::{COMPACTED, TOPIC, at, create_topic, open, read_all};
-use crate::background::StepLimits;
 use crate::compression::tests::{CODECS, recompressed};
 use crate::segments::dir;
 use crate::{
@@ -176,14 +175,13 @@ impl Simulation {
         };
         self.check(&storage, &recovered)?;
         storage.background.cleaner.key_bytes = self.key_bytes;
-        let [bulk_threshold, with_bulk_sync, with_fsync] =
-            [5, 3, 3].map(|most| 1 + self.random.below(most) as usize);
-        storage.background.cleaner.step_bytes = 200 << self.random.below(5);
-        storage.background.step_limits = StepLimits {
-            bulk_threshold,
-            with_bulk_sync,
-            with_fsync,
-        };
+        let bounds = &mut storage.background.bounds;
+        [
+            bounds.bulk_threshold,
+            bounds.with_bulk_sync,
+            bounds.with_fsync,
+        ] = [5, 3, 3].map(|most| 1 + self.random.below(most) as usize);
+        bounds.compacted_bytes = 200 << self.random.below(5);
         self.consumer = Some(Consumer::new(&recovered));
         let epoch = recovered.leader_epoch.get();
         for _ in 0..steps {

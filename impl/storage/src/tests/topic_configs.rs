@@ -224,7 +224,7 @@ fn checkpoints_continue_while_one_large_segment_is_compacted() {
             writer,
             ..
         } = &mut topic.storage;
-        background.cleaner.step_bytes = 1;
+        background.bounds.compacted_bytes = 1;
         let (now, mut steps) = (Timestamp::from_millis(30), 0);
         let compacted = background.compact_while(now, |background| {
             steps += 1;

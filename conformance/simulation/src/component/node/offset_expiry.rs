@@ -12,7 +12,7 @@ use crate::requests::*;
 const RETENTION_MS: i64 = 500;
 const TOPICS: [&str; 2] = ["s", "other"];
 /// Version 0, with the topic `s` and no user data.
-const SUBSCRIPTION: &[u8] = b"\0\0\0\0\0\x01\0\x01s\0\0\0\0";
+pub(super) const SUBSCRIPTION: &[u8] = b"\0\0\0\0\0\x01\0\x01s\0\0\0\0";
 
 pub(in crate::component) fn check(random: &mut Random) {
     let broker = &mut Fixture::new(|it| {

@@ -20,9 +20,6 @@ use crate::state::jobs::{SegmentRange, SegmentRead};
 use crate::state::replicas::Replicas;
 use crate::state::store::Store;
 
-/// How many more partitions a job may read after the one that needs it.
-const READ_AHEAD: usize = 64;
-
 /// The request-wide parameters of a fetch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FetchLimits {
@@ -185,7 +182,7 @@ impl Draft {
             .limits
             .max_bytes
             .saturating_sub(self.bytes + first.range.max_bytes());
-        for index in at + 1..=at + READ_AHEAD {
+        for index in at + 1..=at + logs.store.bounds.further_partitions {
             let next = partitions.get_index(index);
             let Some((key, wanted)) = next.filter(|(_, it)| it.max_bytes <= left) else {
                 break;
