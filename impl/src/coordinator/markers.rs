@@ -44,8 +44,8 @@ pub(super) fn marker_row(outcome: MarkerOutcome) -> MarkerRow {
             ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced => {
                 MarkerRow::Abandon
             }
-            // Kafka retries only some of these, and exits on the others. Giving up would leave the transaction open.
-            _ => MarkerRow::Resend,
+            // Kafka retries only some of these, and throws on the others, which leaves the transaction open.
+            _any_other => MarkerRow::Resend,
         },
     }
 }

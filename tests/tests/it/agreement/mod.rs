@@ -58,7 +58,7 @@ fn rare_questions_have_one_verdict() {
         "power-cut-timer",
         "shards-elections",
     ] {
-        let subject = Subject::within(scenario, "tv2", "", 4_500).expect(scenario);
+        let subject = Subject::within(scenario, "tv2", "", 10_000).expect(scenario);
         println!("{:?}", subject.arguments());
         conditions::agree(&subject, &explorer, &mut random);
         properties::agree(&subject, &explorer);
