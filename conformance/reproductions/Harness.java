@@ -110,7 +110,8 @@ record Harness(String bootstrap, Admin admin, String name) {
         try (var writer = Files.newBufferedWriter(file)) {
             config.store(writer, null);
         }
-        String[] format = {"format", "-t", CLUSTER, "-c", file.toString(), "--feature", "transaction.version=" + transactionVersion};
+        String feature = "transaction.version=" + transactionVersion;
+        String[] format = {"format", "-t", CLUSTER, "-c", file.toString(), "--feature", feature};
         StorageTool.execute(format, new PrintStream(OutputStream.nullOutputStream()));
     }
 
@@ -142,7 +143,8 @@ record Harness(String bootstrap, Admin admin, String name) {
             hasSecondBroker = true;
         }
         var partition = new TopicPartition(topic, 0);
-        admin.alterPartitionReassignments(Map.of(partition, Optional.of(new NewPartitionReassignment(List.of(replicas))))).all().get();
+        var reassignment = Optional.of(new NewPartitionReassignment(List.of(replicas)));
+        admin.alterPartitionReassignments(Map.of(partition, reassignment)).all().get();
         await("the reassignment", () -> admin.listPartitionReassignments().reassignments().get().isEmpty());
         admin.electLeaders(ElectionType.PREFERRED, Set.of(partition)).partitions().get();
     }

@@ -1,7 +1,7 @@
 import java.util.List;
 import java.util.Map;
 
-/** A callback of an earlier coordinator epoch replaces the current epoch's list of markers, so the transaction never completes. */
+/** A callback of an earlier coordinator epoch replaces the current list of markers, so the transaction never completes. */
 public final class LateMarkers {
     private static final String LOG = "__transaction_state";
 
@@ -23,7 +23,8 @@ public final class LateMarkers {
         }
         for (int leader : List.of(2, 1)) {
             kafka.assign(LOG, leader, 3 - leader);
-            Harness.await("the load", () -> kafka.admin().describeTransactions(List.of(kafka.name())).description(kafka.name()).get().coordinatorId() == leader);
+            Harness.await("the load", () -> kafka.admin().describeTransactions(List.of(kafka.name()))
+                .description(kafka.name()).get().coordinatorId() == leader);
         }
         if (fault) {
             callback.resume();

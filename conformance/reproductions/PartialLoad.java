@@ -2,7 +2,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.Map;
 
-/** The coordinator stops loading at an unreadable record, serves the state before it, and so forgets that an instance is fenced. */
+/** The coordinator stops loading at an unreadable record, serves the state before it, and so forgets a fence. */
 public final class PartialLoad {
     public static void main(String[] arguments) {
         Harness.reproduce(2, PartialLoad::run,

@@ -39,7 +39,8 @@ final class Pause {
     /** Suspends the thread whose name starts with the prefix, until the result is run. */
     static Harness.Call thread(String prefix) throws Exception {
         attach();
-        var thread = machine.allThreads().stream().filter(candidate -> candidate.name().startsWith(prefix)).findAny().orElseThrow();
+        var thread = machine.allThreads().stream().filter(candidate -> candidate.name().startsWith(prefix))
+            .findAny().orElseThrow();
         thread.suspend();
         return thread::resume;
     }

@@ -28,6 +28,8 @@ public final class StaleOffset {
         var consumer = kafka.consumer(Map.of("group.id", kafka.name(), "max.poll.records", 1));
         consumer.subscribe(List.of(kafka.name()));
         Harness.await("the assignment", () -> !consumer.poll(Duration.ofMillis(50)).isEmpty());
+        // The other partition takes the output.
+        consumer.pause(Set.of(new TopicPartition(kafka.name(), 1)));
         // Without its metadata thread, broker 2 does not learn of the election.
         Harness.Call resume = fault ? Pause.thread("kafka-2-metadata-loader") : () -> { };
         kafka.assign(OFFSETS, 1);
@@ -46,7 +48,8 @@ public final class StaleOffset {
                 producer.abortTransaction();
                 continue;
             }
-            producer.sendOffsetsToTransaction(Map.of(input, new OffsetAndMetadata(record.offset() + 1)), consumer.groupMetadata());
+            var offsets = Map.of(input, new OffsetAndMetadata(record.offset() + 1));
+            producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
             producer.commitTransaction();
         }
         resume.run();

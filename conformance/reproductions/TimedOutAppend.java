@@ -29,7 +29,8 @@ public final class TimedOutAppend {
         var states = new ArrayList<String>();
         try (var segment = FileRecords.open(Harness.transactionLog().toFile(), false)) {
             for (var record : segment.records()) {
-                if (TransactionLog.read(record.key(), record.value()) instanceof TransactionLog.TxnRecord read && read.transactionId().equals(kafka.name())) {
+                if (TransactionLog.read(record.key(), record.value()) instanceof TransactionLog.TxnRecord read
+                    && read.transactionId().equals(kafka.name())) {
                     states.add(read.metadata().state().stateName());
                 }
             }

@@ -2,7 +2,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.admin.NewTopic;
 
-/** A topic is recreated while its marker is being written. The marker's error is not in the coordinator's table, so the transaction never completes. */
+/** A topic is recreated during its marker. The coordinator does not expect that error, so the transaction never completes. */
 public final class UnlistedMarkerError {
     public static void main(String[] arguments) {
         Harness.reproduce(2, UnlistedMarkerError::run, "CompleteCommit", "PrepareCommit");
