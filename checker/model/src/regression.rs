@@ -119,7 +119,7 @@ impl Comparison {
                 }
                 None => {}
             }
-            if is_changed && without_change.contains(&id) {
+            if is_changed && replayed_on(baseline, &found).is_some() {
                 self.unchanged.push(id);
             }
             let mut shown = searched.counterexamples.iter_mut();
@@ -428,6 +428,16 @@ mod tests {
                 comparison.unchanged.contains(&Id::S1)
             ),
             (vec![Id::S1], true)
+        );
+    }
+
+    #[test]
+    fn a_change_is_blamed_for_a_trace_that_needs_it_beside_another_cause() {
+        let edited =
+            "like: late-callback;faults: unexpected-error 1;rule: log.failure_clears_pending=off";
+        let (comparison, _) = compare(edited, "tv2");
+        assert!(
+            comparison.regressions.contains(&Id::L2) && !comparison.unchanged.contains(&Id::L2)
         );
     }
 

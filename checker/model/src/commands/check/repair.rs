@@ -18,12 +18,17 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
     let is_edited = KEYS
         .iter()
         .any(|(key, _)| !keeps_model(key) && entry.has_line(key));
-    if is_edited && !says && !report.missing.is_empty() {
+    // Nor need those that a file declares for 4.4.0 occur on trunk, and then no rule change has repaired them.
+    let is_optional = if says {
+        args.rules == RulesArg::Trunk
+    } else {
+        is_edited
+    };
+    if is_optional && !report.missing.is_empty() {
         report.missing.clear();
         report.ok = report.unexpected.is_empty() && report.stats.incomplete.is_none();
     }
     let changed = !args.inputs.changes.is_empty()
-        || args.rules == RulesArg::Trunk
         || (!entry.settings().is_empty() || entry.is_on_trunk()) && !says;
     if !changed || report.stats.incomplete.is_some() {
         return report;
