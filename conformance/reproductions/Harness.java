@@ -72,6 +72,11 @@ record Harness(String bootstrap, Admin admin, String name) {
         Runtime.getRuntime().halt(isAsExpected ? 0 : 1);
     }
 
+    /** Adds a broker config. It must precede {@link #reproduce}. */
+    static void configure(String key, String value) {
+        CONFIG.setProperty(key, value);
+    }
+
     private static String startBroker(int transactionVersion) throws Exception {
         Path directory = Files.createTempDirectory("kafka");
         var loopback = InetAddress.getByName("127.0.0.1");
