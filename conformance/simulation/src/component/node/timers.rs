@@ -1,5 +1,5 @@
-//! Every timer fires in every pair of states of a transaction and a group. It deletes exactly what is no longer needed, and the
-//! transaction can still end afterwards.
+//! The transaction timeout and the expiry timers fire in every pair of the states below. They delete exactly what is no longer
+//! needed, and the transaction can still end afterwards.
 
 use std::time::Duration;
 
