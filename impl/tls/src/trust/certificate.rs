@@ -168,7 +168,8 @@ impl Certificate {
         };
         let lacks = |kind| names.iter().all(|name| name.kind() != kind);
         match self.subject.common_name() {
-            Some(Name::Dns(text)) if !name::is_host_name(&text) => {}
+            // A wildcard or a leading hyphen must not exempt a host name from the constraints.
+            Some(Name::Dns(text)) if !name::is_host_name(&text.replace(['*', '-'], "x")) => {}
             // It could be of either kind.
             Some(Name::Opaque(_)) => {
                 let kinds = [DNS, IP].into_iter().filter(|kind| lacks(*kind));

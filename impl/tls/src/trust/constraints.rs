@@ -60,7 +60,7 @@ fn subtree(content: &[u8]) -> Option<Name> {
         (URI, host) => name::ascii(host)
             .filter(|host| name::is_host_name(host.strip_prefix('.').unwrap_or(host)))
             .map(Name::Uri),
-        (IP, address) if !matches!(address.len(), 8 | 32) => None,
+        (IP, address) if !matches!(address.len(), 8 | 32) || is_mapped(address) => None,
         base => Name::read(base),
     }
 }
@@ -75,6 +75,8 @@ fn contains(base: &Name, name: &Name) -> bool {
         })
     };
     match (base, name) {
+        (Name::Dns(_), Name::Dns(name)) if name.contains("..") => false,
+        (Name::Ip(_), Name::Ip(name)) if is_mapped(name) => false,
         (Name::Dns(base), Name::Dns(name)) => is_within(base, name, Some('.')),
         (Name::Email(base), Name::Email(name)) if base.contains('@') => base == name,
         (Name::Email(base), Name::Email(name)) => is_within(base, name, Some('@')),
@@ -94,6 +96,15 @@ fn may_contain(base: &Name, name: &Name) -> bool {
     match (base, name) {
         (Name::Opaque(_), _) | (_, Name::Opaque(_)) => true,
         (Name::Dns(base), _) if base.is_empty() => true,
+        (Name::Dns(base), Name::Dns(name)) if name.contains('*') || name.contains("..") => {
+            let mut labels = name.rsplit('.');
+            base.rsplit('.').all(|excluded| {
+                labels.next().is_some_and(|label| {
+                    label == excluded || label.contains('*') || excluded.is_empty()
+                })
+            })
+        }
+        (Name::Ip(_), Name::Ip(name)) if is_mapped(name) => true,
         (Name::Directory(base), Name::Directory(name)) => name.starts_with(base, true),
         (Name::Ip(base), Name::Ip(_)) => {
             let (network, mask) = base.split_at(base.len() / 2);
@@ -101,6 +112,11 @@ fn may_contain(base: &Name, name: &Name) -> bool {
         }
         _ => contains(base, name),
     }
+}
+
+/// JDKs disagree on whether the IPv4 or the IPv6 constraints apply to an IPv4-mapped address.
+fn is_mapped(address: &[u8]) -> bool {
+    address.starts_with(&0xffff_u128.to_be_bytes()[4..])
 }
 
 fn masked(bytes: &[u8], mask: &[u8]) -> Vec<u8> {

@@ -12,10 +12,11 @@ const HOSTS: [&str; 5] = [
     "myteam.example",
     "other.example",
 ];
-const ADDRESSES: [(&str, &[u8]); 3] = [
+const ADDRESSES: [(&str, &[u8]); 4] = [
     ("10.1.0.1", &[10, 1, 0, 1]),
     ("10.2.0.1", &[10, 2, 0, 1]),
     ("::1", &1u128.to_be_bytes()),
+    ("::ffff:10.1.0.1", &0xffff_0a01_0001u128.to_be_bytes()),
 ];
 const SERVER_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 1];
 const CLIENT_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 2];
@@ -244,6 +245,8 @@ impl Generator {
                 "admin",
                 "*.team.example",
                 "a_b",
+                "-a.other.example",
+                "a*.team.example",
                 "1234",
                 "10.1.0.1",
                 "10.2.0.1",
@@ -257,7 +260,8 @@ impl Generator {
             } else {
                 self.pick(&others)
             };
-            self.may_be_stricter |= text == "10.1";
+            // Older JDKs constrain no common name with a wildcard or a leading hyphen.
+            self.may_be_stricter |= text == "10.1" || text.contains(['*', '-']);
             subject.push(common_name(text));
             if kind == 0x81 && self.rng.bool() {
                 let address = format!("a@{}", self.prefer(&HOSTS));
@@ -321,8 +325,8 @@ impl Generator {
         let content = match (kind, is_subtree) {
             (0x81, false) => text(&["a@H", "B@H", "a@b@H"]),
             (0x81, true) => text(&["H", ".H", "a@H", ".example"]),
-            (0x82, false) => text(&["H", "H", "X.H", "*.H"]),
-            (0x82, true) => text(&["H", "TEAM.example", "example"]),
+            (0x82, false) => text(&["H", "H", "X.H", "*.H", "a_b.H", "a*.H", "x..H"]),
+            (0x82, true) => text(&["H", "TEAM.example", "example", ".H"]),
             (0x86, false) => text(&[
                 "spiffe://H/a",
                 "https://u@H:1/?q#f",
@@ -355,7 +359,8 @@ impl Generator {
         // JDK 17 finds IPv6 addresses within 0.0.0.0/0.
         self.may_be_stricter |= content == [0; 8]
             || matches!(kind, 0xa0 | 0x88)
-            || content.starts_with(b"*")
+            || kind == 0x82 && (content.contains(&b'*') || content.starts_with(b"x.."))
+            || content == ADDRESSES[3].1
             || kind == 0x86 && !is_subtree && !is_url;
         der(kind, &content)
     }

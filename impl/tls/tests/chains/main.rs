@@ -106,7 +106,7 @@ fn we_accept_the_chains_that_java_accepts_and_no_others() {
     assert_eq!(verdicts.len(), cases.len());
     let (mut wrong, mut outcomes) = (Vec::new(), BTreeMap::<_, u64>::new());
     for (seed, (case, java)) in cases.iter().zip(verdicts).enumerate() {
-        // JDK 17 crashes on some mixtures of IPv4 and IPv6, which JDK 25 validates.
+        // JDK 17.0.15 crashes on some mixtures of IPv4 and IPv6, which 17.0.21 and 25 validate.
         if java.contains("ArrayIndexOutOfBoundsException") {
             continue;
         }
