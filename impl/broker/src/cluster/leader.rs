@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_cluster::{DATA_LOSS_MARKER, Input, ShardSender, Status};
+use fencepost_cluster::{DATA_LOSS_MARKER, Input, ShardId, ShardSender, Status};
 use fencepost_storage::replica::LeaderState;
 use fencepost_storage::{Group, Position};
 use uuid::Uuid;
@@ -264,19 +264,28 @@ impl Leader {
         }
     }
 
-    /// Handles an admitted heartbeat of the controller.
-    pub(super) fn note_controller(&mut self, lineage: Uuid, progress: Progress) {
-        if self.heartbeats_to_note > 0 {
-            self.heartbeats_to_note -= 1;
-            let text = progress.to_text(lineage);
-            self.node.note(Note::ControllerProgress, Some(text));
+    /// Handles an admitted heartbeat between the controller and another shard.
+    pub(super) fn note_progress(&mut self, from: &ShardSender, progress: Progress) {
+        let note = Note::Progress(from.shard);
+        let noted = self.node.state().controller.notes.get(&note);
+        let is_noted = noted
+            .and_then(|text| Progress::from_text(text))
+            .is_some_and(|(lineage, noted)| {
+                lineage == from.lineage && !progress.supersedes(&noted)
+            });
+        if !is_noted || self.heartbeats_to_note > 0 {
+            self.heartbeats_to_note = self.heartbeats_to_note.saturating_sub(1);
+            self.node.note(note, Some(progress.to_text(from.lineage)));
         }
     }
 
-    /// The controller's lineage and progress, as this shard has last noted them.
-    pub(super) fn noted_controller(&self) -> Option<(Uuid, Progress)> {
-        let notes = &self.node.state().controller.notes;
-        Progress::from_text(notes.get(&Note::ControllerProgress)?)
+    /// The lineage and progress of other shards, as this shard has last noted them.
+    pub(super) fn noted_progress(&self) -> impl Iterator<Item = (ShardId, (Uuid, Progress))> {
+        let notes = self.node.state().controller.notes.iter();
+        notes.filter_map(|(note, text)| match note {
+            Note::Progress(shard) => Some((*shard, Progress::from_text(text)?)),
+            Note::Unreported => None,
+        })
     }
 
     /// Passes the node's messages for other shards to the gate, and returns those that may leave. Call it before [`Self::propose`].

@@ -21,6 +21,8 @@ const CONTESTED: &str = "it was recovered while its shard still runs. To replace
                          directory again. To test a backup, recover it with another --cluster-id";
 const PENDING: &str = "it was recovered, and is admitted once the members that it replaces have been silent for a few seconds";
 
+type Noted = BTreeMap<ShardId, (Uuid, Progress)>;
+
 /// What to do about a heartbeat.
 pub(super) enum Admission {
     Admit,
@@ -45,8 +47,8 @@ pub(super) struct ShardDirectory {
     /// A shard has no leader after this time without a heartbeat.
     timeout: Duration,
     last: BTreeMap<ShardId, Received>,
-    /// The controller's lineage and progress in the journal at the last election.
-    noted: Option<(Uuid, Progress)>,
+    /// Each shard's lineage and progress in the journal at the last election.
+    noted: Noted,
     candidates: Candidates,
     /// Whether another shard has sent this process anything but a probe. A copy of a member that listens elsewhere than its peer
     /// address never receives that. Its heartbeats would pass for the original's, and the responses would stop the original.
@@ -66,7 +68,7 @@ impl ShardDirectory {
             own,
             timeout,
             last: BTreeMap::new(),
-            noted: None,
+            noted: Noted::new(),
             candidates: Candidates::default(),
             owns_address: false,
             heartbeats_sent: 0,
@@ -85,18 +87,11 @@ impl ShardDirectory {
         self.owns_address
     }
 
-    /// Adopts what this shard has noted, and forgets a controller that was admitted without it.
-    pub(super) fn recall_controller(&mut self, noted: Option<(Uuid, Progress)>) {
+    /// Adopts what this shard has noted, and forgets each leader that was admitted without it.
+    pub(super) fn recall(&mut self, noted: Noted) {
+        self.last
+            .retain(|_, last| !contradicts_note(&noted, &last.from, &last.progress));
         self.noted = noted;
-        let last = self.last.get(&CONTROLLER);
-        if last.is_some_and(|last| self.contradicts_note(&last.from, &last.progress)) {
-            self.last.remove(&CONTROLLER);
-        }
-    }
-
-    fn contradicts_note(&self, from: &ShardSender, progress: &Progress) -> bool {
-        self.noted
-            .is_some_and(|(lineage, noted)| lineage == from.lineage && progress.contradicts(&noted))
     }
 
     /// Fences a sender that would acknowledge writes on an outdated directory, or take over from a shard that still runs.
@@ -122,11 +117,18 @@ impl ShardDirectory {
         };
         match (registry.lineages(from.shard), self.of(from)) {
             ([former @ .., _], _) if former.contains(&from.lineage) => fence(REPLACED),
-            _ if self.contradicts_note(from, progress) => fence(OUTDATED),
+            _ if contradicts_note(&self.noted, from, progress) => fence(OUTDATED),
             (_, Some(known)) if progress.contradicts(&known.progress) => fence(OUTDATED),
             (_, Some(known)) if !progress.is_after(&known.progress) => Admission::Ignore,
             ([.., current], None) if *current != from.lineage && may_succeed => {
                 let predecessor = self.last.get(&from.shard);
+                let noted = self.noted.get(&from.shard).map(|(_, noted)| noted.term);
+                // A controller that was recovered from a backup has forgotten the lineages since, but each recovery raises the term.
+                // One that has just been made is admitted even so, in case its clock was wrong.
+                let newest = noted.max(predecessor.map(|received| received.progress.term));
+                if !heartbeat.is_recovered && Some(progress.term) < newest {
+                    return fence(REPLACED);
+                }
                 let heard = predecessor.map(|received| received.expires - self.timeout);
                 match self
                     .candidates
@@ -324,6 +326,12 @@ impl ShardDirectory {
             tracing::warn!(shard, reason, "a shard is not admitted");
         }
     }
+}
+
+fn contradicts_note(noted: &Noted, from: &ShardSender, progress: &Progress) -> bool {
+    noted
+        .get(&from.shard)
+        .is_some_and(|(lineage, noted)| *lineage == from.lineage && progress.contradicts(noted))
 }
 
 impl Received {

@@ -79,8 +79,8 @@ impl ShardLinks {
 
     /// Begins the term of the leader that `nodes` has just opened.
     pub(super) fn elected(&mut self, nodes: &mut Nodes, now: Duration) {
-        let noted = nodes.leader.as_ref().and_then(Leader::noted_controller);
-        self.directory.recall_controller(noted);
+        let noted = nodes.leader.iter().flat_map(Leader::noted_progress);
+        self.directory.recall(noted.collect());
         // A fail-over of the controller must not depend on other shards, and only a start can be from a backup.
         let is_fail_over = self.is_controller() && self.freshness.has_followed();
         if nodes.has_joined() && !is_fail_over {
@@ -217,9 +217,9 @@ impl ShardLinks {
         if self.directory.knows(&from) {
             self.contact(from.shard, now);
             if let Some(leader) = &mut local.nodes.leader
-                && from.shard == CONTROLLER
+                && (from.shard == CONTROLLER || self.is_controller())
             {
-                leader.note_controller(from.lineage, progress);
+                leader.note_progress(&from, progress);
             }
         }
         has_changed.then_some(Effect::ShardChanged { is_new })

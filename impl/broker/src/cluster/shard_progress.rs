@@ -1,7 +1,7 @@
 //! Orders a shard's heartbeats, and detects a shard that was started on a backup without `cluster recover`.
 //!
 //! Raft cannot notice that all voters have gone back in time, but the other shards remember what the last leader had committed.
-//! They also store that for the controller, because they would copy its outdated metadata and delete topics.
+//! The controller and each other shard also store that about each other, once per term and after each metadata change.
 //!
 //! A backup that runs alone appends entries, and would look current after a restart. So its terms are [`Unreported`], and all have
 //! the first one's start, until it reaches another shard.
@@ -43,6 +43,11 @@ impl Progress {
             Ordering::Equal => (self.node, self.elected_at) != (known.node, known.elected_at),
             Ordering::Greater => self.start < known.committed,
         }
+    }
+
+    /// Whether a note of it exposes a backup that `noted` does not: one from before its term, which began after the stop for the backup.
+    pub(super) fn supersedes(&self, noted: &Self) -> bool {
+        (self.term, self.committed > self.start) > (noted.term, noted.committed > noted.start)
     }
 
     /// A stored format.

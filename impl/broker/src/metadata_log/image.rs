@@ -17,8 +17,6 @@ use crate::security::authorization::authorizer::Authorizer;
 use crate::security::credentials::{CredentialStore, ScramUsers};
 use crate::settings::dynamic::Scope;
 
-const READ_BYTES: usize = 4 << 20;
-
 /// After an error the image is incomplete and must not be used: a missing record could be a Deny or a revocation.
 #[derive(Debug)]
 pub(crate) struct Image {
@@ -48,7 +46,12 @@ impl Image {
     }
 
     /// Applies the rest of a stored log that spans these offsets.
-    pub(crate) fn load(&mut self, reader: &Reader, log: Range<Offset>) -> io::Result<()> {
+    pub(crate) fn load(
+        &mut self,
+        reader: &Reader,
+        log: Range<Offset>,
+        read_bytes: usize,
+    ) -> io::Result<()> {
         // Compaction never moves the log start offset, so files were lost.
         if log.start > Offset::ZERO {
             return Err(unusable(format!(
@@ -58,7 +61,7 @@ impl Image {
         }
         while self.end_offset < log.end {
             let batches = reader
-                .read(METADATA_PARTITION, self.end_offset, log.end, READ_BYTES)
+                .read(METADATA_PARTITION, self.end_offset, log.end, read_bytes)
                 .map_err(unusable)?;
             if batches.is_empty() {
                 // Compaction has removed the last tombstones.

@@ -10,6 +10,7 @@ mod sizes;
 
 use std::collections::BTreeMap;
 
+use fencepost_cluster::{CONTROLLER, MAX_SHARDS, ShardId};
 use fencepost_storage::{Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId};
 
 /// Kafka reserves this name and this topic ID for its own metadata log.
@@ -23,8 +24,8 @@ pub(crate) const METADATA_PARTITION: PartitionId = PartitionId {
 /// would stop at an unknown record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Note {
-    /// What the controller had committed after its last update.
-    ControllerProgress,
+    /// What another shard has committed: the controller after its last update, and on the controller, each shard early in its term.
+    Progress(ShardId),
     /// The journal position since which no other shard has had a heartbeat from this one.
     Unreported,
 }
@@ -32,18 +33,21 @@ pub(crate) enum Note {
 pub(crate) type Notes = BTreeMap<Note, String>;
 
 impl Note {
-    fn key(self) -> &'static str {
+    fn key(self) -> String {
         match self {
-            Self::ControllerProgress => "controller.progress",
-            Self::Unreported => "unreported.since",
+            Self::Progress(CONTROLLER) => "controller.progress".to_owned(),
+            Self::Progress(shard) => format!("shard.{shard}.progress"),
+            Self::Unreported => "unreported.since".to_owned(),
         }
     }
 }
 
 /// The notes in this topic's config.
 pub(crate) fn notes(config: &Config) -> Notes {
-    let all = [Note::ControllerProgress, Note::Unreported].into_iter();
-    all.filter_map(|note| Some((note, config.get(note.key())?.clone())))
+    let all = (0..MAX_SHARDS)
+        .map(Note::Progress)
+        .chain([Note::Unreported]);
+    all.filter_map(|note| Some((note, config.get(&note.key())?.clone())))
         .collect()
 }
 
@@ -60,11 +64,7 @@ pub(crate) fn creation() -> Metadata {
 /// The journal entry that passes the dynamic defaults of topic configs to storage, which does not read the records.
 pub(crate) fn config_entry(defaults: &Config, notes: &Notes) -> Metadata {
     let mut config = topic_config();
-    config.extend(
-        notes
-            .iter()
-            .map(|(note, text)| (note.key().into(), text.clone())),
-    );
+    config.extend(notes.iter().map(|(note, text)| (note.key(), text.clone())));
     config.extend(
         defaults
             .iter()

@@ -166,6 +166,7 @@ impl Node {
         self.state.config.topology.others.clone_from(others);
         self.state.config.topology.is_fresh = is_fresh;
         registration::register_controller(&mut self.state);
+        self.shards.topology_changed(&mut self.state);
         let topics = &mut self.state.replicas.topics;
         if let Ok(term) = i32::try_from(status.term)
             && leader.is_some()

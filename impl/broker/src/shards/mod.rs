@@ -113,6 +113,14 @@ impl ShardLeader {
         }
     }
 
+    /// A shard that has just appeared may lack this one's truncations. `cluster status` must not pass before the tick that sends them.
+    pub(crate) fn topology_changed(&self, state: &mut State) {
+        if state.is_sharded() && state.replicas.topics.is_leader && truncations::exist(state) {
+            let awaited = self.truncations.unconfirmed(state);
+            state.config.topology.recovery_awaits.extend(awaited);
+        }
+    }
+
     /// It also follows each message that may be the first sign of a recovery, so that `cluster status` cannot pass in between.
     fn report_truncations(&mut self, router: &mut Router<'_>) {
         let mut awaited = self.truncations.report(router);

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use fencepost::coordinator::{Correlation, Input, Request};
 use fencepost::partition::WriteTxnMarker;
-use fencepost::types::{RequestId, TopicPartition};
+use fencepost::types::{RequestId, TopicPartition, TransactionResult};
 use fencepost_storage::PartitionId;
+use tracing::warn;
 
 use crate::state::pending::Waiter;
 use crate::state::queue::Work;
@@ -87,17 +88,41 @@ impl Verifications {
 }
 
 /// A partition that this shard has deleted, or does not have yet, has no records that need the marker.
-pub(super) fn write_marker(state: &mut State, from: LeaderId, Marker(id, marker): Marker) {
+pub(super) fn write_marker(state: &mut State, from: LeaderId, Marker(id, mut marker): Marker) {
     let token = marker.request.0;
     let Some(at) = find(state, id) else {
         return state
             .outbox
             .send(from, ShardMessage::WriteMarkerResponse(token, 0));
     };
+    if marker.result == TransactionResult::Commit && meets_earlier_transaction(state, &at, &marker)
+    {
+        warn!(partition = %at, producer_id = marker.producer_id.get(), "aborting a transaction whose outcome was lost in a recovery");
+        marker.result = TransactionResult::Abort;
+    }
     let request = RequestId(state.pending.register(Waiter::RemoteMarker { from, token }));
     state
         .queue
         .push(Work::marker(at, WriteTxnMarker { request, ..marker }));
+}
+
+/// Whether a backup has brought back an open transaction that had ended before the marker's own. It may have been aborted (mutant
+/// H15). Under TV1, only a new instance of the producer has another epoch.
+fn meets_earlier_transaction(state: &State, at: &TopicPartition, marker: &WriteTxnMarker) -> bool {
+    let lineages = state
+        .metadata
+        .registry()
+        .lineages(state.config.topology.shard());
+    let bump = i16::from(marker.transaction_version.supports_epoch_bump());
+    (lineages.len() > 1 || state.awaits_registration())
+        && state
+            .replicas
+            .get(at)
+            .and_then(|partition| partition.producers().get(marker.producer_id))
+            .is_some_and(|producer| {
+                producer.current_txn_first_offset.is_some()
+                    && producer.epoch.get() < marker.producer_epoch.get() - bump
+            })
 }
 
 fn find(state: &State, id: PartitionId) -> Option<TopicPartition> {

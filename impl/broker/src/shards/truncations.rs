@@ -41,7 +41,7 @@ impl Reporter {
             state.config.topology.shard(),
             state.replicas.topics.losses.len(),
         );
-        if losses == 0 && !state.metadata.registry().has_truncations(own) {
+        if !exist(state) {
             return BTreeSet::new();
         }
         if state.awaits_metadata() || state.awaits_registration() {
@@ -74,7 +74,7 @@ impl Reporter {
         awaited
     }
 
-    fn unconfirmed(&self, state: &State) -> BTreeSet<ShardId> {
+    pub(super) fn unconfirmed(&self, state: &State) -> BTreeSet<ShardId> {
         let (topics, topology) = (&state.replicas.topics, &state.config.topology);
         let coordinators = topics
             .topic(OFFSETS_TOPIC)
@@ -119,6 +119,12 @@ impl Reporter {
             self.confirmed.insert(from.shard, from.lineage);
         }
     }
+}
+
+/// Whether this shard has ever lost records.
+pub(super) fn exist(state: &State) -> bool {
+    let own = state.config.topology.shard();
+    !state.replicas.topics.losses.is_empty() || state.metadata.registry().has_truncations(own)
 }
 
 /// Those in the journal, and one for each loss that is not there yet.

@@ -80,9 +80,11 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
         .get(&METADATA_PARTITION)
         .zip(state.store.reader())
     {
-        state
-            .metadata
-            .load(reader, log.log_start_offset..log.log_end_offset)?;
+        state.metadata.load(
+            reader,
+            log.log_start_offset..log.log_end_offset,
+            state.config.bounds.load_bytes,
+        )?;
     }
     state.adopt_placements();
     for (id, topic) in &recovered.metadata.topics {
