@@ -96,6 +96,15 @@ impl EventQueue {
         self.queue.insert((time.max(self.now), self.next), what);
     }
 
+    pub(crate) fn next_time(&self) -> Option<Duration> {
+        self.queue.first_key_value().map(|((time, _), _)| *time)
+    }
+
+    /// Follows another queue's clock, which must not pass [`Self::next_time`].
+    pub(crate) fn advance_to(&mut self, now: Duration) {
+        self.now = now;
+    }
+
     /// Advances the clock to the next event and returns it.
     pub(crate) fn next(&mut self) -> Option<ScheduledEvent> {
         let ((time, _), what) = self.queue.pop_first()?;

@@ -54,7 +54,6 @@ impl Workload {
     /// Starts the plan's clients. Each keeps its number, and so its random choices, when others are removed.
     pub(crate) fn start(&mut self) {
         let plan = self.plan.clone();
-        self.shared.borrow_mut().until = self.now() + plan.time;
         for producer in plan.producers {
             let number = producer.number;
             self.spawn(|it| client::produce(it, producer), number);
@@ -74,10 +73,40 @@ impl Workload {
         for number in 0..plan.watchers {
             self.spawn(client::watch, 250 + number as u64);
         }
+        self.start_swarm(plan.time);
+    }
+
+    /// Starts only the swarm's clients. Every client starts new work for `time`.
+    pub(crate) fn start_swarm(&mut self, time: Duration) {
+        self.shared.borrow_mut().until = self.now() + time;
         let roles = self.shared.borrow().swarm.clients.clone();
         for (number, role) in roles {
             self.spawn(|it| client::scratch::run(it, role), number);
         }
+    }
+
+    /// Lets the plan's clients work for `time`. If all have finished, they start again with other random choices.
+    pub(crate) fn resume(&mut self, time: Duration) {
+        if self.is_idle() {
+            self.plan.seed = self.plan.random(0).number();
+            // A short run reaches only the first transactions.
+            for producer in &mut self.plan.producers {
+                let done = producer.transactions.len().min(3);
+                producer.transactions.rotate_left(done);
+            }
+            self.start();
+        }
+        self.shared.borrow_mut().until = self.now() + time;
+    }
+
+    /// Ends every client at once. Its requests in flight still arrive.
+    pub(crate) fn kill(&mut self) {
+        self.clients.fill_with(|| None);
+        self.shared.borrow_mut().busy = 0;
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.shared.borrow().busy == 0
     }
 
     /// Runs further clients, which start new work for `time`.
@@ -133,14 +162,12 @@ impl Workload {
     /// Runs until the plan's clients have finished or missed the deadline.
     pub(crate) fn finish(&mut self, brokers: &mut impl Brokers) -> bool {
         let deadline = self.shared.borrow().until + DEADLINE;
-        self.run_until(brokers, deadline, |it, _| it.shared.borrow().busy == 0)
+        self.run_until(brokers, deadline, |it, _| it.is_idle())
     }
 
     /// Like [`Self::finish`], with a deadline that begins now.
     pub(crate) fn wait_for_clients(&mut self, brokers: &mut impl Brokers) -> bool {
-        self.run_until(brokers, self.now() + DEADLINE, |it, _| {
-            it.shared.borrow().busy == 0
-        })
+        self.run_until(brokers, self.now() + DEADLINE, |it, _| it.is_idle())
     }
 
     /// Runs until abandoned transactions have timed out, and checks that whatever else is due has expired.
@@ -185,24 +212,28 @@ impl Workload {
         is_done: impl Fn(&Self, &B) -> bool,
     ) -> bool {
         while !brokers.has_failed() && !is_done(self, brokers) && self.now() < deadline {
-            let next = self.shared.borrow_mut().queue.next();
-            let client = match next {
-                None => return false,
-                Some(ScheduledEvent::Look(client)) => Some(client),
-                Some(ScheduledEvent::Reply(connection, reply)) => {
-                    self.shared.borrow_mut().network.arrived(connection, reply)
-                }
-                Some(ScheduledEvent::ClosedByBroker(connection)) => {
-                    self.shared.borrow_mut().network.ended(connection)
-                }
-                Some(other) => {
-                    brokers.happen(other);
-                    None
-                }
-            };
-            self.poll(client);
+            if self.shared.borrow().queue.next_time().is_none() {
+                return false;
+            }
+            if let Some(event) = self.step() {
+                brokers.happen(event);
+            }
         }
         !brokers.has_failed()
+    }
+
+    /// Handles the next event if it is for a client, and otherwise returns it.
+    pub(crate) fn step(&mut self) -> Option<ScheduledEvent> {
+        let mut shared = self.shared.borrow_mut();
+        let client = match shared.queue.next()? {
+            ScheduledEvent::Look(client) => Some(client),
+            ScheduledEvent::Reply(connection, reply) => shared.network.arrived(connection, reply),
+            ScheduledEvent::ClosedByBroker(connection) => shared.network.ended(connection),
+            other => return Some(other),
+        };
+        drop(shared);
+        self.poll(client);
+        None
     }
 
     pub(crate) fn spawn<F>(&mut self, client: impl FnOnce(Context) -> F, number: u64) -> TaskId

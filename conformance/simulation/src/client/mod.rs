@@ -38,7 +38,7 @@ pub(crate) use connection::Connection;
 pub(crate) use membership::Membership;
 pub(crate) use processor::process;
 pub(crate) use producer::produce;
-pub(crate) use reader::{follow, watch};
+pub(crate) use reader::{beginning, follow, watch};
 pub(crate) use session::TRANSACTION_TIMEOUT;
 pub(crate) use setup::{create_topics, look_back};
 
@@ -53,6 +53,8 @@ pub(crate) struct Shared {
     pub(crate) topology: Topology,
     pub(crate) monitor: Monitor,
     pub(crate) swarm: Swarm,
+    /// From the latest Metadata response, in a run whose journals the monitor does not see.
+    pub(crate) topic_ids: Option<BTreeMap<String, uuid::Uuid>>,
     /// What the broker advertises, by API key.
     api_versions: BTreeMap<i16, RangeInclusive<i16>>,
     /// How many requests had neither a response nor a disconnect within the full request timeout.
@@ -75,6 +77,7 @@ impl Shared {
             topology: Topology::SINGLE,
             monitor: Monitor::new(swarm),
             swarm: swarm.clone(),
+            topic_ids: None,
             api_versions: BTreeMap::new(),
             abandoned_requests: 0,
             processes: 0,

@@ -15,7 +15,7 @@ use crate::plan::PARTITIONS;
 const RETRY: Duration = Duration::from_millis(60);
 
 /// Offset 0 of every partition.
-fn beginning() -> BTreeMap<Key, i64> {
+pub(crate) fn beginning() -> BTreeMap<Key, i64> {
     let topics = [TOPIC, OUT].into_iter();
     let keys = topics.flat_map(|topic| (0..PARTITIONS).map(move |it| key(topic, it)));
     keys.map(|key| (key, 0)).collect()

@@ -13,7 +13,7 @@ pub(super) async fn locate(context: &Context, target: &Target) -> Option<i32> {
         _ if !context.topology().is_sharded() || cached().is_some() => return cached(),
         Target::Any => return None,
         Target::Node(node) => return Some(*node),
-        Target::Partition(..) => leaders(&Connection::open(context)).await?,
+        Target::Partition(..) => leaders(context).await?,
         Target::Group(key) | Target::Transaction(key) => {
             let request = FindCoordinatorRequest::default()
                 .with_key(key.clone().into())
@@ -29,11 +29,15 @@ pub(super) async fn locate(context: &Context, target: &Target) -> Option<i32> {
     cached()
 }
 
-async fn leaders(connection: &Connection) -> Option<Vec<(Target, i32)>> {
+async fn leaders(context: &Context) -> Option<Vec<(Target, i32)>> {
+    let connection = Connection::open(context);
     let request = MetadataRequest::default().with_topics(None);
     let mut routes = Vec::new();
     for topic in connection.call(12, &request).await.ok()?.topics {
         let name = topic.name?;
+        if let Some(ids) = &mut context.shared.borrow_mut().topic_ids {
+            ids.insert(name.to_string(), topic.topic_id);
+        }
         routes.extend(topic.partitions.iter().map(|it| {
             (
                 Target::Partition(name.to_string(), it.partition_index),

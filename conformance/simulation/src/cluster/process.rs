@@ -95,6 +95,8 @@ impl Process {
         let mut settings = Settings::new(&plan.workload, &plan.swarm);
         if plan.has_default_schedule {
             settings.schedule = Schedule::default();
+            // As by default, a checkpoint is due before the backlog is full.
+            settings.schedule.checkpoint_bytes = settings.storage.journal_file_bytes as usize;
         }
         let (mut node_config, mut engine_config) = (settings.node.clone(), plan.engine);
         let mut random = Random::new(number);

@@ -14,6 +14,7 @@ use kafka_protocol::protocol::Request;
 
 use super::plan::Plan;
 use super::process::{Effect, Fatal, Process, Turn};
+use super::traffic::Traffic;
 use crate::broker::soon;
 use crate::event_queue::BEGIN;
 
@@ -30,6 +31,9 @@ pub(crate) struct Testbed {
     pub cut: BTreeSet<(i32, i32)>,
     /// The longest delay of a peer message.
     pub latency: Duration,
+    /// Whether every peer message arrives twice, as after a lost response. The script expects the same results.
+    repeats_messages: bool,
+    pub(super) traffic: Traffic,
     /// The host that was elected last.
     pub leader: i32,
     pub now: Duration,
@@ -53,6 +57,8 @@ impl Testbed {
         plan.clock_rates = vec![100; MAX_HOSTS];
         let counter = random.below(1 << 40);
         Self {
+            repeats_messages: random.chance(30),
+            traffic: Traffic::new(&plan),
             plan,
             disks: BTreeMap::new(),
             processes: BTreeMap::new(),
@@ -100,7 +106,7 @@ impl Testbed {
 
     /// Ends a process after a checkpoint, but without a hand-over.
     pub(crate) fn stop(&mut self, host: i32) {
-        let process = self.processes.remove(&host);
+        let process = self.take_process(host);
         if let Some(Err(error)) = process.map(|process| process.shut_down(self.clock())) {
             self.exit(host, &error);
         }
@@ -109,8 +115,14 @@ impl Testbed {
 
     pub(crate) fn kill(&mut self, host: i32) {
         self.disks.get(&host).inspect(|disk| disk.kill());
-        self.processes.remove(&host);
+        self.take_process(host);
         self.turns.retain(|_, (owner, _)| *owner != host);
+    }
+
+    fn take_process(&mut self, host: i32) -> Option<Process> {
+        self.processes
+            .remove(&host)
+            .inspect(|process| self.traffic.disconnect(process))
     }
 
     pub(crate) fn pause(&mut self, host: i32) {
@@ -170,16 +182,19 @@ impl Testbed {
     pub(crate) fn run_at_most(&mut self, time: Duration, is_done: impl Fn(&Self) -> bool) -> bool {
         let deadline = self.now + time;
         while !is_done(self) {
-            let next = self
-                .turns
-                .first_entry()
-                .filter(|next| next.key().0 <= deadline);
-            let Some(((at, _), (host, turn))) = next.map(|next| next.remove_entry()) else {
-                self.now = deadline;
+            let turn = self.turns.first_key_value().map(|((at, _), _)| *at);
+            let client = self.traffic.wakes();
+            self.now = turn.into_iter().chain(client).fold(deadline, Duration::min);
+            self.traffic.advance_to(self.now);
+            if turn == Some(self.now)
+                && let Some((_, (host, turn))) = self.turns.pop_first()
+            {
+                self.run(host, turn);
+            } else if client != Some(self.now) {
                 return false;
-            };
-            self.now = at;
-            self.run(host, turn);
+            } else if let Some((host, event)) = self.traffic.step(&self.processes) {
+                self.input(host, Input::Client(event));
+            }
         }
         true
     }
@@ -213,7 +228,13 @@ impl Testbed {
                     let last = self.arrivals.entry((host, to, lane)).or_default();
                     *last = (self.now + delay).max(*last);
                     let at = *last;
-                    self.schedule(at, to, Turn::Engine(engine::Input::Message(message)));
+                    for copy in std::iter::repeat_n(message, 1 + usize::from(self.repeats_messages))
+                    {
+                        self.schedule(at, to, Turn::Engine(engine::Input::Message(copy)));
+                    }
+                }
+                Effect::Reply(connection, reply) if self.traffic.owns(connection) => {
+                    self.traffic.reply(connection, reply)
                 }
                 Effect::Reply(connection, reply) => drop(self.responses.insert(connection, reply)),
             }
@@ -234,10 +255,20 @@ impl Testbed {
     #[track_caller]
     pub(crate) fn call<R: Request>(
         &mut self,
-        (host, connection): (i32, ConnectionId),
+        connection: (i32, ConnectionId),
         version: i16,
         request: &R,
     ) -> Option<R::Response> {
+        self.send(connection, version, request);
+        self.receive::<R>(connection, version)
+    }
+
+    pub(crate) fn send<R: Request>(
+        &mut self,
+        (host, connection): (i32, ConnectionId),
+        version: i16,
+        request: &R,
+    ) {
         let request = Encoder("testbed").encode(version, request);
         let request = request.expect("a valid request").into();
         self.input(
@@ -247,6 +278,14 @@ impl Testbed {
                 request,
             }),
         );
+    }
+
+    #[track_caller]
+    pub(crate) fn receive<R: Request>(
+        &mut self,
+        (host, connection): (i32, ConnectionId),
+        version: i16,
+    ) -> Option<R::Response> {
         let has_ended = |bed: &Self| {
             bed.responses.contains_key(&connection) || !bed.processes.contains_key(&host)
         };

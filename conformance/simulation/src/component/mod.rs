@@ -32,6 +32,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("config changes", node::configs::check),
     ("config layers", node::layers::check),
     ("consumer group", node::consumer_group::check),
+    ("counters at their limits", node::counters::check),
     ("damaged files", storage::corruption::check),
     ("damage after a crash", storage::damage::check),
     ("encodings", encodings::check),

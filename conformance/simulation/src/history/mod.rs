@@ -40,6 +40,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub use check::check;
+pub(crate) use check::polled;
 pub use json::lines;
 pub use read::{Unreadable, read};
 pub use violation::{Property, Violation};

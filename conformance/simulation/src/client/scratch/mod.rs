@@ -18,6 +18,7 @@ mod writer;
 use super::Context;
 use crate::swarm::{Guarantee, Role};
 use caller::Caller;
+pub(crate) use transactional::{MOST_IDS, transactional_id};
 
 pub(crate) async fn run(context: Context, role: Role) {
     let caller = Caller::new(context);

@@ -20,9 +20,9 @@ use crate::client::connection::{CLIENT, with_version};
 use crate::monitor::WRONG_RESPONSE;
 use crate::reference::Producer;
 
-pub(super) const MOST_IDS: u64 = 3;
+pub(crate) const MOST_IDS: u64 = 3;
 
-pub(super) fn transactional_id(number: u64) -> TransactionalId {
+pub(crate) fn transactional_id(number: u64) -> TransactionalId {
     TransactionalId(text(&format!("scratch-{number}")))
 }
 

@@ -12,9 +12,10 @@ use kafka_protocol::messages::*;
 use kafka_protocol::records::RecordBatchDecoder;
 
 use super::deployment::Deployment;
+use crate::client::scratch;
 use crate::event_queue::BEGIN;
 use crate::requests::*;
-use crate::swarm::pick;
+use crate::swarm::{Guarantee, Role, pick};
 use crate::topology::CONTROLLER;
 
 /// The ACLs of this topic change. It has a partition on each founding shard.
@@ -78,7 +79,8 @@ impl Clients {
         let shards = Vec::from_iter(0..cluster.shards.len());
         create(cluster, GUARDED, &shards);
         for shard in shards {
-            let mut names = (0..).map(|number| format!("group-{number}"));
+            // With few offsets partitions, a shard may have no coordinator.
+            let mut names = (0..20).map(|number| format!("group-{number}"));
             let group = names.find(|group| {
                 let host = coordinator(cluster, group, false);
                 cluster.hosts(shard).contains(&host)
@@ -135,21 +137,7 @@ impl Clients {
             cluster.administer(2, &allow(TOPIC_RESOURCE, GUARDED, DESCRIBE), None);
             return cluster.administer(0, &upsert_credential(USER), None);
         }
-        const ANY: i8 = 1;
-        let filter = message!(delete_acls_request::DeleteAclsFilter {
-            resource_type_filter: ANY,
-            resource_name_filter: None,
-            pattern_type_filter: ANY,
-            principal_filter: None,
-            host_filter: None,
-            operation: ANY,
-            permission_type: ANY,
-        });
-        cluster.administer(
-            2,
-            &DeleteAclsRequest::default().with_filters(vec![filter]),
-            None,
-        );
+        cluster.administer(2, &delete_acls(None, Some(GUARDED)), None);
         let deletion = message!(
             alter_user_scram_credentials_request::ScramCredentialDeletion {
                 name: name(USER),
@@ -406,17 +394,9 @@ impl Clients {
                     .then_some(())
             });
         }
+        await_no_open_transaction(cluster);
         for (name, topic) in self.expected.topics.clone() {
             let hosts = cluster.all_hosts();
-            cluster.retry(
-                &format!("the end of every transaction in {name}"),
-                |cluster| {
-                    let (host, _) = leader(cluster, &name, &hosts);
-                    let response = cluster.succeed(host, 12, &fetch(&name, 0..1, 0))?;
-                    let log = &response.responses[0].partitions[0];
-                    (log.last_stable_offset == log.high_watermark).then_some(())
-                },
-            );
             let lost = &topic.values - &read(cluster, &name, 0, &hosts).0;
             assert!(
                 lost.is_empty(),
@@ -431,6 +411,54 @@ impl Clients {
                     "{group} has skipped the records {skipped:?} of {name}"
                 );
             }
+        }
+    }
+}
+
+/// In any partition, so no offset is pending either.
+pub(super) fn await_no_open_transaction(cluster: &mut Deployment) {
+    // A two-phase transaction never times out, so its application must return.
+    if cluster
+        .bed
+        .plan
+        .swarm
+        .has(Role::Writer(Guarantee::TwoPhase))
+    {
+        for id in (0..scratch::MOST_IDS).map(scratch::transactional_id) {
+            cluster.retry("fencing a two-phase producer", |cluster| {
+                let host = coordinator(cluster, &id, true);
+                cluster.succeed(host, 4, &init_producer(&id))
+            });
+        }
+    }
+    let topics = cluster.retry("Metadata", |cluster| {
+        let host = cluster.any_host(CONTROLLER);
+        cluster.succeed(host, 12, &all_metadata())
+    });
+    for topic in topics.topics {
+        let name = topic.name.expect("a topic has a name").to_string();
+        // It has no transactions, and its ACLs may deny the request.
+        if name == GUARDED {
+            continue;
+        }
+        for partition in topic.partitions {
+            let (index, shard) = (
+                partition.partition_index,
+                cluster.shard_of(partition.leader_id.0),
+            );
+            let mut request = describe_producers(&name);
+            request.topics[0].partition_indexes = vec![index];
+            cluster.retry(
+                &format!("the end of every transaction in {name}-{index}"),
+                |cluster| {
+                    let host = cluster.any_host(shard);
+                    let response = cluster.succeed(host, 0, &request)?;
+                    let mut producers = response.topics[0].partitions[0].active_producers.iter();
+                    producers
+                        .all(|producer| producer.current_txn_start_offset < 0)
+                        .then_some(())
+                },
+            );
         }
     }
 }
@@ -456,7 +484,10 @@ fn record(value: u64) -> RecordBatch {
 
 /// One partition on each of the shards, or without any, one wherever the controller chooses.
 fn create(cluster: &mut Deployment, name: &str, shards: &[usize]) {
-    let mut request = create_topic(name, if shards.is_empty() { 1 } else { -1 });
+    // The workload's administrator changes the broker's defaults.
+    let unlimited = [("retention.ms", "-1"), ("retention.bytes", "-1")];
+    let mut request =
+        create_configured_topic(name, if shards.is_empty() { 1 } else { -1 }, &unlimited);
     for (partition, shard) in (0..).zip(shards) {
         let assignment = message!(create_topics_request::CreatableReplicaAssignment {
             partition_index: partition,
@@ -481,7 +512,7 @@ pub(super) fn leader(cluster: &mut Deployment, name: &str, bootstrap: &[i32]) ->
     })
 }
 
-fn coordinator(cluster: &mut Deployment, key: &str, is_transactional: bool) -> i32 {
+pub(super) fn coordinator(cluster: &mut Deployment, key: &str, is_transactional: bool) -> i32 {
     let request = message!(FindCoordinatorRequest {
         key: name(key),
         key_type: is_transactional.into(),

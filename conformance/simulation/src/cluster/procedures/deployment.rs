@@ -48,6 +48,15 @@ impl Deployment {
         self.last_host
     }
 
+    /// Assigns a spare host to a node, and returns it.
+    pub(super) fn relocate(&mut self, node: i32) -> i32 {
+        let host = self.spare_host();
+        let shard = self.shard_of(node);
+        self.shards[shard].insert(node, host);
+        self.bed.traffic.moved.insert(node, host);
+        host
+    }
+
     pub(super) fn hosts(&self, shard: usize) -> Vec<i32> {
         self.shards[shard].values().copied().collect()
     }

@@ -1,11 +1,13 @@
 //! The procedures of the operator's guides, in a seeded order, on a cluster with shards.
 //!
 //! A recovery loses acknowledged writes by design, so the reference model of the other runs does not apply. Here the [`clients`]
-//! know what each backup holds, and require everything else.
+//! know what each backup holds, and require everything else. In most seeds, the workload of the first cluster adds [`load`].
 
 mod clients;
 mod deployment;
+mod load;
 mod operator;
+mod rivals;
 
 use fencepost_storage::Random;
 

@@ -8,9 +8,12 @@ use fencepost_storage::Random;
 
 use super::clients::{self, Clients, Expected, USER};
 use super::deployment::{Deployment, Files};
+use super::load::{self, Load, Records};
+use super::rivals;
 use crate::cluster::plan::Plan;
 use crate::cluster::testbed::Testbed;
-use crate::swarm::pick;
+use crate::history::Kind;
+use crate::swarm::{Expiry, Role, pick};
 use crate::topology::CONTROLLER;
 
 /// In election timeouts: long enough for a fail-over, and for a recovered shard to replace a silent one.
@@ -57,11 +60,13 @@ struct Backup {
     host: i32,
     files: Files,
     contents: Expected,
+    received: Records,
 }
 
 pub(super) struct Operator {
     cluster: Deployment,
     clients: Clients,
+    load: Load,
     /// The backups of each shard that are newer than the last new shard or address.
     backups: BTreeMap<usize, Vec<Backup>>,
     steps: Vec<String>,
@@ -69,16 +74,24 @@ pub(super) struct Operator {
 
 impl Operator {
     pub(super) fn new(plan: &Plan, mut random: Random) -> Self {
-        let mut quiet = Plan::basic(random.number(), 3);
-        quiet.topology = plan.topology;
-        quiet.migrates_after = None;
-        quiet.enforces_acls = true;
-        quiet.has_default_schedule = random.chance(50);
-        let mut bed = Testbed::new(quiet, &mut random);
+        let mut own = Plan::basic(random.number(), 3);
+        own.topology = plan.topology;
+        own.migrates_after = None;
+        own.workload = plan.workload.clone();
+        own.swarm = plan.swarm.clone();
+        // The script takes an expired offset for a lost one.
+        if let Some(expiry) = &mut own.swarm.expiry {
+            expiry.offsets_ms = Expiry::DEFAULT.offsets_ms;
+        }
+        // That administrator's random ACLs would lock the clients out.
+        own.enforces_acls = !plan.swarm.has(Role::SecurityAdministrator);
+        own.has_default_schedule = random.chance(50);
+        let mut bed = Testbed::new(own, &mut random);
         bed.latency = Duration::from_millis(pick(&mut random, &[0, 2, 40]));
         Self {
             cluster: Deployment::new(bed, random),
             clients: Clients::default(),
+            load: Load::default(),
             backups: BTreeMap::new(),
             steps: Vec::new(),
         }
@@ -105,6 +118,10 @@ impl Operator {
         }
         self.cluster.await_health();
         self.clients.start(&mut self.cluster);
+        if self.chance(65) {
+            self.note("start the workload".to_owned());
+            self.load.enable(&mut self.cluster);
+        }
         self.work();
     }
 
@@ -118,6 +135,9 @@ impl Operator {
             for _ in 0..cluster.random.below(5) {
                 clients.write(cluster, &topic, &hosts);
             }
+            if cluster.random.chance(15) {
+                rivals::race(cluster, &topic);
+            }
             clients.consume(cluster, &topic, 50);
             if cluster.random.chance(30) {
                 clients.begin_transaction(cluster, &topic);
@@ -128,9 +148,10 @@ impl Operator {
 
     pub(super) fn conclude(&mut self) {
         // The records must be on disk, not only in a leader's memory.
-        self.restart_other_shards();
+        self.restart_shards_except(CONTROLLER);
         self.cluster.await_health();
         self.note("the clients read everything".to_owned());
+        self.load.check(&mut self.cluster);
         self.clients.conclude(&mut self.cluster);
     }
 
@@ -150,16 +171,26 @@ impl Operator {
         }
     }
 
+    /// The shards fail under load, and the operator stops the clients.
+    fn lose_shards(&mut self, shards: &[usize]) {
+        self.load.check(&mut self.cluster);
+        self.load.apply_until(&mut self.cluster, Kind::Ok);
+        shards.iter().for_each(|shard| self.stop_shard(*shard));
+        let delay = Duration::from_millis(self.cluster.random.below(300));
+        self.cluster.bed.run_at_most(delay, |_| false);
+        self.load.stop(&mut self.cluster);
+    }
+
     fn start_shard(&mut self, shard: usize) {
         for host in self.cluster.hosts(shard) {
             self.cluster.bed.start(host);
         }
     }
 
-    /// All but the controller.
-    fn restart_other_shards(&mut self) {
-        self.note("restart the other shards".to_owned());
-        for shard in 1..self.cluster.shards.len() {
+    fn restart_shards_except(&mut self, spared: usize) {
+        self.load.apply(&mut self.cluster);
+        self.note(format!("restart every shard but {spared}"));
+        for shard in (0..self.cluster.shards.len()).filter(|shard| *shard != spared) {
             self.stop_shard(shard);
             self.start_shard(shard);
         }
@@ -172,8 +203,10 @@ impl Operator {
     }
 
     fn back_up_shard(&mut self, shard: usize) -> Backup {
+        let received = load::received(&self.cluster);
         // Every member gets time to receive all entries, also by a snapshot.
         self.cluster.bed.run_for(4);
+        self.load.apply_until(&mut self.cluster, Kind::Fail);
         let members = Vec::from_iter(self.cluster.shards[shard].clone());
         let (node, host) = pick(&mut self.cluster.random, &members);
         self.note(format!("back up node {node} of shard {shard}"));
@@ -183,6 +216,7 @@ impl Operator {
             host,
             files: self.cluster.read_files(host),
             contents: self.clients.expected.clone(),
+            received,
         };
         self.backups.entry(shard).or_default().push(backup.clone());
         self.cluster.bed.start(host);
@@ -200,7 +234,7 @@ impl Operator {
         if self.chance(50) {
             // A store treats the logs that it has found at its start differently from later ones.
             if self.chance(50) {
-                self.restart_other_shards();
+                self.restart_shards_except(CONTROLLER);
                 self.cluster.await_health();
             }
             self.recreate_topic();
@@ -209,17 +243,35 @@ impl Operator {
         pick(&mut self.cluster.random, &self.backups[&shard])
     }
 
+    /// A backup from between two recoveries of a shard, which an older backup of the controller does not know of.
+    fn forgotten_backup(&mut self, shard: usize) -> Backup {
+        let controller = self.back_up_shard(CONTROLLER);
+        let older = self.back_up_shard(shard);
+        self.restore_in_place(shard, older.clone());
+        let forgotten = self.back_up_shard(shard);
+        if shard != CONTROLLER {
+            self.restore_in_place(shard, older);
+        }
+        self.restore_in_place(CONTROLLER, controller);
+        forgotten
+    }
+
+    fn restore_in_place(&mut self, shard: usize, backup: Backup) {
+        self.lose_shards(&[shard]);
+        self.recover(&[(shard, backup)]);
+        self.work();
+    }
+
     pub(super) fn restore(&mut self) -> Option<()> {
         let shard = self.cluster.any_shard();
         let backup = self.outdated_backup(shard);
         let consumer = self
             .chance(50)
             .then(|| self.clients.start_consumer(&mut self.cluster));
-        self.stop_shard(shard);
+        self.lose_shards(&[shard]);
         let moves = self.chance(30);
         if moves {
-            let host = self.cluster.spare_host();
-            self.cluster.shards[shard].insert(backup.node, host);
+            self.cluster.relocate(backup.node);
         }
         self.recover(&[(shard, backup)]);
         if moves {
@@ -236,7 +288,7 @@ impl Operator {
         let shards = [self.cluster.any_shard(), self.cluster.any_shard()];
         (shards[0] != shards[1]).then_some(())?;
         let backups = shards.map(|shard| (shard, self.outdated_backup(shard)));
-        shards.iter().for_each(|shard| self.stop_shard(*shard));
+        self.lose_shards(&shards);
         self.recover(&backups);
         Some(())
     }
@@ -250,9 +302,7 @@ impl Operator {
             (shard, backup)
         });
         for (shard, backup) in backups {
-            self.stop_shard(shard);
-            self.recover(&[(shard, backup)]);
-            self.work();
+            self.restore_in_place(shard, backup);
         }
         Some(())
     }
@@ -271,6 +321,9 @@ impl Operator {
             backups.iter().partition(|(shard, _)| *shard == CONTROLLER);
         for (shard, backup) in controller.into_iter().chain(others) {
             self.clients.roll_back(*shard, &backup.contents);
+        }
+        if self.chance(25) {
+            self.load.overlook_clients(&mut self.cluster);
         }
         let shard = backups[0].0;
         if backups.len() == 1 && self.chance(40) {
@@ -291,6 +344,11 @@ impl Operator {
             }
         }
         self.cluster.await_health();
+        let restored = backups
+            .iter()
+            .map(|(shard, backup)| (*shard, &backup.received));
+        self.load.restart(&mut self.cluster, &restored.collect());
+        clients::await_no_open_transaction(&mut self.cluster);
     }
 
     /// Another shard is down for a while, at any moment of a recovery.
@@ -323,21 +381,23 @@ impl Operator {
             backups.retain(|backup| backup.host == host);
         }
         self.backups.retain(|_, backups| !backups.is_empty());
-        let backup = self.outdated_backup(shard);
+        let backup = match self.chance(25) {
+            true => self.forgotten_backup(shard),
+            false => self.outdated_backup(shard),
+        };
         if let Some(topic) = self.topic_on(shard) {
             self.clients.write(&mut self.cluster, &topic, &[host]);
         }
-        // Only a controller whose metadata is outdated is recognised after a restart.
-        let restarts_all = shard == CONTROLLER && self.chance(50);
-        if restarts_all {
-            self.recreate_topic();
-        }
+        self.load.check(&mut self.cluster);
+        self.load.stop(&mut self.cluster);
+        let restarts_all = self.chance(50);
+        let others = (0..self.cluster.shards.len()).filter(|other| *other != shard);
         self.cluster.bed.run_for(2);
         let runs_alone = restarts_all && self.chance(50);
         if runs_alone {
-            (1..self.cluster.shards.len()).for_each(|other| self.stop_shard(other));
+            others.clone().for_each(|other| self.stop_shard(other));
         } else if restarts_all {
-            self.restart_other_shards();
+            self.restart_shards_except(shard);
         }
         self.note(format!(
             "start the backup of shard {shard} without a recovery"
@@ -356,7 +416,7 @@ impl Operator {
                 self.clients.try_write(&mut self.cluster, name, host);
             }
             self.stop_shard(shard);
-            (1..self.cluster.shards.len()).for_each(|other| self.start_shard(other));
+            others.for_each(|other| self.start_shard(other));
             self.cluster.bed.run_for(4);
         }
         for _ in 0..LONG {
@@ -410,6 +470,7 @@ impl Operator {
             self.cluster.recover(backup.node, host);
         }
         self.cluster.bed.exits.insert(host, None);
+        self.load.apply(&mut self.cluster);
         self.run_supervised(host, LONG);
         let topics = backup.contents.topics.iter();
         for (name, topic) in topics.filter(|(_, topic)| is_renamed && topic.shard == shard) {
@@ -434,6 +495,7 @@ impl Operator {
         let shard = 1 + self.cluster.random.below(founders as u64 - 1) as usize;
         let topic = self.topic_on(shard)?;
         let (hosts, controller) = (self.cluster.hosts(shard), self.cluster.hosts(CONTROLLER));
+        self.load.apply(&mut self.cluster);
         let outage = pick(&mut self.cluster.random, &Outage::ALL);
         self.note(format!(
             "{topic} and the access rights change while shard {shard} is {outage:?}"
@@ -478,7 +540,7 @@ impl Operator {
             .for_each(|host| start(&mut cluster.bed, *host));
         match cluster.random.below(3) {
             0 => clients.write(cluster, &topic, &hosts),
-            1 => clients.check_access(cluster, shard),
+            1 if cluster.bed.plan.enforces_acls => clients.check_access(cluster, shard),
             _ => {
                 let has_user = clients.expected.has_user;
                 let login = |bed: &Testbed, host| bed.processes[host].member.has_credentials(USER);
@@ -522,17 +584,15 @@ impl Operator {
     pub(super) fn move_member(&mut self) -> Option<()> {
         let shard = self.cluster.any_shard();
         let members = Vec::from_iter(self.cluster.shards[shard].clone());
-        let ((node, old), new) = (
-            pick(&mut self.cluster.random, &members),
-            self.cluster.spare_host(),
-        );
+        let (node, old) = pick(&mut self.cluster.random, &members);
+        self.load.apply(&mut self.cluster);
+        let new = self.cluster.relocate(node);
         self.note(format!("move node {node} to host {new}"));
         let bed = &mut self.cluster.bed;
         bed.kill(old);
         let disk = bed.disks.remove(&old)?;
         bed.disks.insert(new, disk);
         bed.start(new);
-        self.cluster.shards[shard].insert(node, new);
         let through = members.iter().find(|(other, _)| *other != node);
         self.cluster
             .add(node, through.map_or(new, |(_, host)| *host));
@@ -543,6 +603,7 @@ impl Operator {
     pub(super) fn add_shard(&mut self) -> Option<()> {
         let shard = self.cluster.shards.len();
         (shard == self.cluster.bed.plan.topology.shards).then_some(())?;
+        self.load.apply(&mut self.cluster);
         self.note(format!("add shard {shard}"));
         self.cluster.found_shard();
         self.cluster.await_health();
@@ -556,6 +617,7 @@ impl Operator {
     pub(super) fn isolate_leader(&mut self) -> Option<()> {
         let shard = self.cluster.any_shard();
         (self.cluster.shards[shard].len() > 1).then_some(())?;
+        self.load.apply(&mut self.cluster);
         let leader = self
             .cluster
             .retry("finding a leader", |cluster| cluster.healthy_leader(shard));

@@ -7,6 +7,7 @@ mod classic_model;
 pub(super) mod clock;
 pub(super) mod configs;
 pub(super) mod consumer_group;
+pub(super) mod counters;
 pub(super) mod fetch;
 pub(super) mod layers;
 pub(super) mod limits;

@@ -15,7 +15,7 @@ pub(super) struct Log {
 }
 
 /// The records polled in an event. Both events of a transaction list them, so only the invocation counts.
-pub(super) fn polled(event: &Event) -> Option<&Polled> {
+pub(crate) fn polled(event: &Event) -> Option<&Polled> {
     match &event.what {
         What::Poll(polled) => Some(polled),
         What::Txn(txn) if event.kind == Kind::Invoke => Some(&txn.polled),

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use super::{Event, Property, Violation, What};
 use log::Log;
+pub(crate) use log::polled;
 use transactions::Transactions;
 
 /// Returns the violations in a history. The history must end with a read of every partition to its end, or the last commits are
