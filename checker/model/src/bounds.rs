@@ -179,14 +179,14 @@ impl Bounds {
 
     /// The bounds of a scenario of the shards model.
     pub fn of_shards(scenario: &shards::Scenario) -> Self {
-        let faults = Vec::from_iter(scenario.faults.iter().map(|(f, n)| format!("{f} {n}")));
+        let faults = Vec::from_iter(scenario.budgets().map(|(f, n)| format!("{f} {n}")));
         let last = format!(
             "{}; faults of the shards: {}",
             scenario.describe_placement(),
             faults.join(", ")
         );
         let mut bounds = Self::with(&scenario.actors, &last);
-        bounds.faults.extend(scenario.faults.iter());
+        bounds.faults.extend(scenario.budgets());
         bounds
     }
 

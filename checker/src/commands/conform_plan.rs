@@ -147,6 +147,7 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
             all.extend(runs.into_iter().map(Comparison::of_protocol));
             continue;
         };
+        require_replay(scenario)?;
         let runs = Vec::from_iter(Comparison::of(scenario, args.rules, EXHAUSTIVE));
         if runs.is_empty() {
             return Err(select::not_under_these(name, scenario.rule_sets()));
@@ -157,6 +158,17 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
     match args.shard {
         Some(shard) => shard.select(all),
         None => Ok(all),
+    }
+}
+
+/// The replay plays Raft's part itself, so it has no directory that a shard could be started on or recovered from.
+pub(super) fn require_replay(scenario: Scenario) -> Result<(), Failure> {
+    match scenario.source {
+        Source::Shards(entry) if entry.has_procedures() => Err(Failure::Usage(format!(
+            "`{}` has an operator's procedures, which are not replayed on the broker. `fencepost simulate --shards 2` runs them on it",
+            entry.name
+        ))),
+        _ => Ok(()),
     }
 }
 
@@ -203,7 +215,7 @@ fn max_paths(scenario: Scenario, profile: ConformProfile) -> Option<u64> {
     let is_replayed = matches!(scenario.kind, Kind::Journal | Kind::Cluster | Kind::Shards);
     let is_quick = scenario.profile == Profile::Default || SMALL_SHARDS.contains(&scenario.name);
     match (profile, is_quick) {
-        _ if scenario.kind == Kind::Protocol => None,
+        _ if scenario.kind == Kind::Protocol || require_replay(scenario).is_err() => None,
         (ConformProfile::Default, true) if NIGHTLY_REPLICAS.contains(&scenario.name) => None,
         (ConformProfile::Default, true) if is_replayed && !SMALL.contains(&scenario.name) => {
             Some(100)

@@ -1,5 +1,6 @@
 //! `fencepost replay --on impl` for a trace of the shards model, which runs on real shard leaders.
 
+use super::conform_plan::require_replay;
 use fencepost_conformance::journal_replay::replay_shards_trace;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Model;
@@ -30,6 +31,7 @@ pub(super) fn run(
     entry: &'static Entry,
     json: bool,
 ) -> Result<Exit, Failure> {
+    require_replay(trace.target.scenario)?;
     let (model, mutant, steps) = (
         Shards::build(entry, trace.target),
         trace.target.mutant_id(),

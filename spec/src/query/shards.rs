@@ -11,7 +11,10 @@ use stateright::Model;
 
 impl Observable for Shards {
     #[rustfmt::skip]
-    const WORDS: &[&str] = &["recreate_topic", "commit", "elect_up_to_date", "copy_metadata", "lose_message", "marker_timeout", "verification_timeout"];
+    const WORDS: &[&str] = &[
+        "recreate_topic", "commit", "elect_up_to_date", "copy_metadata", "lose_message", "marker_timeout", "verification_timeout",
+        "restart_shard", "back_up", "fence_producers", "abort_orphan", "lower_offset", "consume", "commit_position", "recover_shard",
+    ];
 
     fn has_word(action: &Action, word: &str) -> bool {
         has_verb(action, word)

@@ -42,6 +42,22 @@ pub enum Event {
     MarkerTimeout(PartitionIndex),
     /// The verification with this token times out.
     VerificationTimeout(u8),
+    /// The shard stops and starts again.
+    Restart,
+    /// The operator copies the shard's journal.
+    BackUp,
+    /// After a recovery, the coordinator aborts a transaction or removes its ID.
+    FenceProducers,
+    /// A partition aborts a transaction that no coordinator knows.
+    AbortOrphan,
+    /// The group coordinator receives the other shard's truncations.
+    LowerOffset,
+    /// The group's member receives the next record.
+    Consume,
+    /// That member commits its position.
+    CommitPosition,
+    /// The operator recovers the shard from its backup with this number.
+    Recover(u8),
 }
 
 /// The protocol model's delivery of a message.
@@ -65,6 +81,14 @@ impl fmt::Display for Action {
                 write!(f, "shard/{number} ")?;
                 match event {
                     Event::Commit => f.write_str("commit"),
+                    Event::Restart => f.write_str("restart_shard"),
+                    Event::BackUp => f.write_str("back_up"),
+                    Event::FenceProducers => f.write_str("fence_producers"),
+                    Event::AbortOrphan => f.write_str("abort_orphan"),
+                    Event::LowerOffset => f.write_str("lower_offset"),
+                    Event::Consume => f.write_str("consume"),
+                    Event::CommitPosition => f.write_str("commit_position"),
+                    Event::Recover(backup) => write!(f, "recover_shard backup={backup}"),
                     Event::Elect => f.write_str("elect"),
                     Event::ElectUpToDate => f.write_str("elect_up_to_date"),
                     Event::CopyMetadata => f.write_str("copy_metadata"),
@@ -100,6 +124,16 @@ impl Action {
                         &format!("times out waiting for the marker of p{}", it.0)
                     }
                     Event::VerificationTimeout(_) => "times out waiting for a verification",
+                    Event::Restart => "restarts",
+                    Event::BackUp => "is backed up",
+                    Event::FenceProducers => "takes the next step in fencing all producers",
+                    Event::AbortOrphan => "aborts a transaction that no coordinator knows",
+                    Event::LowerOffset => {
+                        "compares the committed offset with the truncations of p0"
+                    }
+                    Event::Consume => "returns the next record of p0 to the group's member",
+                    Event::CommitPosition => "commits the position of the group's member",
+                    Event::Recover(backup) => &format!("is recovered from its backup {backup}"),
                 };
                 format!("shard/{number}: {event}")
             }

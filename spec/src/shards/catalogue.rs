@@ -1,6 +1,7 @@
 //! The scenarios of the shards model.
 
 use super::faults::Faults;
+use super::operator::Procedures;
 use super::placement::{COORDINATOR, Placement, REMOTE};
 use crate::scenario::{self, RuleSet};
 use itertools::Itertools;
@@ -13,9 +14,35 @@ pub struct Scenario {
     /// The faults of the shards.
     pub faults: Faults,
     pub(super) placement: Placement,
+    pub(super) procedures: Procedures,
 }
 
 impl Scenario {
+    /// The name and budget of each fault of the shards, and of each procedure of their operator.
+    #[doc(hidden)]
+    pub fn budgets(&self) -> impl Iterator<Item = (&'static str, u8)> {
+        let Procedures {
+            restarts,
+            backups,
+            recoveries,
+            ..
+        } = self.procedures;
+        let procedures = [
+            ("restart_shard", restarts),
+            ("back_up", backups),
+            ("recover_shard", recoveries),
+        ];
+        self.faults
+            .iter()
+            .chain(procedures.into_iter().filter(|(_, budget)| *budget > 0))
+    }
+
+    /// Whether a shard may go back to a backup.
+    #[doc(hidden)]
+    pub fn has_recoveries(&self) -> bool {
+        self.procedures.recoveries > 0
+    }
+
     /// Where the coordinator and each partition are, in prose.
     pub fn describe_placement(&self) -> String {
         let Placement { shards, recreated } = self.placement;
@@ -38,6 +65,7 @@ pub struct Entry {
     /// The clients and their faults, as in a scenario file.
     actors: &'static str,
     placement: Placement,
+    procedures: Procedures,
     faults: Faults,
 }
 
@@ -47,6 +75,12 @@ impl Entry {
         CATALOGUE
             .iter()
             .find(|it| it.name.eq_ignore_ascii_case(name))
+    }
+
+    /// Whether an operator restarts or recovers a shard.
+    #[doc(hidden)]
+    pub fn has_procedures(&self) -> bool {
+        self.procedures != Procedures::NONE
     }
 
     pub(super) fn scenario(&self) -> Scenario {
@@ -59,6 +93,7 @@ impl Entry {
             },
             faults: self.faults,
             placement: self.placement,
+            procedures: self.procedures,
         }
     }
 }
@@ -77,6 +112,17 @@ const ELECTIONS: Faults = Faults {
     early_timeouts: 0,
 };
 
+const NO_FAULTS: Faults = Faults {
+    elections: [0, 0],
+    ..ELECTIONS
+};
+
+const RECOVERY: Procedures = Procedures {
+    backups: 1,
+    recoveries: 1,
+    ..Procedures::NONE
+};
+
 const fn recreation(
     name: &'static str,
     description: &'static str,
@@ -91,6 +137,7 @@ const fn recreation(
             shards,
             recreated: Some(recreated),
         },
+        procedures: Procedures::NONE,
         faults: ELECTIONS,
     }
 }
@@ -102,6 +149,7 @@ pub const CATALOGUE: &[Entry] = &[
         description: "A transaction writes to both shards and may time out, and each shard elects a new leader.",
         actors: "P: send p0, send p1;faults: timer 1",
         placement: on(&[COORDINATOR, REMOTE]),
+        procedures: Procedures::NONE,
         faults: ELECTIONS,
     },
     Entry {
@@ -109,6 +157,7 @@ pub const CATALOGUE: &[Entry] = &[
         description: "Two transactions write to another shard, with a lost message, a premature retry and an election on each shard.",
         actors: "P: send p0, 2 transactions",
         placement: on(&[REMOTE]),
+        procedures: Procedures::NONE,
         faults: Faults {
             lost_messages: 1,
             early_timeouts: 1,
@@ -120,6 +169,7 @@ pub const CATALOGUE: &[Entry] = &[
         description: "Two partitions of one shard verify their batches at once, and each shard elects a new leader.",
         actors: "P: send p0, send p1, 2 in flight",
         placement: on(&[REMOTE, REMOTE]),
+        procedures: Procedures::NONE,
         faults: ELECTIONS,
     },
     Entry {
@@ -127,6 +177,7 @@ pub const CATALOGUE: &[Entry] = &[
         description: "A new instance fences one that is writing to another shard, and each shard elects a new leader.",
         actors: "P: id 0, send p0;Q: id 0, send p0",
         placement: on(&[REMOTE]),
+        procedures: Procedures::NONE,
         faults: ELECTIONS,
     },
     Entry {
@@ -134,6 +185,7 @@ pub const CATALOGUE: &[Entry] = &[
         description: "A group's offsets are on another shard than its output, and each shard elects a new leader.",
         actors: "P: fetch offset, send p0, commit offset, 2 transactions, 2 inputs",
         placement: on(&[COORDINATOR, REMOTE]),
+        procedures: Procedures::NONE,
         faults: ELECTIONS,
     },
     recreation(
@@ -154,4 +206,51 @@ pub const CATALOGUE: &[Entry] = &[
         &[REMOTE],
         COORDINATOR,
     ),
+    Entry {
+        name: "shards-restart",
+        description: "A topic is recreated while a shard is down, and clients use that shard from its start.",
+        actors: "P: send p0;faults: topic-deletion 1",
+        placement: Placement {
+            shards: &[REMOTE],
+            recreated: Some(REMOTE),
+        },
+        procedures: Procedures {
+            restarts: 1,
+            ..Procedures::NONE
+        },
+        faults: ELECTIONS,
+    },
+    Entry {
+        name: "shards-recovery",
+        description: "Two transactions write to both shards, while the operator takes two backups and recovers twice.",
+        actors: "P: send p0, send p1, 2 transactions",
+        placement: on(&[COORDINATOR, REMOTE]),
+        procedures: Procedures {
+            backups: 2,
+            recoveries: 2,
+            ..RECOVERY
+        },
+        faults: NO_FAULTS,
+    },
+    Entry {
+        name: "shards-recovery-zombie",
+        description: "A new instance fences one that is writing to another shard, and either shard is recovered from a backup.",
+        actors: "P: id 0, send p0;Q: id 0, send p0",
+        placement: on(&[REMOTE]),
+        procedures: RECOVERY,
+        faults: NO_FAULTS,
+    },
+    Entry {
+        name: "shards-recovery-offsets",
+        description: "A group consumes a partition of another shard, while the operator takes two backups and recovers twice.",
+        actors: "P: idempotent, send p0;Q: idempotent, send p0",
+        placement: on(&[REMOTE]),
+        procedures: Procedures {
+            backups: 2,
+            recoveries: 2,
+            has_consumer: true,
+            ..RECOVERY
+        },
+        faults: NO_FAULTS,
+    },
 ];

@@ -1,6 +1,7 @@
 //! One step of a shard's leader: it routes its state machines' messages, locally or to the other shard.
 
 use super::action::delivery;
+use super::operator::Fencing;
 use super::placement::{Assignment, COORDINATOR, Placement, Position};
 use super::rules::Rules;
 use super::shard::{Committed, Envelope, Shard, Token};
@@ -9,8 +10,8 @@ use crate::coverage::Cell;
 use crate::error_code::ErrorCode;
 use crate::message::{MarkerAnswer, Message, WriteTxnMarkers};
 use crate::step::Out;
-use crate::types::PartitionIndex;
-use crate::world::{self, World};
+use crate::types::{PartitionIndex, TransactionResult, TransactionVersion};
+use crate::world::{self, World, is_to_coordinator_role};
 use std::mem::take;
 
 /// Sees each protocol step within a step of the shards, with the state before it and its decision-table cell.
@@ -34,6 +35,18 @@ impl Leader<'_, '_> {
     fn lookup(&self, partition: PartitionIndex) -> Option<Assignment> {
         self.placement
             .at(self.state.shards[self.shard].metadata, partition)
+    }
+
+    /// Whether a request must wait for the end of a start or a recovery.
+    pub(super) fn holds(&self, request: &Message) -> bool {
+        let is_outdated =
+            self.state.shards[self.shard].metadata < self.state.operator.started_at[self.shard];
+        is_outdated && self.rules.hold_after_start
+            || self.is_fencing() && self.rules.hold_while_fencing && is_to_coordinator_role(request)
+    }
+
+    fn is_fencing(&self) -> bool {
+        self.state.operator.fencing == Fencing::InProgress
     }
 
     /// Takes a step of the protocol model; `None`, with nothing changed, if it must wait.
@@ -67,7 +80,7 @@ impl Leader<'_, '_> {
         taken
     }
 
-    fn deliver(&mut self, message: Message) {
+    pub(super) fn deliver(&mut self, message: Message) {
         self.try_deliver(message)
             .expect("responses, appends and markers never wait");
     }
@@ -81,6 +94,13 @@ impl Leader<'_, '_> {
             Message::VerifyPartition(_) => self.verify(&mut envelope)?,
             Message::VerifyAnswer { error, .. } => self.verified(envelope.token?, error),
             Message::WriteTxnMarkers(marker) => self.write_marker(marker, envelope.created),
+            // The partition has seen later transactions, which a recovered coordinator has lost.
+            Message::WriteTxnMarkersAnswer(mut response)
+                if self.is_fencing() && self.rules.skip_fenced_markers =>
+            {
+                response.error = ErrorCode::None;
+                self.deliver(Message::WriteTxnMarkersAnswer(response));
+            }
             message => self.deliver(message),
         }
         Some(())
@@ -202,7 +222,9 @@ impl Leader<'_, '_> {
             let known = self.lookup(it.partition);
             request.is_resolved |= known.is_some_and(|it| it.created == request.created);
         }
-        if self.rules.verification_awaits_metadata && !request.is_resolved {
+        if self.rules.verification_awaits_metadata && !request.is_resolved
+            || self.holds(&request.message)
+        {
             return None;
         }
         self.try_deliver(request.message)?;
@@ -229,11 +251,29 @@ impl Leader<'_, '_> {
     }
 
     /// A shard that does not have the partition yet has none of its records, so it need not wait for newer metadata.
-    fn write_marker(&mut self, marker: WriteTxnMarkers, created: Position) {
+    fn write_marker(&mut self, mut marker: WriteTxnMarkers, created: Position) {
         match self.lookup(marker.partition) {
-            Some(it) if it.created == created => self.deliver(Message::WriteTxnMarkers(marker)),
+            Some(it) if it.created == created => {
+                if self.rules.check_restored_epoch && self.meets_earlier_transaction(it, &marker) {
+                    marker.result = TransactionResult::Abort;
+                }
+                self.deliver(Message::WriteTxnMarkers(marker))
+            }
             Some(_) | None => self.fail_marker(marker, ErrorCode::None),
         }
+    }
+
+    /// Whether a backup has brought back an open transaction that had ended before the marker's own.
+    fn meets_earlier_transaction(&self, at: Assignment, marker: &WriteTxnMarkers) -> bool {
+        let bump = i16::from(marker.version == TransactionVersion::Tv2);
+        let producer = self
+            .state
+            .partition(at)
+            .producer(marker.identity.producer_id);
+        self.state.operator.fencing != Fencing::Unneeded
+            && producer.is_some_and(|entry| {
+                entry.open.is_some() && entry.epoch.0 < marker.identity.producer_epoch.0 - bump
+            })
     }
 
     /// Gives the coordinator this result for a marker that was not written.

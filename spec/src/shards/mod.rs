@@ -3,18 +3,21 @@
 //! The actors are those of the [protocol model](crate::world). Shard 0 has the transaction coordinator, and either shard may
 //! have partitions. A leader handles an input and all its local consequences in one step, ahead of its journal, and an
 //! election can undo the steps that are not committed. Each shard copies the controller's metadata into its journal at its
-//! own pace.
+//! own pace. In some scenarios an operator restarts a shard, or recovers it from a backup.
 //!
 //! `rules.rs` states the design, and `leader.rs` applies it. The [cluster model](crate::cluster) covers what happens inside one
 //! group: deposed leaders, and the loss of part of a step's records.
 
 mod action;
 mod catalogue;
+mod consumer;
 mod faults;
 mod inspect;
 mod leader;
 mod mutants;
+mod operator;
 mod placement;
+mod procedures;
 mod rules;
 mod shard;
 mod state;
@@ -26,10 +29,11 @@ pub use faults::Faults;
 pub use mutants::{MUTANTS, Mutant};
 pub use state::State;
 
-use crate::properties;
+use crate::properties::{self, Id};
 use crate::scenario::RuleSet;
 use crate::types::TransactionVersion;
 use crate::world::World;
+use operator::Fencing;
 use placement::Position;
 use rules::Rules;
 use stateright::Model;
@@ -71,6 +75,32 @@ impl Shards {
 
     /// The safety properties that `state` violates, as a mask of bits.
     pub fn violated(&self, state: &State) -> u32 {
+        let operator = &state.operator;
+        let skips = operator.is_settled()
+            && !operator
+                .consumer
+                .skips_nothing(&state.world.partitions[0].log);
+        self.violated_by_protocol(state) & self.promised(state)
+            | if skips { Id::S6.bit() } else { 0 }
+    }
+
+    /// The protocol's properties that apply. A recovery loses writes and fences producers by design.
+    fn promised(&self, state: &State) -> u32 {
+        use Id::*;
+        let remaining = [S8, S9, S11, S14, L1, L2, L3]
+            .iter()
+            .map(|id| id.bit())
+            .sum();
+        match (state.operator.fencing, self.world.rules.transaction_version) {
+            (Fencing::Unneeded, _) => u32::MAX,
+            (Fencing::InProgress | Fencing::Below(_), TransactionVersion::Tv1) => remaining,
+            (Fencing::InProgress | Fencing::Below(_), TransactionVersion::Tv2) => {
+                remaining | S2.bit()
+            }
+        }
+    }
+
+    fn violated_by_protocol(&self, state: &State) -> u32 {
         if state.controller == Position::Created {
             return properties::violated(&self.world, &state.world);
         }
@@ -82,7 +112,7 @@ impl Shards {
 
     /// The properties that `state` violates if it is terminal.
     pub fn violated_terminally(&self, state: &State) -> u32 {
-        properties::violated_terminally(&self.world, &state.world)
+        properties::violated_terminally(&self.world, &state.world) & self.promised(state)
     }
 }
 

@@ -26,6 +26,22 @@ pub(super) struct Rules {
     pub resend_markers: bool,
     /// The response to a marker that has timed out is ignored.
     pub ignore_late_responses: bool,
+    /// A shard that has started serves no client until it has the controller's metadata.
+    pub hold_after_start: bool,
+    /// After a recovery, the coordinator serves no request until it has removed every transactional ID.
+    pub hold_while_fencing: bool,
+    /// Meanwhile a marker that a partition rejects as outdated counts as written.
+    pub skip_fenced_markers: bool,
+    /// Each shard then aborts the transactions that are still open.
+    pub abort_orphans: bool,
+    /// After a recovery, another shard's marker commits no transaction of an earlier epoch.
+    pub check_restored_epoch: bool,
+    /// A shard reports its truncations again to a recovered group coordinator.
+    pub repeat_truncations: bool,
+    /// A truncation that the log no longer has lowers the committed offset too.
+    pub compare_truncations: bool,
+    /// A group coordinator that learns of a truncation removes the group's members.
+    pub remove_members: bool,
 }
 
 impl Rules {
@@ -45,6 +61,14 @@ impl Rules {
             verification_awaits_metadata: true,
             resend_markers: true,
             ignore_late_responses: true,
+            hold_after_start: true,
+            hold_while_fencing: true,
+            skip_fenced_markers: true,
+            abort_orphans: true,
+            check_restored_epoch: true,
+            repeat_truncations: true,
+            compare_truncations: true,
+            remove_members: true,
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::action::delivery;
 use super::catalogue::Scenario;
 use super::faults::Faults;
+use super::operator::{Fencing, Operator};
 use super::placement::{Assignment, COORDINATOR, Placement, Position, REMOTE};
 use super::shard::{Committed, Envelope, Shard};
 use crate::message::Message;
@@ -23,6 +24,7 @@ pub struct State {
     pub(super) controller: Position,
     /// Partition 0 of the deleted topic, which its shard serves until it copies the metadata. Empty before the deletion.
     pub(super) deleted: Part<Partition>,
+    pub(super) operator: Operator,
 }
 
 impl State {
@@ -32,6 +34,7 @@ impl State {
             shards: Default::default(),
             controller: Position::Created,
             deleted: world.partitions[0].clone(),
+            operator: Operator::new(scenario.procedures),
             world,
         };
         for shard in [COORDINATOR, REMOTE] {
@@ -155,6 +158,27 @@ impl State {
                     facts.add(&name, field, Line::from(&delivery(it.message)));
                 }
             }
+        }
+        let Operator {
+            fencing,
+            consumer,
+            left,
+            ..
+        } = &self.operator;
+        match fencing {
+            Fencing::Unneeded => {}
+            Fencing::InProgress => facts.add("shard/0", "fenced producer IDs", "in progress"),
+            Fencing::Below(id) => {
+                facts.add("shard/0", "fenced producer IDs", format!("below {}", id.0))
+            }
+        }
+        if left.has_consumer {
+            facts.add("shard/0", "committed offset of p0", consumer.committed);
+            facts.add(
+                "shard/0",
+                "consumer's position",
+                consumer.position.unwrap_or(consumer.committed),
+            );
         }
         facts.0
     }

@@ -5,11 +5,14 @@ use super::action::{Action, Event, delivery};
 use super::faults::spend;
 use super::leader::{Leader, Observer};
 use super::placement::{COORDINATOR, Position, REMOTE};
+use super::procedures;
 use super::state::State;
 use crate::coordinator::Coordinator;
 use crate::error_code::ErrorCode;
 use crate::fault::Fault;
 use crate::message::{MarkerAnswer, Message, WriteTxnMarkers};
+use crate::partition::{Partition, RecordKind};
+use crate::property_id::Id;
 use crate::step::Out;
 use crate::types::{PartitionIndex, TransactionalId};
 use crate::world;
@@ -72,6 +75,7 @@ impl Shards {
                     .map(Event::MarkerTimeout),
             );
         }
+        events.extend(state.operator.events(number));
         events
     }
 
@@ -93,6 +97,12 @@ impl Shards {
             observer,
         };
         match *action {
+            Action::Step(world::Action::Deliver { message, .. })
+            | Action::ProduceToDeleted(message)
+                if leader.holds(&message) =>
+            {
+                return None;
+            }
             Action::Step(step) => leader.step(&step)?,
             Action::ProduceToDeleted(message) => leader.step(&delivery(message))?,
             Action::Receive(_, at) => {
@@ -113,6 +123,13 @@ impl Shards {
             Action::RecreateTopic => leader.state.controller = Position::Recreated,
         }
         leader.finish();
+        // A shard may write to a deleted topic only until it learns of the deletion, and it could have done so at its start.
+        if matches!(action, Action::ProduceToDeleted(_) | Action::Receive(..))
+            && state.operator.started_at[shard] > Position::Created
+            && data_records(&next.deleted) > data_records(&state.deleted)
+        {
+            next.world.ghost_broken |= Id::S1.bit();
+        }
         next.world.seal();
         next.deleted.seal();
         Some(next)
@@ -155,6 +172,18 @@ impl Shards {
         let (shard, faults) = (leader.shard, &mut leader.state.faults);
         match event {
             Event::Commit => leader.commit(),
+            Event::Restart => procedures::restart(leader)?,
+            Event::BackUp => procedures::back_up(leader)?,
+            Event::Recover(backup) => procedures::recover(leader, backup)?,
+            Event::FenceProducers => procedures::fence_producers(leader)?,
+            Event::AbortOrphan => procedures::abort_orphan(leader)?,
+            Event::LowerOffset => leader.state.operator.consumer.lower_offset(&self.rules),
+            Event::Consume => leader
+                .state
+                .operator
+                .consumer
+                .consume(&state.world.partitions[0].log)?,
+            Event::CommitPosition => leader.state.operator.consumer.commit()?,
             Event::Elect => {
                 spend(&mut faults.elections[shard])?;
                 leader.elect(state.shards[shard].committed.as_ref()?);
@@ -201,8 +230,17 @@ impl Shards {
     }
 }
 
-/// The marker whose acknowledgement the coordinator awaits. Scenarios have one transactional ID.
+fn data_records(partition: &Partition) -> usize {
+    partition
+        .log
+        .iter()
+        .filter(|record| record.kind == RecordKind::Data)
+        .count()
+}
+
+/// The marker whose acknowledgement the coordinator awaits. Scenarios have at most one transactional ID.
 fn awaited_marker(state: &State, partition: PartitionIndex) -> Option<WriteTxnMarkers> {
+    state.world.coordinators[0].slots.first()?;
     let mut out = Out::default();
     Coordinator::clone(&state.world.coordinators[0]).resend_marker(
         TransactionalId(0),

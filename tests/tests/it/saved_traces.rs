@@ -37,7 +37,12 @@ fn every_counterexample_of_a_shard_mutant_diverges_from_the_brokers() {
     let _cores = cpu::reserve(1);
     let directory = tempfile::tempdir().unwrap();
     let mut arguments = vec!["mutants", "--traces", directory.path().to_str().unwrap()];
-    arguments.extend(shards::MUTANTS.iter().map(|it| it.id));
+    let replayed = shards::MUTANTS.iter().filter(|mutant| {
+        !shards::Entry::find(mutant.scenario)
+            .unwrap()
+            .has_procedures()
+    });
+    arguments.extend(replayed.clone().map(|mutant| mutant.id));
     let output = fencepost(&arguments);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     let mut diverged = BTreeSet::new();
@@ -54,7 +59,7 @@ fn every_counterexample_of_a_shard_mutant_diverges_from_the_brokers() {
         assert!(report["ok"] == true && report["agreed"] != 0, "{report}");
         diverged.insert(report["mutant"].to_string());
     }
-    assert_eq!(diverged.len(), shards::MUTANTS.len());
+    assert_eq!(diverged.len(), replayed.count());
 }
 
 #[test]

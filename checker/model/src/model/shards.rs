@@ -33,12 +33,19 @@ impl Model for Shards {
     }
 
     fn assumptions(&self) -> Vec<&'static str> {
-        vec![
+        let mut assumptions = vec![
             "A request waits instead of getting a retriable error, and no request of a client outlives its retry. The scenarios `answers` and `retry` lift this in the protocol model, and `simulate --shards 2` on shards.",
             "A leader handles an input and its local consequences in one step, whose records commit together. The scenario `cluster-elections` lifts this within a shard.",
             "A former leader stops at once, and conditions on a log refer to its leader, whose state may be uncommitted. The scenario `cluster-stale-leader` lifts this within a shard.",
             "Properties and conditions do not see the log of a deleted topic, because no client can read it (KIP-516).",
-        ]
+        ];
+        if self.scenario.has_recoveries() {
+            assumptions.extend([
+                "A recovery may lose what its backup lacks, so afterwards only S8, S9, S11, S14, L1 to L3, S6 for a group's offsets, and S2 under TV2 are checked. A TV1 marker does not identify its transaction (KIP-890).",
+                "The controller is not recovered, the other shard learns of a recovery at once, and no consumer fetches before it has ended. `simulate --shards 2` lifts this.",
+            ]);
+        }
+        assumptions
     }
 
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
