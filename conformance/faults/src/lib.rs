@@ -34,7 +34,7 @@ impl PatchedCopy {
             return Err(String::from_utf8_lossy(&listed.stderr).into());
         }
         let names = String::from_utf8(listed.stdout)?;
-        // The copy would not keep the compiler wrapper executable. Cargo finds the original in a parent directory.
+        // Cargo finds its configuration in a parent directory.
         let files = names
             .split('\0')
             .filter(|file| root.join(file).is_file() && !file.starts_with(".cargo/"));
@@ -64,6 +64,9 @@ impl PatchedCopy {
                 );
             }
             self.put(file, &bytes)?;
+            // Tests run scripts.
+            let permissions = fs::metadata(self.root.join(file))?.permissions();
+            fs::set_permissions(self.directory.join("tree").join(file), permissions)?;
         }
         self.put(&format!("impl/src/{module}.rs"), switches.as_bytes())?;
         // A stale `a.rs` would conflict with a new `a/mod.rs`.

@@ -2,12 +2,36 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use fencepost_faults::{PatchedCopy, Result};
 
 use crate::instrument::instrumented;
+use crate::process::{self, Check};
 use crate::sample::{self, Mutant};
+
+/// Test targets, as Cargo's arguments, with the label and the CPU seconds of each of their tests.
+pub(crate) struct Tests {
+    label: &'static str,
+    arguments: &'static str,
+    cpu_seconds: u64,
+    /// The modules that run no mutated code, or only what `mutation-checks` runs.
+    skipped: &'static str,
+}
+
+pub(crate) const UNIT_TESTS: Tests = Tests {
+    label: "unit",
+    arguments: "-p fencepost -p fencepost-storage -p fencepost-cluster -p fencepost-broker --lib --test data_directory --test largest_requests",
+    cpu_seconds: 10,
+    skipped: "",
+};
+
+pub(crate) const END_TO_END_TESTS: Tests = Tests {
+    label: "end-to-end",
+    arguments: "-p fencepost-conformance -p fencepost-tests --test it --test acceptance",
+    cpu_seconds: 150,
+    skipped: "agreement browser docs explorer json model_binary modes output pairs prove queries saved_traces simulate stateright tidy",
+};
 
 pub(crate) struct Repository(PatchedCopy);
 
@@ -55,6 +79,46 @@ impl Repository {
             let lines = unviable.iter().map(|it| line(&sample[*it]));
             fs::write(&cache, String::from_iter(lines))?;
         }
+    }
+
+    /// Builds test targets, after [`Self::build`].
+    pub(crate) fn tests(&self, tests: &Tests) -> Result<Vec<Check>> {
+        let output = (self.0.cargo("test", &self.work_directory().join("target")))
+            .args([
+                "--release",
+                "--no-run",
+                "--message-format",
+                "json-render-diagnostics",
+            ])
+            .args(tests.arguments.split(' '))
+            .output()?;
+        if !output.status.success() {
+            return Err(String::from_utf8_lossy(&output.stderr).into());
+        }
+        let mut checks = Vec::new();
+        for line in String::from_utf8(output.stdout)?.lines() {
+            let artifact: serde_json::Value = serde_json::from_str(line)?;
+            let path = |key: &str| artifact[key].as_str().map(Path::new);
+            if artifact["profile"]["test"] == true
+                && let Some(program) = path("executable")
+                && let Some(directory) = path("manifest_path").and_then(Path::parent)
+            {
+                checks.extend(process::tests(
+                    program,
+                    directory,
+                    tests.label,
+                    tests.cpu_seconds,
+                )?);
+            }
+        }
+        checks.retain(|check| {
+            !tests
+                .skipped
+                .split(' ')
+                .any(|module| check.name.contains(&format!(" {module}::")))
+        });
+        checks.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(checks)
     }
 
     fn write(&self, sample: &[Mutant], unviable: &BTreeSet<usize>) -> Result<()> {

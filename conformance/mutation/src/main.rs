@@ -1,5 +1,4 @@
-//! Measures how many random mutants of the implementation `conform`, `simulate` and the wire suite kill
-//! (docs/results/mutation-testing.md).
+//! Measures how many random mutants of the implementation the tests kill (docs/results/mutation-testing.md).
 //!
 //! It draws a [sample], compiles all of it into one [copy] of the repository behind run-time [switches](switch), and
 //! [searches](search) for a check that fails with each mutant.
@@ -24,12 +23,12 @@ use std::process::ExitCode;
 use clap::Parser;
 use fencepost_faults::Result;
 
-use copy::Repository;
-use process::Program;
+use copy::{END_TO_END_TESTS, Repository, UNIT_TESTS};
+use process::Check;
 use report::{Outcome, Report};
 use search::Search;
 
-/// Measure how many random mutants of the implementation `conform`, `simulate` and the wire suite kill.
+/// Measure how many random mutants of the implementation the tests kill.
 #[derive(Parser)]
 struct Arguments {
     /// The seed of the sample.
@@ -44,7 +43,7 @@ struct Arguments {
     /// Run only those mutants of the sample that survived in this report.
     #[arg(long, value_name = "FILE")]
     survivors_of: Option<PathBuf>,
-    /// Run only the checks whose name contains this text, such as `simulate`, `suite` or `conform`.
+    /// Run only the checks whose name contains this text, such as `unit`, `simulate`, `suite`, `conform` or `end-to-end`.
     #[arg(long, value_name = "TEXT")]
     checks: Vec<String>,
     /// How many mutants are enabled together. Larger groups are faster, but one mutant may mask another.
@@ -95,10 +94,6 @@ fn run(arguments: &Arguments) -> Result<bool> {
     println!("building {} of {total} mutants", sample.len());
     let (path, unviable) = repository.build(&sample)?;
     let directory = repository.work_directory();
-    let program = Program {
-        path,
-        log: directory.join("check.log"),
-    };
 
     let selected: Vec<_> = (0..sample.len())
         .filter(|it| {
@@ -108,14 +103,20 @@ fn run(arguments: &Arguments) -> Result<bool> {
         })
         .collect();
     let viable = Vec::from_iter(selected.iter().copied().filter(|it| !unviable.contains(it)));
-    let mut checks = program.checks()?;
+    // The cheapest come first, so that few mutants are left for the others.
+    let mut checks = [
+        repository.tests(&UNIT_TESTS)?,
+        process::default_runs(&path)?,
+        repository.tests(&END_TO_END_TESTS)?,
+    ]
+    .concat();
     let patterns = &arguments.checks;
     checks.retain(|check| patterns.is_empty() || patterns.iter().any(|it| check.name.contains(it)));
     if viable.is_empty() || checks.is_empty() {
         return Err("no mutant or no check is selected".into());
     }
 
-    let runner = |check: &_, mutants: &_| program.run(check, mutants);
+    let runner = |check: &Check, mutants: &_| check.run(mutants, &directory);
     let mut search = Search::new(&runner, &viable, arguments.group_size.get());
     let path = arguments.report.clone();
     let path = path.unwrap_or_else(|| directory.join("report.tsv"));

@@ -12,6 +12,7 @@ pub(crate) const AREAS: [(&str, &[&str]); 4] = [
         &[
             "impl/cluster/src/",
             "impl/broker/src/cluster/",
+            "impl/broker/src/shards/",
             "impl/storage/src/replica/",
         ],
     ),

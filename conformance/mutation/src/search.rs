@@ -23,6 +23,7 @@ pub(crate) struct Search<'a> {
     runner: Runner<'a>,
     /// The surviving mutants. Those of one group are enabled together.
     groups: Vec<Vec<usize>>,
+    group_size: usize,
     pub kills: BTreeMap<usize, Kill>,
     pub reached: BTreeSet<usize>,
     pub differed: BTreeSet<usize>,
@@ -32,12 +33,10 @@ pub(crate) struct Search<'a> {
 
 impl<'a> Search<'a> {
     pub(crate) fn new(runner: Runner<'a>, mutants: &[usize], group_size: usize) -> Self {
-        // Neighbours in the source are the likeliest to mask each other, so they go to different groups.
-        let count = mutants.len().div_ceil(group_size);
-        let group = |first| mutants[first..].iter().copied().step_by(count).collect();
         Self {
             runner,
-            groups: (0..count).map(group).collect(),
+            groups: grouped(mutants, group_size),
+            group_size,
             kills: BTreeMap::new(),
             reached: BTreeSet::new(),
             differed: BTreeSet::new(),
@@ -46,6 +45,7 @@ impl<'a> Search<'a> {
     }
 
     pub(crate) fn apply(&mut self, check: &Check) -> Result<()> {
+        let kills = self.kills.len();
         let mut calibrated: Option<Check> = None;
         // The mutants that differed in a passing run. A group without any would repeat that run.
         let mut relevant: Option<BTreeSet<usize>> = None;
@@ -83,6 +83,12 @@ impl<'a> Search<'a> {
             if self.groups[index].len() == group.len() {
                 index += 1;
             }
+        }
+        // Every group costs a run of each later check.
+        if self.kills.len() > kills {
+            let mut survivors = self.groups.concat();
+            survivors.sort_unstable();
+            self.groups = grouped(&survivors, self.group_size);
         }
         Ok(())
     }
@@ -147,4 +153,11 @@ impl<'a> Search<'a> {
         }
         Ok(conflicting)
     }
+}
+
+/// Neighbours in the source are the likeliest to mask each other, so they go to different groups.
+fn grouped(mutants: &[usize], size: usize) -> Vec<Vec<usize>> {
+    let count = mutants.len().div_ceil(size);
+    let group = |first| mutants[first..].iter().copied().step_by(count).collect();
+    (0..count).map(group).collect()
 }

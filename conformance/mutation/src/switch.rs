@@ -1,7 +1,7 @@
 //! The run-time switches. This file becomes the module `fencepost::mutant` of the instrumented copy.
 //!
-//! `FENCEPOST_MUTANTS` lists the numbers of the enabled mutants. For every mutant, enabled or not, stderr gets a line when its site
-//! is first reached, and another when the mutant first computes a different result there.
+//! `FENCEPOST_MUTANTS` lists the numbers of the enabled mutants. For every mutant, enabled or not, the file
+//! `FENCEPOST_MUTANT_LOG` gets a line when its site is first reached, and another when the mutant first computes a different result there.
 
 use std::io::Write;
 use std::sync::LazyLock;
@@ -10,6 +10,8 @@ use std::time::Duration;
 
 /// The environment variable that enables mutants.
 pub const VARIABLE: &str = "FENCEPOST_MUTANTS";
+/// The environment variable that names that file. Tests discard the output of the brokers that they start.
+pub const LOG: &str = "FENCEPOST_MUTANT_LOG";
 /// Precedes the number of a mutant whose site was reached.
 pub const REACHED: &str = "mutant-reached ";
 /// Precedes the number of a mutant whose result differed.
@@ -36,7 +38,10 @@ fn applies(mutant: usize, differs: bool) -> bool {
     if !reported.load(Relaxed) {
         reported.store(true, Relaxed);
         let line = format!("{}{mutant}\n", if differs { DIFFERED } else { REACHED });
-        let _ = std::io::stderr().write_all(line.as_bytes());
+        if let Some(path) = std::env::var_os(LOG) {
+            let log = std::fs::File::options().append(true).open(path);
+            let _ = log.and_then(|mut log| log.write_all(line.as_bytes()));
+        }
     }
     differs && ENABLED[mutant]
 }

@@ -111,7 +111,7 @@ fn group_testing_kills_exactly_the_mutants_that_fail_a_check_alone() {
         for index in 0..checks.len() {
             let check = Check {
                 name: index.to_string(),
-                cpu_seconds: 1,
+                ..Check::default()
             };
             search.apply(&check).unwrap();
         }

@@ -1,8 +1,8 @@
 //! The default runs of `conform`, `simulate` and the wire suite, split into checks that each run in a process of their own.
 //! Unlike the commands, a check stops at its first failure and does not minimise a simulation.
 //!
-//! Without arguments, it lists the checks as `CPU_SECONDS NAME`, with a generous time limit. With those two arguments, it runs one
-//! check under that limit, and prints the failure.
+//! Without arguments, it lists the checks as `CPU_SECONDS NAME`, with a generous time limit. With a name, it runs that
+//! check and prints the failure.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Display;
@@ -14,13 +14,10 @@ use fencepost_conformance::suite::{self, InProcessRun, loopback::Tamper};
 use fencepost_lockstep as lockstep;
 use fencepost_simulation::{Observer, SharedObserver, cluster, single};
 use fencepost_spec::scenario;
-use rustix::process::{Resource, Rlimit, setrlimit};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// A mutant may allocate without end.
-const MAX_DATA_BYTES: u64 = 6 << 30;
 /// The number of checks into which the sampled scenarios of `conform` are split.
 const SAMPLE_SHARDS: usize = 16;
 const CASES_PER_CHECK: usize = 6;
@@ -155,26 +152,14 @@ fn checks(includes_suite: bool) -> Vec<Check> {
         .collect()
 }
 
-fn limit(resource: Resource, value: u64) {
-    let value = Some(value);
-    let limit = Rlimit {
-        current: value,
-        maximum: value,
-    };
-    setrlimit(resource, limit).expect("a process may lower its limits");
-}
-
 fn main() -> ExitCode {
     let arguments = Vec::from_iter(std::env::args().skip(1));
-    let [seconds, name] = arguments.as_slice() else {
+    let [name] = arguments.as_slice() else {
         for check in checks(true) {
             println!("{} {}", check.cpu_seconds, check.name);
         }
         return ExitCode::SUCCESS;
     };
-    limit(Resource::Cpu, seconds.parse().expect("a number of seconds"));
-    limit(Resource::Data, MAX_DATA_BYTES);
-    limit(Resource::Core, 0);
     let check = checks(name.starts_with("suite"))
         .into_iter()
         .find(|it| it.name == *name);
