@@ -69,6 +69,13 @@ impl Query {
         atoms.any(|it| matches!(it, Atom::Fact(Fact::Happened(word)) if is_step(word)))
     }
 
+    /// Whether it names one of the properties in this mask.
+    #[doc(hidden)]
+    pub fn names_property(&self, mask: u32) -> bool {
+        let is_named = |atom| matches!(atom, Atom::Fact(Fact::Broken(id)) if id.bit() & mask != 0);
+        self.0.atoms().into_iter().any(is_named)
+    }
+
     /// Whether it names PrepareCommit or PrepareAbort, which last only while markers are written.
     #[doc(hidden)]
     pub fn names_prepare_state(&self) -> bool {

@@ -37,12 +37,6 @@ impl Scenario {
             .chain(procedures.into_iter().filter(|(_, budget)| *budget > 0))
     }
 
-    /// Whether a shard may go back to a backup.
-    #[doc(hidden)]
-    pub fn has_recoveries(&self) -> bool {
-        self.procedures.recoveries > 0
-    }
-
     /// Where the coordinator and each partition are, in prose.
     pub fn describe_placement(&self) -> String {
         let Placement { shards, recreated } = self.placement;
@@ -50,7 +44,13 @@ impl Scenario {
             .iter()
             .enumerate()
             .map(|(at, it)| format!("p{at} on shard {it}"));
-        let mut all = first.chain(recreated.map(|it| format!("the recreated p0 on shard {it}")));
+        let group = self
+            .procedures
+            .has_consumer
+            .then(|| format!("a group that consumes p0 on shard {COORDINATOR}"));
+        let mut all = first
+            .chain(recreated.map(|it| format!("the recreated p0 on shard {it}")))
+            .chain(group);
         format!("the coordinator on shard {COORDINATOR}, {}", all.join(", "))
     }
 }

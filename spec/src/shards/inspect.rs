@@ -23,6 +23,12 @@ impl State {
         requests.filter_map(|it| Some((it.token?.number, it.message)))
     }
 
+    /// The restarts, backups and recoveries that may still occur.
+    pub fn procedures_left(&self) -> u8 {
+        let left = self.operator.left;
+        left.restarts + left.backups + left.recoveries
+    }
+
     /// Whether a shard has no election left, and so commits in every step.
     pub fn commits_at_once(&self, shard: usize) -> bool {
         self.shards[shard].committed.is_none()

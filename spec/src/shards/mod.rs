@@ -84,19 +84,25 @@ impl Shards {
             | if skips { Id::S6.bit() } else { 0 }
     }
 
-    /// The protocol's properties that apply. A recovery loses writes and fences producers by design.
-    fn promised(&self, state: &State) -> u32 {
+    /// The properties that are not checked after a recovery, which loses writes and fences producers by design.
+    #[doc(hidden)]
+    pub fn waived(&self) -> Option<u32> {
         use Id::*;
-        let remaining = [S8, S9, S11, S14, L1, L2, L3]
-            .iter()
-            .map(|id| id.bit())
-            .sum();
-        match (state.operator.fencing, self.world.rules.transaction_version) {
-            (Fencing::Unneeded, _) => u32::MAX,
-            (Fencing::InProgress | Fencing::Below(_), TransactionVersion::Tv1) => remaining,
-            (Fencing::InProgress | Fencing::Below(_), TransactionVersion::Tv2) => {
-                remaining | S2.bit()
-            }
+        // A TV1 marker does not identify its transaction (KIP-890).
+        let aborted_reads =
+            (self.world.rules.transaction_version == TransactionVersion::Tv1).then_some(S2);
+        let skipped_input = (!self.scenario.procedures.has_consumer).then_some(S6);
+        let waived = [S1, S3, S4, S5, S7, S10, S12, S13, L4]
+            .into_iter()
+            .chain(aborted_reads)
+            .chain(skipped_input);
+        (self.scenario.procedures.recoveries > 0).then(|| waived.map(Id::bit).sum())
+    }
+
+    fn promised(&self, state: &State) -> u32 {
+        match state.operator.fencing {
+            Fencing::Unneeded => u32::MAX,
+            Fencing::InProgress | Fencing::Below(_) => !self.waived().unwrap_or(0),
         }
     }
 

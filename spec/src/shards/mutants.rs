@@ -108,7 +108,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "H11",
-        description: "A shard that has started accepts writes before it has the controller's metadata.",
+        description: "A shard that has started serves clients before it has the controller's metadata, and appends a record to a deleted topic.",
         scenario: "shards-restart",
         rules: &[Tv1, Tv2],
         violates: S1,
@@ -148,7 +148,7 @@ pub const MUTANTS: &[Mutant] = &[
     },
     Mutant {
         id: "H16",
-        description: "A group coordinator that is recovered from a backup does not learn of an earlier truncation.",
+        description: "A group coordinator that is recovered from a backup keeps an offset from before a truncation, and skips the records that now lie below it.",
         scenario: "shards-recovery-offsets",
         rules: &[Tv1, Tv2],
         violates: S6,

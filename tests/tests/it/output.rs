@@ -52,6 +52,42 @@ fn a_known_violation_is_reported_and_exits_with_0() {
 }
 
 #[test]
+fn a_verdict_names_every_rule_that_it_has_compared() {
+    let scenario = "like: leaderless;rule: markers.drop_leaderless=off";
+    let text = run(
+        &[
+            "check",
+            scenario,
+            "--rules",
+            "tv2",
+            "--rule",
+            "produce.window=4",
+        ],
+        0,
+    );
+    let verdict =
+        "OK: produce.window=4 together with the scenario's markers.drop_leaderless=off repairs";
+    assert!(text.contains(verdict), "{text}");
+}
+
+#[test]
+fn no_verdict_covers_a_property_that_a_recovery_waives() {
+    let run = |command: &[&str], code| {
+        run(
+            &[command, &["shards-recovery-offsets", "--rules", "tv2"]].concat(),
+            code,
+        )
+    };
+    let text = run(&["check"], 0);
+    assert!(
+        text.contains("Not checked: S1, ") && text.contains("PARTIAL"),
+        "{text}"
+    );
+    assert!(!run(&["find", "S1 is violated"], 1).contains("Never"));
+    assert!(run(&["find", "S6 is violated"], 1).contains("Never"));
+}
+
+#[test]
 fn a_rule_override_that_fixes_a_known_violation_exits_with_0() {
     for arguments in [
         ["hanging", "verification=on", "tv1"],

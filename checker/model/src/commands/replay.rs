@@ -3,6 +3,7 @@
 use crate::builtin_traces;
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_json, print_report, print_text};
+use crate::plan::properties::omitted;
 use crate::traces::{NotEnabled, Trace, replay, text};
 use serde::Serialize;
 use std::path::Path;
@@ -48,14 +49,17 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
             error.enabled.join("\n    ")
         ),
         Ok(run) => format!(
-            "{}  Violated at the end: {}. Expected: {}: {}.",
+            "{}  Violated at the end: {}. Expected: {}: {}.{}",
             text::full(&run.execution, trace.loop_start()),
             match report.violations.as_slice() {
                 [] => "nothing".to_owned(),
                 ids => ids.join(", "),
             },
             report.expected,
-            if ok { "as expected" } else { "NOT AS EXPECTED" }
+            if ok { "as expected" } else { "NOT AS EXPECTED" },
+            omitted(trace.target, None).map_or(String::new(), |omitted| format!(
+                "\n  Not checked: {omitted}."
+            ))
         ),
     };
     let (heading, title) = (bold(report.story), trace.target.title());

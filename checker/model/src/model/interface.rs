@@ -53,6 +53,11 @@ pub trait Model:
     /// What limits the states that a search reaches or a condition sees, beyond the bounds; one sentence each.
     fn assumptions(&self) -> Vec<&'static str>;
 
+    /// The properties that are not checked in some states, as a mask and in prose.
+    fn omitted_properties(&self) -> Option<(u32, &'static str)> {
+        None
+    }
+
     /// Why a condition may hold between two steps of the model, where no search can see it.
     fn blind_spot(&self, _: &Query) -> Option<&'static str> {
         None

@@ -39,16 +39,27 @@ impl Model for Shards {
             "A former leader stops at once, and conditions on a log refer to its leader, whose state may be uncommitted. The scenario `cluster-stale-leader` lifts this within a shard.",
             "Properties and conditions do not see the log of a deleted topic, because no client can read it (KIP-516).",
         ];
-        if self.scenario.has_recoveries() {
+        if self.waived().is_some() {
             assumptions.extend([
-                "A recovery may lose what its backup lacks, so afterwards only S8, S9, S11, S14, L1 to L3, S6 for a group's offsets, and S2 under TV2 are checked. A TV1 marker does not identify its transaction (KIP-890).",
+                "A recovery may lose what its backup lacks, so S1, S3 to S7, S10, S12, S13 and L4 are not checked afterwards, except that no group skips a record (S6). Nor is S2 under TV1, whose markers do not identify their transaction (KIP-890).",
                 "The controller is not recovered, the other shard learns of a recovery at once, and no consumer fetches before it has ended. `simulate --shards 2` lifts this.",
             ]);
         }
         assumptions
     }
 
+    fn omitted_properties(&self) -> Option<(u32, &'static str)> {
+        let omitted = "S1, S3 to S7, S10, S12, S13, L4 and under TV1 S2 after a recovery, which may lose and split transactions";
+        Some((self.waived()?, omitted))
+    }
+
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
+        if self
+            .waived()
+            .is_some_and(|mask| condition.names_property(mask))
+        {
+            return Some("that property is not checked after a recovery");
+        }
         if condition.names_prepare_state() {
             return Some("a transaction on one shard is prepared and completed in one step");
         }
@@ -84,7 +95,7 @@ impl Model for Shards {
 
     fn faults_left(state: &State) -> u32 {
         let budgets = state.faults.iter().map(|(_, budget)| u32::from(budget));
-        World::faults_left(&state.world) + budgets.sum::<u32>()
+        World::faults_left(&state.world) + budgets.sum::<u32>() + u32::from(state.procedures_left())
     }
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {

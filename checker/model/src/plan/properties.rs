@@ -3,7 +3,7 @@
 use super::{has_cycle_search, lacks_cycle_search, may_retry_for_ever};
 use crate::args::Engine;
 use crate::exit::Failure;
-use crate::model::Target;
+use crate::model::{Model, Target, with_model};
 use crate::modes::{How, Method};
 use crate::regression::{Comparison, baseline};
 use crate::search::{Searched, search};
@@ -11,7 +11,7 @@ use crate::{actor_model, idle};
 use fencepost_search::{Options, StorageError};
 use fencepost_spec::extended::{Id, ON_CYCLES, WITH_LASSOS};
 
-const NO_CYCLES: &str = "liveness on cycles (L1 to L4, and that a commit becomes visible in S1), which this scenario's faults do not support";
+const NO_CYCLES: &str = "liveness on cycles (L1 to L4, and that a commit becomes visible in S1), which this scenario's faults do not support (without `retriable: sent`, a request that is retried for ever shows as one that waits)";
 
 /// One search of a plan.
 pub(crate) struct Search {
@@ -50,6 +50,7 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
         required.retain(|id| !ON_CYCLES.contains(id));
         skipped.extend(lacks_cycle_search(target).then_some(NO_CYCLES));
     }
+    skipped.extend(omitted(target, None));
     let states = Search {
         target,
         baseline: baseline(written),
@@ -116,7 +117,17 @@ pub fn violations(
 /// What [`violations`] cannot search, although the `wanted` property may be violated there.
 pub fn skipped(target: Target, wanted: Option<Id>) -> Option<&'static str> {
     let needs_cycles = wanted.is_none_or(|id| WITH_LASSOS.contains(&id));
-    (needs_cycles && lacks_cycle_search(target)).then_some(NO_CYCLES)
+    (needs_cycles && lacks_cycle_search(target))
+        .then_some(NO_CYCLES)
+        .or_else(|| omitted(target, wanted))
+}
+
+/// The properties that the model leaves unchecked in some states, if the `wanted` one is among them.
+pub(crate) fn omitted(target: Target, wanted: Option<Id>) -> Option<&'static str> {
+    let (mask, omitted) = with_model!(target, |model| model.omitted_properties())?;
+    wanted
+        .is_none_or(|id| mask & id.bit() != 0)
+        .then_some(omitted)
 }
 
 impl Search {

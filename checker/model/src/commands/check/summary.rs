@@ -7,6 +7,7 @@ use crate::exit::Failure;
 use crate::model::{Model, Mutant, with_model};
 use crate::numbers::{count, seconds, several};
 use crate::output::bold;
+use crate::regression::baseline;
 use crate::traces::Cause;
 use crate::{idle, warnings};
 use fencepost_spec::extended::Id;
@@ -78,7 +79,8 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
         .map(|it| it.id.to_owned())
         .into_iter()
         .chain(args.inputs.title())
-        .reduce(|mutant, changes| format!("{mutant} with {changes}"));
+        .reduce(|mutant, changes| format!("{mutant} with {changes}"))
+        .map(|change| change + &further_changes(args, report));
     let is_modified = |run: &RunReport| run.target.modification().is_some();
     if !args.is_of_all() && report.is_ok() && report.runs.iter().any(is_modified) {
         out += &assumptions(report);
@@ -133,6 +135,31 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         RulesArg::Tv1 | RulesArg::Tv2 | RulesArg::Upgrade | RulesArg::All => "",
     };
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
+}
+
+/// The scenarios' own `rule:` lines. The run is compared with one that lacks them too, so they share the credit and the blame.
+fn further_changes(args: &Check, report: &Report) -> String {
+    let given = Vec::from_iter(
+        args.inputs
+            .settings()
+            .iter()
+            .flatten()
+            .map(ToString::to_string),
+    );
+    let own = report.runs.iter().flat_map(|run| {
+        let compared = baseline(run.target).changed_rules();
+        run.target
+            .changed_rules()
+            .into_iter()
+            .filter(move |rule| !compared.contains(rule))
+    });
+    let own = Vec::from_iter(BTreeSet::from_iter(
+        own.filter(|rule| !given.contains(rule)),
+    ));
+    match own.is_empty() {
+        true => String::new(),
+        false => format!(" together with the scenario's {}", own.join(" ")),
+    }
 }
 
 /// A changed rule may pass only because the scenario assumes away what the rule is for.
@@ -335,7 +362,9 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
         }
         (false, Some(change)) => format!("FOUND: {change} violates {}", ids(&caused, ", ")),
         (false, None) if new.iter().all(|it| is_waived(it)) => {
-            format!("FOUND: violation of {violated}, as expected in this scenario")
+            format!(
+                "FOUND: violation of {violated}, as expected in this scenario: Kafka does not promise it with these faults and scripts"
+            )
         }
         (false, None) => format!("FOUND: unexpected violation of {violated}"),
     }
