@@ -56,7 +56,7 @@ pub use identity::{Identity, ReplicaId, parse_member, parse_members};
 pub use message::message_kind;
 pub use recovery::{
     DATA_LOSS_MARKER, DATA_LOSS_TERM, LastEntry, contents, differ_by_recovery, inspect, recover,
-    set_cluster_id,
+    set_cluster_id, term_after_recovery,
 };
 pub use sharding::{
     CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, shard_of_producer,

@@ -159,7 +159,7 @@ pub fn recover(
 
 /// Clients ignore metadata with an older leader epoch than they have seen, so the term must exceed those of the lost members,
 /// and of every earlier recovery from the same backup. A clock that counts seconds outruns all their elections.
-fn term_after_recovery(last_term: u64, unix_seconds: u64) -> u64 {
+pub fn term_after_recovery(last_term: u64, unix_seconds: u64) -> u64 {
     match unix_seconds.checked_sub(TERM_ORIGIN) {
         Some(clock) if clock < MAX_TERM_AFTER_RECOVERY && last_term < clock + TERM_GAP => {
             clock.max(last_term + 1)

@@ -249,7 +249,7 @@ impl fmt::Display for Preview {
         } else if self.is_conclusive() {
             writeln!(
                 out,
-                "It has all the topics, topic configs and records that its shard has now."
+                "A recovery from it would lose no topic, topic config or record."
             )?;
         }
         for line in lines {

@@ -64,6 +64,13 @@ fn grow(
         let message = "The partition count of an internal topic is fixed: it determines the coordinator of each ID.";
         return Err(ApiError::new(ResponseError::InvalidTopicException, message));
     }
+    if !admin.topics.losses.is_empty() {
+        let message = "A recovery is in progress, and another shard may have partitions that the controller has lost.";
+        return Err(ApiError::new(
+            ResponseError::ReassignmentInProgress,
+            message,
+        ));
+    }
     let current = admin.user_topic(&topic.name)?.partition_count();
     admin.check_count(current, topic.count)?;
     let mut assigned = None;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencepost_cluster::{CONTROLLER, Input, ShardId, ShardSender, Sharding};
+use fencepost_cluster::{CONTROLLER, Input, ShardId, ShardSender, Sharding, term_after_recovery};
 use uuid::Uuid;
 
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
@@ -124,10 +124,13 @@ impl ShardDirectory {
                 let predecessor = self.last.get(&from.shard);
                 let noted = self.noted.get(&from.shard).map(|(_, noted)| noted.term);
                 // A controller that was recovered from a backup has forgotten the lineages since, but each recovery raises the term.
-                // One that has just been made is admitted even so, in case its clock was wrong.
                 let newest = noted.max(predecessor.map(|received| received.progress.term));
-                if !heartbeat.is_recovered && Some(progress.term) < newest {
-                    return fence(REPLACED);
+                // After a wrong clock, a fenced recovery could not be repeated with a higher term, so it is admitted.
+                let repeated =
+                    term_after_recovery(progress.term, progress.elected_at.max(0) as u64 / 1000);
+                let is_repairable = !heartbeat.is_recovered || Some(repeated) > newest;
+                if is_repairable && Some(progress.term) < newest {
+                    return fence(OUTDATED);
                 }
                 let heard = predecessor.map(|received| received.expires - self.timeout);
                 match self

@@ -6,17 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use fencepost::coordinator::Input;
-use fencepost::types::TransactionVersion;
+use fencepost::partition::Event;
+use fencepost::types::{TopicPartition, TransactionVersion};
 use fencepost_cluster::{CONTROLLER, ShardId};
 use fencepost_storage::{Config, Metadata};
 use itertools::Itertools;
-use tracing::info;
+use tracing::{info, warn};
 use uuid::Uuid;
 
+use super::offset_limits;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::shard_record::ShardRecord;
 use crate::state::State;
 use crate::state::leadership::{lead_all, reset_coordinator};
+use crate::state::queue::Work;
 use crate::state::router::Router;
 use crate::state::shard_message::{MetadataUpdate, ShardMessage, TopicImage};
 use crate::state::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
@@ -49,7 +52,21 @@ pub(super) fn apply(
         }
     }
     let larger = larger_topics(state, &topics);
-    append_records(state, records, &larger);
+    let records = copied_records(records, &larger);
+    let moved = moved_partitions(state, &records);
+    // The offsets precede the placement in the journal, so an election cannot keep it and lose them.
+    offset_limits::rewind(router, &moved);
+    let state = &mut *router.state;
+    append_records(state, records);
+    for at in moved {
+        warn!(partition = %at, "a recovered controller has added this partition again on another shard, without its earlier records");
+        let leader_epoch = state.replicas.topics.leader_epoch;
+        // The former owner needs no new role, because every request is first checked against the placement.
+        if state.replicas.topics.other_shard(&at).is_none() {
+            let role = Event::BecomeLeader { leader_epoch };
+            state.queue.push(Work::Partition(at, role));
+        }
+    }
     for (id, image) in topics {
         image.into_iter().for_each(|it| put_topic(state, id, it));
     }
@@ -122,16 +139,33 @@ fn larger_topics(
     larger.collect()
 }
 
-fn append_records(
-    state: &mut State,
-    mut records: Vec<Record>,
-    larger: &BTreeMap<Uuid, Vec<ShardId>>,
-) {
+fn copied_records(mut records: Vec<Record>, larger: &BTreeMap<Uuid, Vec<ShardId>>) -> Vec<Record> {
     records.retain(|record| match record {
         Record::Shard(record) if record.is_local() => false,
         Record::Shard(ShardRecord::Placement(topic, _)) => !larger.contains_key(topic),
         _ => true,
     });
+    records
+}
+
+/// The partitions that a recovered controller had lost, and has placed elsewhere before this shard could report them.
+fn moved_partitions(state: &State, records: &[Record]) -> BTreeSet<TopicPartition> {
+    let topics = &state.replicas.topics;
+    let mut moved = BTreeSet::new();
+    for record in records {
+        if let Record::Shard(ShardRecord::Placement(id, Some(shards))) = record
+            && let Some(name) = topics.name(*id)
+            && let Some(topic) = topics.user_topic(name)
+        {
+            let pairs = topics.shards_of(topic).into_iter().zip(shards);
+            let changed = pairs.positions(|(known, placed)| known != *placed);
+            moved.extend(changed.map(|index| TopicPartition::new(name, index as i32)));
+        }
+    }
+    moved
+}
+
+fn append_records(state: &mut State, records: Vec<Record>) {
     let scopes = records.iter().filter_map(|record| match record {
         Record::Configs { scope, .. } => Some(scope.clone()),
         _ => None,

@@ -3,11 +3,11 @@
 //! The journal records the truncations with which the offsets agree. If the owner reports one more, it has lost records, or this
 //! shard was restored from an earlier backup. If it reports one fewer, the owner was. Either way the logs differ from there on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencepost::group::{CommittedOffset, Event, GroupCoordinator, LeaveGroup, Status};
 use fencepost::records::offset_commit::OffsetCommitKey;
-use fencepost::types::{GroupId, MemberId, Offset, RequestId};
+use fencepost::types::{GroupId, MemberId, Offset, RequestId, TopicPartition};
 use fencepost_cluster::ShardId;
 use tracing::warn;
 use uuid::Uuid;
@@ -45,7 +45,9 @@ pub(super) fn adopt(router: &mut Router<'_>, owner: ShardId, mut report: Truncat
         owner,
         differences: differences.collect(),
     };
-    limits.lower_offsets(router.state);
+    lower_offsets(router.state, |topics, key, offset| {
+        limits.exceeded(topics, key, offset)
+    });
     router.run();
     if !limits.are_met(router.state) {
         return false;
@@ -58,6 +60,37 @@ pub(super) fn adopt(router: &mut Router<'_>, owner: ShardId, mut report: Truncat
         .map(|(topic, reported)| Record::Shard(ShardRecord::Truncations(owner, topic, reported)));
     router.state.append_metadata(records);
     true
+}
+
+/// Lowers every offset for these partitions to 0, because other logs have replaced theirs.
+pub(super) fn rewind(router: &mut Router<'_>, partitions: &BTreeSet<TopicPartition>) {
+    if !partitions.is_empty() {
+        lower_offsets(router.state, |_, key, _| {
+            partitions.contains(&key.partition).then_some(Offset::ZERO)
+        });
+        remove_members(router.state);
+        router.run();
+    }
+}
+
+/// `exceeded` returns the limit of an offset that must be lowered.
+fn lower_offsets(
+    state: &mut State,
+    exceeded: impl Fn(&Topics, &OffsetCommitKey, &CommittedOffset) -> Option<Offset>,
+) {
+    for (partition, coordinator) in (0..).zip(state.replicas.groups.iter()) {
+        let mut limits = Vec::new();
+        for (key, offset) in coordinator.offsets().iter() {
+            if let Some(end) = exceeded(&state.replicas.topics, key, offset) {
+                let (from, to) = (offset.value.offset.get(), end.get());
+                warn!(group = ?key.group.as_str(), partition = %key.partition, from, to, "lowering a committed offset, because a recovery has lost its records");
+                limits.push((key.clone(), end));
+            }
+        }
+        state
+            .queue
+            .push(Work::Group(partition, Event::LowerOffsets(limits)));
+    }
 }
 
 struct Limits {
@@ -84,22 +117,6 @@ impl Limits {
             .min()?;
         let end = Offset::from_wire(end)?;
         (is_affected && offset.value.offset > end).then_some(end)
-    }
-
-    fn lower_offsets(&self, state: &mut State) {
-        for (partition, coordinator) in (0..).zip(state.replicas.groups.iter()) {
-            let mut limits = Vec::new();
-            for (key, offset) in coordinator.offsets().iter() {
-                if let Some(end) = self.exceeded(&state.replicas.topics, key, offset) {
-                    let (from, to) = (offset.value.offset.get(), end.get());
-                    warn!(group = ?key.group.as_str(), partition = %key.partition, from, to, "lowering a committed offset, because a recovery has lost its records");
-                    limits.push((key.clone(), end));
-                }
-            }
-            state
-                .queue
-                .push(Work::Group(partition, Event::LowerOffsets(limits)));
-        }
     }
 
     fn are_met(&self, state: &State) -> bool {

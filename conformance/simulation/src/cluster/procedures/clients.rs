@@ -96,6 +96,10 @@ impl Clients {
         self.counter
     }
 
+    pub(super) fn groups(&self) -> Vec<String> {
+        self.groups.keys().cloned().collect()
+    }
+
     pub(super) fn topics(&self) -> Vec<String> {
         self.expected.topics.keys().cloned().collect()
     }
@@ -483,7 +487,7 @@ fn record(value: u64) -> RecordBatch {
 }
 
 /// One partition on each of the shards, or without any, one wherever the controller chooses.
-fn create(cluster: &mut Deployment, name: &str, shards: &[usize]) {
+pub(super) fn create(cluster: &mut Deployment, name: &str, shards: &[usize]) {
     // The workload's administrator changes the broker's defaults.
     let unlimited = [("retention.ms", "-1"), ("retention.bytes", "-1")];
     let mut request =

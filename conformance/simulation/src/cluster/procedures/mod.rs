@@ -6,6 +6,7 @@
 mod clients;
 mod deployment;
 mod load;
+mod lost_changes;
 mod operator;
 mod rivals;
 
@@ -25,7 +26,7 @@ const PROCEDURES_PER_RUN: usize = 5;
 type Procedure = fn(&mut Operator) -> Option<()>;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 11] = [
+const PROCEDURES: [(&str, usize, Procedure); 14] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
     ("restores in a row", 2, Operator::restore_twice),
@@ -34,6 +35,21 @@ const PROCEDURES: [(&str, usize, Procedure); 11] = [
         "restore without a recovery",
         1,
         Operator::restore_without_recovery,
+    ),
+    (
+        "restore of an old retention time",
+        1,
+        lost_changes::restore_old_retention,
+    ),
+    (
+        "partition added again",
+        1,
+        lost_changes::add_partition_again,
+    ),
+    (
+        "start of an earlier recovery",
+        1,
+        lost_changes::start_earlier_recovery,
     ),
     ("restore drill", 2, Operator::drill),
     (

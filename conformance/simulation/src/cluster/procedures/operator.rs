@@ -17,7 +17,7 @@ use crate::swarm::{Expiry, Role, pick};
 use crate::topology::CONTROLLER;
 
 /// In election timeouts: long enough for a fail-over, and for a recovered shard to replace a silent one.
-const LONG: u32 = 20;
+pub(super) const LONG: u32 = 20;
 
 #[derive(Clone, Copy, Debug)]
 enum Outage {
@@ -55,7 +55,7 @@ impl Outage {
 }
 
 #[derive(Clone)]
-struct Backup {
+pub(super) struct Backup {
     node: i32,
     host: i32,
     files: Files,
@@ -64,8 +64,8 @@ struct Backup {
 }
 
 pub(super) struct Operator {
-    cluster: Deployment,
-    clients: Clients,
+    pub cluster: Deployment,
+    pub clients: Clients,
     load: Load,
     /// The backups of each shard that are newer than the last new shard or address.
     backups: BTreeMap<usize, Vec<Backup>>,
@@ -101,7 +101,7 @@ impl Operator {
         &self.steps
     }
 
-    fn note(&mut self, step: String) {
+    pub(super) fn note(&mut self, step: String) {
         self.steps.push(format!(
             "{:>8.3} s  {step}",
             self.cluster.bed.now.as_secs_f64()
@@ -155,7 +155,7 @@ impl Operator {
         self.clients.conclude(&mut self.cluster);
     }
 
-    fn topic_on(&self, shard: usize) -> Option<String> {
+    pub(super) fn topic_on(&self, shard: usize) -> Option<String> {
         let mut topics = self.clients.expected.topics.iter();
         topics
             .find(|(_, topic)| topic.shard == shard)
@@ -172,7 +172,7 @@ impl Operator {
     }
 
     /// The shards fail under load, and the operator stops the clients.
-    fn lose_shards(&mut self, shards: &[usize]) {
+    pub(super) fn lose_shards(&mut self, shards: &[usize]) {
         self.load.check(&mut self.cluster);
         self.load.apply_until(&mut self.cluster, Kind::Ok);
         shards.iter().for_each(|shard| self.stop_shard(*shard));
@@ -202,7 +202,7 @@ impl Operator {
         Some(())
     }
 
-    fn back_up_shard(&mut self, shard: usize) -> Backup {
+    pub(super) fn back_up_shard(&mut self, shard: usize) -> Backup {
         let received = load::received(&self.cluster);
         // Every member gets time to receive all entries, also by a snapshot.
         self.cluster.bed.run_for(4);
@@ -256,7 +256,7 @@ impl Operator {
         forgotten
     }
 
-    fn restore_in_place(&mut self, shard: usize, backup: Backup) {
+    pub(super) fn restore_in_place(&mut self, shard: usize, backup: Backup) {
         self.lose_shards(&[shard]);
         self.recover(&[(shard, backup)]);
         self.work();
@@ -307,14 +307,20 @@ impl Operator {
         Some(())
     }
 
+    /// Returns its host.
+    pub(super) fn start_recovered(&mut self, shard: usize, backup: &Backup) -> i32 {
+        let host = self.cluster.shards[shard][&backup.node];
+        self.note(format!("recover shard {shard} on host {host}"));
+        self.cluster.write_files(host, &backup.files);
+        self.cluster.recover(backup.node, host);
+        self.cluster.bed.start(host);
+        host
+    }
+
     /// Recovers stopped shards, and adds their other members again.
-    fn recover(&mut self, backups: &[(usize, Backup)]) {
+    pub(super) fn recover(&mut self, backups: &[(usize, Backup)]) {
         for (shard, backup) in backups {
-            let host = self.cluster.shards[*shard][&backup.node];
-            self.note(format!("recover shard {shard} on host {host}"));
-            self.cluster.write_files(host, &backup.files);
-            self.cluster.recover(backup.node, host);
-            self.cluster.bed.start(host);
+            self.start_recovered(*shard, backup);
         }
         // The controller's backup decides which topics exist, and those of other shards what is in them.
         let (controller, others): (Vec<_>, Vec<_>) =
