@@ -4,6 +4,9 @@ use crate::model::Target;
 use crate::progress;
 use std::collections::BTreeSet;
 
+/// The only rule that belongs to a property instead of the protocol.
+pub(crate) const S7_RULE: &str = "later.late_commit_must_be_fenced";
+
 /// The contradictions in these scenarios and the rule changes that they cannot test, each once, as sentences without a full stop.
 pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
     let mut warnings = Vec::new();
@@ -13,9 +16,7 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
         let contradictions = entry.contradictions().into_iter();
         warnings.extend(contradictions.map(|it| format!("in {}, {it}", entry.name)));
         let changed = Target::from((entry, rules)).changed_rules().into_iter();
-        let exemptions = changed
-            .clone()
-            .filter(|rule| rule.starts_with("later.late_commit_must_be_fenced="));
+        let exemptions = changed.clone().filter(|rule| rule.starts_with(S7_RULE));
         warnings.extend(
             exemptions
                 .map(|rule| format!("{rule} changes which errors S7 allows, not the protocol")),

@@ -20,6 +20,8 @@ struct Report<'a> {
     steps: usize,
     violations: Vec<&'static str>,
     not_enabled: Option<&'a NotEnabled>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    skipped: Vec<&'static str>,
 }
 
 pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
@@ -38,6 +40,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
         steps: trace.lines.len(),
         violations: violated.map(|id| id.name()).collect(),
         not_enabled: replayed.as_ref().err(),
+        skipped: Vec::from_iter(omitted(trace.target, None)),
     };
     if json {
         print_json(ok, &report)?;

@@ -49,7 +49,7 @@ impl Model for Shards {
     }
 
     fn omitted_properties(&self) -> Option<(u32, &'static str)> {
-        let omitted = "S1, S3 to S7, S10, S12, S13, L4 and under TV1 S2 after a recovery, which may lose and split transactions";
+        let omitted = "S1, S3 to S7 (except that no group skips a record), S10, S12, S13, L4 and under TV1 S2 after a recovery, which may lose and split transactions";
         Some((self.waived()?, omitted))
     }
 

@@ -2,6 +2,7 @@
 
 use super::report::RunReport;
 use crate::args::{Check, RulesArg};
+use crate::warnings::S7_RULE;
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::KEYS;
 use std::fmt::Write;
@@ -34,6 +35,14 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
         return report;
     }
     report.repaired = std::mem::take(&mut report.missing);
+    // A property that allows more has not been repaired.
+    if report
+        .target
+        .changed_rules()
+        .contains(&format!("{S7_RULE}=off"))
+    {
+        report.repaired.retain(|id| *id != "S7");
+    }
     report.ok = report.unexpected.is_empty();
     report
 }

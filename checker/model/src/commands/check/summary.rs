@@ -137,7 +137,7 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
 }
 
-/// The scenarios' own `rule:` lines. The run is compared with one that lacks them too, so they share the credit and the blame.
+/// The `rule:` lines of the scenarios that decide the verdict. The comparison removes them too, so they share the credit and the blame.
 fn further_changes(args: &Check, report: &Report) -> String {
     let given = Vec::from_iter(
         args.inputs
@@ -146,7 +146,8 @@ fn further_changes(args: &Check, report: &Report) -> String {
             .flatten()
             .map(ToString::to_string),
     );
-    let own = report.runs.iter().flat_map(|run| {
+    let decides = |run: &&RunReport| !run.ok || report.is_ok() && !run.repaired.is_empty();
+    let own = report.runs.iter().filter(decides).flat_map(|run| {
         let compared = baseline(run.target).changed_rules();
         run.target
             .changed_rules()
@@ -158,7 +159,7 @@ fn further_changes(args: &Check, report: &Report) -> String {
     ));
     match own.is_empty() {
         true => String::new(),
-        false => format!(" together with the scenario's {}", own.join(" ")),
+        false => format!(" together with the scenario's {}", own.join(", ")),
     }
 }
 
@@ -354,7 +355,11 @@ fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) 
                 false => "INCONCLUSIVE: see above".to_owned(),
             }
         }
-        (false, Some(mutant)) if new.iter().any(|it| kills_mutant(it)) => {
+        (false, Some(mutant))
+            if new
+                .iter()
+                .any(|it| kills_mutant(it) && it.target().changed_rules().is_empty()) =>
+        {
             format!("FOUND: {mutant} violates {violated}, as expected of this mutant")
         }
         (false, Some(change)) if caused.is_empty() => {
