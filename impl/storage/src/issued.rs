@@ -143,3 +143,24 @@ fn read_record(disk: &dyn Disk, offset: usize) -> Option<(i32, i64)> {
     let is_intact = rest.get_u32() == MAGIC && rest.get_u32() == crc32c::crc32c(rest);
     is_intact.then(|| (rest.get_i32(), rest.get_i64()))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SimDisk;
+
+    /// Otherwise producer IDs would be issued beyond the stored bound.
+    #[test]
+    fn only_a_full_disk_excuses_a_failed_write() {
+        let (disk, mut issued) = (SimDisk::new(0), Issued::default());
+        disk.set_capacity(0);
+        issued.raise(&disk, 1).unwrap();
+        disk.set_capacity(u64::MAX);
+        issued.raise(&disk, 2).unwrap();
+        let before = disk.operations();
+        issued.write(&disk).unwrap();
+        // The last operation of the next write is its fsync.
+        disk.fail_at(2 * disk.operations() - before);
+        assert!(issued.raise(&disk, 3).is_err());
+    }
+}

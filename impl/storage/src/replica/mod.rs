@@ -217,3 +217,22 @@ fn sync_tree(disk: &dyn Disk, dir: &str) -> io::Result<()> {
     }
     disk.sync_dir(dir)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SimDisk;
+
+    #[test]
+    fn an_interrupted_conversion_marks_only_a_directory_that_was_empty() {
+        for was_empty in [true, false] {
+            let disk: Arc<dyn Disk> = Arc::new(SimDisk::new(0));
+            if !was_empty {
+                Storage::open(disk.clone(), Options::default()).unwrap();
+            }
+            let interrupt = |_| Err(io::Error::other("interrupted"));
+            convert(&disk, Options::default(), "", interrupt).unwrap_err();
+            assert_eq!(disk.open(UNFINISHED_MEMBER).is_ok(), was_empty);
+        }
+    }
+}

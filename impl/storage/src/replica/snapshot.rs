@@ -284,3 +284,25 @@ impl Import {
         self.disk.create(&self.last.0)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SimDisk;
+
+    #[test]
+    fn an_import_creates_no_file_outside_a_partitions_directory() {
+        let mut import = Import::new(Arc::new(SimDisk::new(0))).unwrap();
+        import.create("topics/a-0/0.log".to_owned()).unwrap();
+        for path in [
+            "member",
+            "topics/../member",
+            "topics/a-0/..",
+            "topics//x",
+            "/topics/a-0/x",
+        ] {
+            let error = import.create(path.to_owned()).expect_err(path);
+            assert!(error.to_string().contains("unexpected file"), "{path}");
+        }
+    }
+}
