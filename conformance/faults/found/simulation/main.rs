@@ -1,4 +1,4 @@
-//! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME` selects one fault.
+//! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME,NAME` selects faults.
 //! `SEEDS=N` limits the search for a cross-shard fault.
 
 use std::env;
@@ -57,7 +57,7 @@ fn every_shard_fault_is_found() {
 
 fn find_all(faults: &[Fault], seeds: u64, run: Run) {
     let only = env::var("FAULT").ok();
-    let is_sought = |it: &&Fault| only.as_ref().is_none_or(|only| *only == format!("{it:?}"));
+    let is_sought = |it: &&Fault| only.as_ref().is_none_or(|only| only.split(',').any(|name| name == format!("{it:?}")));
     let sought = Mutex::new(faults.iter().copied().filter(|it| is_sought(&it)));
     let missed = Mutex::new(Vec::new());
     let next = || sought.lock().expect("nobody panics with it").next();

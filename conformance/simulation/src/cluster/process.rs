@@ -115,13 +115,15 @@ impl Process {
         let (replica, mut store, state) =
             engine::open(disk, settings.storage, Config::new(), engine_config)?;
         settings.apply_to(store.background());
+        let member = Member::new(node_config, &replica.identity, engine_config, state, clock)?;
+        let lease = member.deletion_lease();
         Ok(Self {
             number,
             id: replica.identity.id,
-            member: Member::new(node_config, &replica.identity, engine_config, state, clock)?,
+            member,
             engine: Engine::new(replica, clock.elapsed * clock_rate / 100)?,
             store,
-            scheduler: Scheduler::new(settings.schedule, clock.elapsed),
+            scheduler: Scheduler::new(settings.schedule, clock.elapsed).with_lease(lease),
             engine_thread: Thread::default(),
             member_thread: Thread::default(),
             maintenance_thread: Thread::default(),

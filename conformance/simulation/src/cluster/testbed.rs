@@ -5,6 +5,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use fencepost_broker::cluster::Input;
 use fencepost_broker::node::{Clock, ConnectionId, Event, Reply};
 use fencepost_broker::protocol::client::{Encoder, decode};
@@ -31,8 +32,10 @@ pub(crate) struct Testbed {
     pub cut: BTreeSet<(i32, i32)>,
     /// The longest delay of a peer message.
     pub latency: Duration,
-    /// Whether every peer message arrives twice, as after a lost response. The script expects the same results.
+    /// Whether every peer message arrives twice, and the response to the first copy of a request is lost. The script expects the same results.
     repeats_messages: bool,
+    /// The connections whose last response was lost.
+    lost_responses: BTreeSet<(i32, i32, engine::Lane)>,
     pub(super) traffic: Traffic,
     /// The host that was elected last.
     pub leader: i32,
@@ -58,6 +61,7 @@ impl Testbed {
         let counter = random.below(1 << 40);
         Self {
             repeats_messages: random.chance(30),
+            lost_responses: BTreeSet::new(),
             traffic: Traffic::new(&plan),
             plan,
             disks: BTreeMap::new(),
@@ -223,6 +227,8 @@ impl Testbed {
             match effect {
                 Effect::Schedule(at, turn) => self.schedule(at, host, turn),
                 Effect::Send(to, ..) if self.cut.contains(&(host, to)) => {}
+                Effect::Send(to, lane, message)
+                    if self.loses_response((host, to, lane), &message) => {}
                 Effect::Send(to, lane, message) => {
                     let delay = soon(&mut self.random, self.latency.as_micros() as u64 + 1);
                     let last = self.arrivals.entry((host, to, lane)).or_default();
@@ -239,6 +245,15 @@ impl Testbed {
                 Effect::Reply(connection, reply) => drop(self.responses.insert(connection, reply)),
             }
         }
+    }
+
+    /// Both copies of a request get a response, so every second one is lost.
+    fn loses_response(&mut self, connection: (i32, i32, engine::Lane), message: &Bytes) -> bool {
+        const RESPONSE: u8 = 1;
+        self.repeats_messages
+            && matches!(engine::message_kind(message.clone()), Some([RESPONSE, _]))
+            && !self.lost_responses.remove(&connection)
+            && self.lost_responses.insert(connection)
     }
 
     pub(crate) fn connect(&mut self, host: i32) -> (i32, ConnectionId) {

@@ -1,7 +1,6 @@
 //! The node of one term, behind a commit gate whose journal is the Raft log.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use fencepost_cluster::{DATA_LOSS_MARKER, Input, ShardId, ShardSender, Status};
 use fencepost_storage::replica::LeaderState;
@@ -12,7 +11,6 @@ use super::shard_peer::{Heartbeat, Packet};
 use super::shard_progress::{Progress, Reporting, Unreported};
 use super::shard_streams::Streams;
 use crate::commit::{CommitGate, Journal};
-use crate::maintenance::Report;
 use crate::metadata_log::Note;
 use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Request, StartError, Unwatched};
 use crate::state::State;
@@ -75,8 +73,6 @@ pub(super) struct Leader {
     is_copying: bool,
     /// Whether it has committed one, or on the controller, another shard has. [`Self::take_confirmation`] resets it.
     is_confirmed: bool,
-    /// When it first committed a metadata update.
-    updated_at: Option<Duration>,
     /// How many more of the controller's heartbeats are to be noted in the journal.
     heartbeats_to_note: u8,
     progress: Progress,
@@ -143,7 +139,6 @@ impl Leader {
             is_recovered,
             is_copying: false,
             is_confirmed: false,
-            updated_at: None,
             heartbeats_to_note: 0,
             streams: Streams::default(),
             held_bytes: 0,
@@ -323,32 +318,14 @@ impl Leader {
             match held {
                 Held::Response(recipient, action) => released.push((recipient, action)),
                 Held::Message(to, message) => {
-                    if confirms_metadata(&message) {
-                        self.is_confirmed |= std::mem::take(&mut self.is_copying);
-                        self.updated_at
-                            .get_or_insert(self.node.state().timers.clock().elapsed);
-                    }
+                    self.is_confirmed |=
+                        confirms_metadata(&message) && std::mem::take(&mut self.is_copying);
                     self.streams.push(to, message)
                 }
             }
         }
         self.held_bytes -= released.iter().map(|(_, it)| size(it)).sum::<usize>();
         released
-    }
-
-    /// Retention may have been raised while this shard was down, or since its backup. Like a Kafka broker, which does not start
-    /// without its controller, it therefore deletes nothing before it has the current configs.
-    pub(super) fn maintained(&mut self, report: Report) {
-        let state = self.node.state();
-        let topology = &state.config.topology;
-        // A report that arrives just after the update may have been computed before it.
-        let has_configs = topology.is_fresh
-            && self
-                .updated_at
-                .is_some_and(|at| at + topology.shard_timeout <= state.timers.clock().elapsed);
-        if has_configs || topology.is_in_controller() || !matches!(report, Report::Expired(_)) {
-            self.node.maintained(report);
-        }
     }
 
     /// The update that awaits its commit confirms nothing.

@@ -20,6 +20,7 @@ use super::nodes::Nodes;
 use super::peer::PeerMessage;
 use super::shard_links::{Effect, Local, ShardLinks};
 use super::shard_peer::ShardPeerMessage;
+use crate::maintenance::DeletionLease;
 use crate::node::{Clock, Event, Node, NodeConfig, StartError};
 use crate::security::credentials::ScramMechanism;
 use crate::state::connections;
@@ -135,6 +136,11 @@ impl Member {
                 || self.membership.other_leader().is_some()
                 || (self.membership.is_alone() && is_idle)
         })
+    }
+
+    /// For the maintenance scheduler. The controller needs none, because it owns the configs.
+    pub fn deletion_lease(&self) -> Option<DeletionLease> {
+        (!self.shards.is_controller()).then(|| self.shards.freshness.lease.clone())
     }
 
     /// The node that serves clients now.
@@ -303,6 +309,9 @@ impl Member {
             self.shards.resume(&mut self.nodes, now);
         }
         self.update_freshness();
+        // The controller's rejections of a recovered shard are contact too, but bring no configs.
+        let is_in_sync = self.is_in_sync() && !self.nodes.follower.state().awaits_registration();
+        self.shards.freshness.renew_lease(is_in_sync, now);
         self.publish();
         self.with_shards(ShardLinks::check_links);
     }

@@ -70,7 +70,7 @@ impl Nodes {
 
     pub(super) fn maintained(&mut self, report: Report) {
         match &mut self.leader {
-            Some(leader) => leader.maintained(report),
+            Some(leader) => leader.node.maintained(report),
             // Retention is the leader's decision. A follower only reports file problems.
             None => self.follower.stored(BTreeMap::new()),
         }

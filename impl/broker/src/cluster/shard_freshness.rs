@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use tracing::warn;
 
+use crate::maintenance::DeletionLease;
+
 /// A confirmation is awaited for this many timeouts, because heartbeats can arrive over a link that works in one direction only.
 const MAX_TIMEOUTS: u32 = 4;
 
@@ -25,6 +27,9 @@ pub(super) struct Freshness {
     /// Since when this follower has been in sync with a leader that serves clients.
     follows_since: Option<Duration>,
     has_followed: bool,
+    /// Since when this member has been in sync, and in contact with the source.
+    current_since: Option<Duration>,
+    pub(super) lease: DeletionLease,
 }
 
 impl Freshness {
@@ -38,6 +43,8 @@ impl Freshness {
             drains_until: Duration::ZERO,
             follows_since: None,
             has_followed: false,
+            current_since: None,
+            lease: DeletionLease::default(),
         }
     }
 
@@ -51,6 +58,7 @@ impl Freshness {
     /// Ends an interruption during which this member could not have noticed the source.
     pub(super) fn resume(&mut self, is_leader: bool, now: Duration) {
         self.follows_since = None;
+        self.current_since = None;
         if is_leader {
             self.last_contact = Some(now);
             self.drains_until = now + self.delay;
@@ -94,6 +102,18 @@ impl Freshness {
         self.has_followed |= has_serving_leader;
         let follows = is_in_sync && has_serving_leader;
         self.follows_since = follows.then(|| self.follows_since.unwrap_or(now));
+    }
+
+    /// A follower sees no confirmation, so every member allows one timeout for an update to reach its storage.
+    pub(super) fn renew_lease(&mut self, is_in_sync: bool, now: Duration) {
+        let is_current = is_in_sync && self.is_current(now);
+        self.current_since = is_current.then(|| self.current_since.unwrap_or(now));
+        if self
+            .current_since
+            .is_some_and(|since| now >= since + self.timeout)
+        {
+            self.lease.set(now + 2 * self.delay);
+        }
     }
 
     /// Whether the leader's clients must wait.

@@ -2,6 +2,8 @@
 //!
 //! It has no thread or clock. The server and the simulator both run it, each as its own [`Host`].
 
+mod lease;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
@@ -10,6 +12,8 @@ use fencepost::types::Offset;
 use fencepost_storage::{Background, PartitionId};
 
 use crate::clock::{Clock, Interval};
+#[doc(hidden)]
+pub use lease::DeletionLease;
 
 /// When maintenance tasks run.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +73,7 @@ pub struct Scheduler {
     backlog_since: Option<Duration>,
     retention: Interval,
     compaction: Interval,
+    lease: Option<DeletionLease>,
 }
 
 impl Scheduler {
@@ -78,9 +83,23 @@ impl Scheduler {
         Self {
             schedule,
             backlog_since: None,
+            lease: None,
             retention: Interval::new(schedule.retention, elapsed),
             compaction: Interval::new(schedule.compaction.unwrap_or(Duration::MAX), elapsed),
         }
+    }
+
+    /// With a lease, retention and compaction wait until it is held.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_lease(self, lease: Option<DeletionLease>) -> Self {
+        Self { lease, ..self }
+    }
+
+    fn may_delete(&self, host: &impl Host) -> bool {
+        self.lease
+            .as_ref()
+            .is_none_or(|lease| lease.is_held(host.clock().elapsed))
     }
 
     /// Runs the tasks that are due. A task that fails is logged and retried later.
@@ -89,7 +108,7 @@ impl Scheduler {
     /// The state of the disk is unknown, so the broker must stop.
     pub fn tick(&mut self, storage: &mut Background, host: &mut impl Host) -> io::Result<()> {
         self.run_short_tasks(storage, host)?;
-        if self.compaction.fire(host.clock().elapsed) {
+        if self.may_delete(host) && self.compaction.fire(host.clock().elapsed) {
             // The node serves uncompacted batches from memory until it learns that segments hold them.
             if storage.is_waiting() {
                 self.checkpoint(storage, host)?;
@@ -122,7 +141,7 @@ impl Scheduler {
         if is_old || storage.new_bytes() >= self.schedule.checkpoint_bytes {
             self.checkpoint(storage, host)?;
         }
-        if self.retention.fire(elapsed) {
+        if self.may_delete(host) && self.retention.fire(elapsed) {
             host.report(Report::Expired(storage.expired(now)));
         }
         let checked = storage
@@ -149,7 +168,7 @@ impl Scheduler {
             if short_tasks.is_ok() && tick.fire(host.clock().elapsed) {
                 short_tasks = self.run_short_tasks(storage, host);
             }
-            short_tasks.is_ok() && !host.is_stopping()
+            short_tasks.is_ok() && !host.is_stopping() && self.may_delete(host)
         });
         short_tasks?;
         tolerate(compacted, storage, "compacting")

@@ -10,7 +10,7 @@ use fencepost_storage::Background;
 use fencepost_storage::replica::ReplicaStore;
 
 use super::message::{Inbox, Message};
-use crate::maintenance::{Host, Report, Schedule, Scheduler};
+use crate::maintenance::{DeletionLease, Host, Report, Schedule, Scheduler};
 use crate::node::{Clock, Node};
 
 pub(super) struct MaintenanceThread {
@@ -51,9 +51,10 @@ impl MaintenanceThread {
         mut self,
         mut store: ReplicaStore,
         schedule: Schedule,
+        lease: Option<DeletionLease>,
         wake_engine: impl Fn(),
     ) -> io::Result<()> {
-        let mut scheduler = Scheduler::new(schedule, self.started.elapsed());
+        let mut scheduler = Scheduler::new(schedule, self.started.elapsed()).with_lease(lease);
         loop {
             match self
                 .urgent

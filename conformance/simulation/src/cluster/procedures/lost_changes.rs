@@ -1,34 +1,120 @@
-//! Recoveries from a directory that predates a change: of a config, of the partitions, or another recovery.
+//! Shards that return with a directory that predates a change: of a config, of the partitions, or another recovery.
 
+use std::time::Duration;
+
+use fencepost::batch::scan;
 use kafka_protocol::ResponseError::{InvalidPartitions, UnknownTopicOrPartition};
-use kafka_protocol::messages::{CreatePartitionsRequest, create_partitions_request};
+use kafka_protocol::messages::{
+    CreatePartitionsRequest, ProduceRequest, create_partitions_request,
+};
 
 use super::clients::{self, coordinator};
 use super::deployment::Deployment;
 use super::operator::{LONG, Operator};
+use crate::cluster::testbed::Testbed;
 use crate::requests::*;
+use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 
+const EXPIRING: &str = "expiring";
 const GROWN: &str = "grown";
 
-/// By the retention time in a shard's backup, its records have expired.
-pub(super) fn restore_old_retention(operator: &mut Operator) -> Option<()> {
-    let shard = Some(operator.cluster.any_shard()).filter(|shard| *shard != CONTROLLER)?;
-    let topic = operator.topic_on(shard)?;
-    let retention = |value: &str| set_config((TOPIC_CONFIG, &topic), "retention.ms", value);
-    // The records have the timestamp of the run's start.
-    let expires = operator.cluster.bed.now + std::time::Duration::from_secs(30);
-    operator
-        .cluster
-        .administer(1, &retention(&expires.as_millis().to_string()), None);
-    let backup = operator.back_up_shard(shard);
-    operator.note(format!("raise the retention time of {topic}"));
+/// A shard returns from a backup, a stop or a pause with a config by which its records are due for deletion. It must keep them,
+/// and must delete them once that config is set again.
+pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
+    const RECORDS: usize = 4;
     let cluster = &mut operator.cluster;
-    cluster.administer(1, &retention("-1"), None);
+    let shard = Some(cluster.any_shard()).filter(|shard| *shard != CONTROLLER)?;
+    (!cluster.bed.plan.has_default_schedule).then_some(())?;
+    let hosts = cluster.hosts(shard);
+    // The records have the timestamp of the run's start.
+    let due = cluster.bed.now + Duration::from_secs(30);
+    let (policy, delay) = pick(
+        &mut cluster.random,
+        &[
+            ("delete", "retention.ms"),
+            ("compact", "min.compaction.lag.ms"),
+        ],
+    );
+    let age = due.as_millis().to_string();
+    let configs = [
+        ("cleanup.policy", policy),
+        (delay, &age),
+        ("internal.segment.bytes", "100"),
+        ("retention.bytes", "-1"),
+    ];
+    let deleting = replace_configs((TOPIC_CONFIG, EXPIRING), &configs);
+    cluster.administer(5, &delete_topic(EXPIRING), Some(UnknownTopicOrPartition));
+    clients::create(cluster, EXPIRING, &[shard]);
+    cluster.administer(2, &deleting, None);
+    for value in 0..RECORDS {
+        let mut batch = batch(&value.to_string());
+        batch.records[0].key = Some("key".into());
+        write(
+            cluster,
+            shard,
+            &produce(EXPIRING, 0, &batch.write().expect("the record fits")),
+        );
+    }
+    let backup = operator.back_up_shard(shard);
+    let [stop, start]: [fn(&mut Testbed, i32); 2] = match operator.cluster.random.chance(50) {
+        true => [Testbed::pause, Testbed::resume],
+        false => [Testbed::kill, Testbed::start],
+    };
+    // Under TV1, a request that outlasts its retry in a paused process may end the wrong transaction.
+    operator.load.check(&mut operator.cluster);
+    operator.note(format!("{EXPIRING} stops deleting by {delay} while shard {shard} is away, which returns before the controller"));
+    let cluster = &mut operator.cluster;
+    hosts.iter().for_each(|host| stop(&mut cluster.bed, *host));
+    let unlimited = [("retention.ms", "-1"), ("retention.bytes", "-1")];
+    cluster.administer(
+        2,
+        &replace_configs((TOPIC_CONFIG, EXPIRING), &unlimited),
+        None,
+    );
     cluster
         .bed
-        .run_at_most(expires - cluster.bed.now, |_| false);
-    operator.restore_in_place(shard, backup);
+        .run_at_most(due.saturating_sub(cluster.bed.now), |_| false);
+    operator.stop_shard(CONTROLLER);
+    hosts
+        .iter()
+        .for_each(|host| start(&mut operator.cluster.bed, *host));
+    operator.cluster.bed.run_for(LONG);
+    operator.start_shard(CONTROLLER);
+    operator.cluster.await_health();
+    if operator.cluster.random.chance(50) {
+        operator.restore_in_place(shard, backup);
+    }
+    let cluster = &mut operator.cluster;
+    let has_first_record = |cluster: &mut Deployment| {
+        let host = cluster.any_host(shard);
+        let earliest = cluster
+            .succeed(host, 6, &list_offsets(EXPIRING, -2))?
+            .topics[0]
+            .partitions[0]
+            .offset;
+        let mut response = cluster.succeed(host, 12, &fetch(EXPIRING, 0..1, earliest))?;
+        let batches = scan(
+            response.responses[0].partitions[0]
+                .records
+                .take()
+                .unwrap_or_default(),
+        )
+        .batches;
+        Some(
+            batches
+                .first()
+                .is_some_and(|batch| batch.base_offset().get() == 0),
+        )
+    };
+    assert!(
+        cluster.retry("a fetch", has_first_record),
+        "shard {shard} deletes records by an outdated {delay}"
+    );
+    cluster.administer(2, &deleting, None);
+    cluster.retry("the deletion of old records", |cluster| {
+        has_first_record(cluster).filter(|has_first| !has_first)
+    });
     Some(())
 }
 
@@ -71,7 +157,11 @@ pub(super) fn add_partition_again(operator: &mut Operator) -> Option<()> {
     operator.recover(&before);
     grow(operator, second);
     operator.restore_in_place(1, after);
-    write(&mut operator.cluster, second);
+    write(
+        &mut operator.cluster,
+        second,
+        &produce_value(GROWN, 1, "record"),
+    );
     for group in operator.clients.groups() {
         let mut request = fetch_offset(&group, GROWN);
         request.topics.as_mut()?[0].partition_indexes = vec![1];
@@ -91,7 +181,7 @@ fn grow(operator: &mut Operator, shard: usize) {
     operator.note(format!("add a partition on shard {shard}"));
     let cluster = &mut operator.cluster;
     cluster.administer(3, &growth(cluster, shard), Some(InvalidPartitions));
-    write(cluster, shard);
+    write(cluster, shard, &produce_value(GROWN, 1, "record"));
 }
 
 fn growth(cluster: &Deployment, shard: usize) -> CreatePartitionsRequest {
@@ -104,10 +194,10 @@ fn growth(cluster: &Deployment, shard: usize) -> CreatePartitionsRequest {
     request
 }
 
-fn write(cluster: &mut Deployment, shard: usize) {
-    cluster.retry("a write to the added partition", |cluster| {
+fn write(cluster: &mut Deployment, shard: usize, request: &ProduceRequest) {
+    cluster.retry(&format!("a write to shard {shard}"), |cluster| {
         let host = cluster.any_host(shard);
-        cluster.succeed(host, 9, &produce_value(GROWN, 1, "record"))
+        cluster.succeed(host, 9, request)
     });
 }
 

@@ -37,9 +37,9 @@ const PROCEDURES: [(&str, usize, Procedure); 14] = [
         Operator::restore_without_recovery,
     ),
     (
-        "restore of an old retention time",
-        1,
-        lost_changes::restore_old_retention,
+        "return with an old config",
+        2,
+        lost_changes::return_with_old_config,
     ),
     (
         "partition added again",

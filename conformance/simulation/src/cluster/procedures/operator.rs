@@ -66,7 +66,7 @@ pub(super) struct Backup {
 pub(super) struct Operator {
     pub cluster: Deployment,
     pub clients: Clients,
-    load: Load,
+    pub load: Load,
     /// The backups of each shard that are newer than the last new shard or address.
     backups: BTreeMap<usize, Vec<Backup>>,
     steps: Vec<String>,
@@ -162,7 +162,7 @@ impl Operator {
             .map(|(name, _)| name.clone())
     }
 
-    fn stop_shard(&mut self, shard: usize) {
+    pub(super) fn stop_shard(&mut self, shard: usize) {
         for host in self.cluster.hosts(shard) {
             match self.chance(70) {
                 true => self.cluster.bed.stop(host),
@@ -181,7 +181,7 @@ impl Operator {
         self.load.stop(&mut self.cluster);
     }
 
-    fn start_shard(&mut self, shard: usize) {
+    pub(super) fn start_shard(&mut self, shard: usize) {
         for host in self.cluster.hosts(shard) {
             self.cluster.bed.start(host);
         }

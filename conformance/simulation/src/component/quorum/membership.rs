@@ -70,6 +70,25 @@ pub(super) fn check_removal(cluster: &mut Cluster, random: &mut Random) {
 /// An empty directory does not stand in for a lost one until an operator adds it.
 pub(super) fn check_replacement(cluster: &mut Cluster, random: &mut Random) {
     let (leader, [node, other]) = (cluster.leader, cluster.followers());
+    // Nor does it replace a voter of its node ID that still runs.
+    const SPARE: i32 = 4;
+    let voters = [(node, format!("node:{SPARE}"))].into();
+    fencepost_cluster::init(
+        &cluster.replace_disk(SPARE),
+        CLUSTER_ID,
+        node,
+        &voters,
+        true,
+    )
+    .expect("the disk is empty");
+    cluster.start(SPARE);
+    cluster.expect(
+        leader,
+        0,
+        &add(SPARE).with_voter_id(node),
+        Some(RequestTimedOut),
+    );
+    cluster.kill(SPARE);
     cluster.start_empty(node, "another", true);
     cluster.expect(leader, 0, &add(node), Some(InvalidRequest));
     cluster.start_empty(node, CLUSTER_ID, random.chance(50));

@@ -39,6 +39,7 @@ pub(crate) fn start(
     } = wiring;
     let (workers, mut others) = Workers::start(true, &inbox)?;
     let ((to_engine, inputs), (tasks, queued_tasks)) = (unbounded_channel(), mpsc::channel());
+    let lease = member.deletion_lease();
     let maintenance = MaintenanceThread::new(started, member.node(), inbox.clone(), queued_tasks);
     let waker = to_engine.downgrade();
     let wake_engine = move || {
@@ -58,7 +59,7 @@ pub(crate) fn start(
         engine.run(replica, peers)
     })?);
     others.push(guard::spawn("fencepost-segments", &inbox, move || {
-        maintenance.run_replica(store, schedule, wake_engine)
+        maintenance.run_replica(store, schedule, lease, wake_engine)
     })?);
     let (publisher, checks) = watch::channel(member.node().checks());
     let driver = MemberDriver::new(member, started, to_engine, workers, publisher, stages);
