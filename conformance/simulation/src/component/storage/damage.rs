@@ -22,8 +22,12 @@ pub(in crate::component) fn check(random: &mut Random) {
             fixture.produce(pick(random, &[0, 0, 1]), 1 + random.below(30), random);
         }
         let logs = [0, 1].map(|index| fixture.log(index));
+        let newest = files(&fixture.disk, ".wal").into_keys().next_back();
         let ending = crash(&mut fixture, random);
-        let what = format!("{} after {ending}", damage(&fixture, random));
+        let what = format!(
+            "{} after {ending}",
+            damage(&fixture, newest.as_ref(), random)
+        );
         let Ok((storage, recovered)) =
             Storage::open(Arc::new(fixture.disk.clone()), fixture.options)
         else {
@@ -65,8 +69,8 @@ fn crash(fixture: &mut Fixture, random: &mut Random) -> &'static str {
     "a torn write"
 }
 
-/// Each kind of file is equally likely.
-fn damage(fixture: &Fixture, random: &mut Random) -> String {
+/// Each kind of file is equally likely. `newest` is the last journal file before the crash, whose torn write may begin another.
+fn damage(fixture: &Fixture, newest: Option<&String>, random: &mut Random) -> String {
     let disk = &fixture.disk;
     let by_kind = disk
         .files()
@@ -80,7 +84,7 @@ fn damage(fixture: &Fixture, random: &mut Random) -> String {
     let offset = random.below(front.max(1));
     match random.below(3) {
         // Nothing tells the end of the newest journal file from a torn write, and the operator's repair removes it too.
-        1 if length > 0 && Some(&path) != files(disk, ".wal").keys().next_back() => {
+        1 if length > 0 && Some(&path) != newest => {
             disk.open(&path)
                 .and_then(|file| file.set_len(offset))
                 .expect(HEALTHY);
