@@ -21,10 +21,26 @@ use crate::state::topology::LeaderId;
 #[derive(Debug, Default)]
 struct Subscriber {
     acknowledged: Option<u64>,
+    /// The version of the last update.
+    sent: u64,
     /// When to repeat the update in flight.
     resend_at: Option<Duration>,
     /// Each unacknowledged update doubles the timeout, because a large one may still be in transit.
     attempts: u32,
+}
+
+impl Subscriber {
+    /// Whether to send an update now. Stops waiting for one whose response would not matter.
+    fn is_due(&mut self, version: u64, is_serving: bool, now: Duration) -> bool {
+        let is_current = is_serving && self.acknowledged == Some(version);
+        // The response to a repeated version is ignored, so a change must not wait for it.
+        let is_superseded = self.acknowledged == Some(self.sent) && self.sent < version;
+        if is_current || is_superseded {
+            self.resend_at = None;
+            self.attempts = 0;
+        }
+        !is_current && self.resend_at.is_none_or(|due| due <= now)
+    }
 }
 
 #[derive(Debug)]
@@ -91,9 +107,8 @@ impl Publisher {
             // A leader that has lost touch with the controller asks for a complete update by not serving.
             let is_serving = topology.serving(id.shard).is_some();
             let acknowledged = subscriber.acknowledged.filter(|_| is_serving);
-            if acknowledged == Some(self.version) {
-                (subscriber.resend_at, subscriber.attempts) = (None, 0);
-            } else if subscriber.resend_at.is_none_or(|it| it <= now) {
+            if subscriber.is_due(self.version, is_serving, now) {
+                subscriber.sent = self.version;
                 subscriber.resend_at =
                     Some(now + topology.shard_timeout * (1 << subscriber.attempts.min(2)));
                 subscriber.attempts += 1;
@@ -209,6 +224,29 @@ pub(super) fn restore_partitions(state: &mut State, topics: Vec<(Uuid, Vec<Shard
                 reason = error.message,
                 "cannot restore lost partitions"
             );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_waits_only_for_an_update_with_an_unacknowledged_version() {
+        for is_serving in [false, true] {
+            let is_due = |sent, version| {
+                let mut subscriber = Subscriber {
+                    acknowledged: Some(1),
+                    sent,
+                    resend_at: Some(Duration::MAX),
+                    attempts: 1,
+                };
+                subscriber.is_due(version, is_serving, Duration::ZERO)
+            };
+            assert!(!is_due(1, 1));
+            assert!(is_due(1, 2));
+            assert!(!is_due(2, 3));
         }
     }
 }
