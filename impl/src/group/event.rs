@@ -138,7 +138,7 @@ pub enum Event {
         /// The IDs.
         topic_ids: TopicIds,
     },
-    /// Lowers each of these committed offsets to its limit, because the partition has lost the records from there on.
+    /// Lowers the committed and pending offsets of each key to its limit, because the partition has lost the records from there on.
     LowerOffsets(Vec<(OffsetCommitKey, Offset)>),
 }
 

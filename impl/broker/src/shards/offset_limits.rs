@@ -20,8 +20,7 @@ use crate::state::router::Router;
 use crate::state::shard_message::Truncations;
 use crate::state::topics::Topics;
 
-/// Returns whether no offset for a partition of `owner` is too high any more, pending ones included: those are lowered by a later
-/// attempt if their transaction commits.
+/// Returns whether no offset for a partition of `owner` is too high any more, pending ones included.
 pub(super) fn adopt(router: &mut Router<'_>, owner: ShardId, mut report: Truncations) -> bool {
     let registry = router.state.metadata.registry();
     report.retain(|(topic, reported)| registry.truncations(owner, *topic) != reported);
@@ -80,7 +79,7 @@ fn lower_offsets(
 ) {
     for (partition, coordinator) in (0..).zip(state.replicas.groups.iter()) {
         let mut limits = Vec::new();
-        for (key, offset) in coordinator.offsets().iter() {
+        for (key, offset) in all_offsets(coordinator) {
             if let Some(end) = exceeded(&state.replicas.topics, key, offset) {
                 let (from, to) = (offset.value.offset.get(), end.get());
                 warn!(group = ?key.group.as_str(), partition = %key.partition, from, to, "lowering a committed offset, because a recovery has lost its records");
@@ -91,6 +90,15 @@ fn lower_offsets(
             .queue
             .push(Work::Group(partition, Event::LowerOffsets(limits)));
     }
+}
+
+/// Committed and pending.
+fn all_offsets(
+    coordinator: &GroupCoordinator,
+) -> impl Iterator<Item = (&OffsetCommitKey, &CommittedOffset)> {
+    let offsets = coordinator.offsets();
+    let pending = offsets.staged().map(|(_, key, offset)| (key, offset));
+    offsets.iter().chain(pending)
 }
 
 struct Limits {
@@ -121,11 +129,8 @@ impl Limits {
 
     fn are_met(&self, state: &State) -> bool {
         state.replicas.groups.iter().all(|coordinator| {
-            let offsets = coordinator.offsets();
-            let pending = offsets.staged().map(|(_, key, offset)| (key, offset));
-            let mut all = offsets.iter().chain(pending);
             !matches!(coordinator.status(), Status::Loading(_))
-                && all.all(|(key, offset)| {
+                && all_offsets(coordinator).all(|(key, offset)| {
                     self.exceeded(&state.replicas.topics, key, offset).is_none()
                 })
         })

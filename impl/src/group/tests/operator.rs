@@ -1,5 +1,7 @@
 //! Admin operations, and the effect of topic changes on offsets.
 
+use itertools::{Itertools, iproduct};
+
 use super::super::load;
 use super::*;
 use crate::error_code::ErrorCode::{
@@ -438,4 +440,39 @@ fn a_recreated_topic_is_found_by_its_new_id_only() {
     assert_eq!(after.changed_since(&before).collect::<Vec<_>>(), [&name]);
     after.remove(&name);
     assert_eq!(after, Topics::default());
+}
+
+/// A plain commit and two open transactions, in every order and with every outcome.
+#[test]
+fn lowered_offsets_behave_as_if_they_had_been_committed_at_the_limit() {
+    const LIMIT: i64 = 5;
+    let results = [TransactionResult::Commit, TransactionResult::Abort];
+    let offsets = [1, 2, LIMIT, 8, 9].into_iter().permutations(3);
+    for (order, offsets, first, second) in
+        iproduct!((0..3).permutations(3), offsets, results, results)
+    {
+        let [mut lowered, mut expected] = [i64::MAX, LIMIT].map(|limit| {
+            let mut host = Host::new();
+            for (&producer, &offset) in order.iter().zip(&offsets) {
+                match producer {
+                    0 => host.commit(&[(0, offset.min(limit))]),
+                    _ => host.stage(producer, 7, &[(0, offset.min(limit))]),
+                }
+            }
+            host
+        });
+        let lower = Event::LowerOffsets(vec![(key(0), Offset::new(LIMIT))]);
+        lowered.group.handle(lower, now(&lowered));
+        for (producer, result) in [(1, first), (2, second)] {
+            for host in [&mut lowered, &mut expected] {
+                assert_eq!(host.mark(producer, 7, result), Ok(()));
+            }
+            assert_eq!(
+                lowered.committed(),
+                expected.committed(),
+                "{order:?} {offsets:?}"
+            );
+            assert_eq!(&reloaded(&lowered), lowered.group.offsets());
+        }
+    }
 }

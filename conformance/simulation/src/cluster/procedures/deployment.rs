@@ -31,6 +31,8 @@ pub(super) struct Deployment {
     pub random: Random,
     /// Spare hosts are numbered after all nodes.
     last_host: i32,
+    /// For the evidence of a step that never succeeds.
+    last_error: Option<ResponseError>,
 }
 
 impl Deployment {
@@ -40,6 +42,7 @@ impl Deployment {
             shards: Vec::new(),
             random,
             last_host: 900,
+            last_error: None,
         }
     }
 
@@ -215,9 +218,9 @@ impl Deployment {
         version: i16,
         request: &R,
     ) -> Option<R::Response> {
-        self.bed
-            .request(host, version, request)
-            .filter(|response| first_error(response).is_none())
+        let response = self.bed.request(host, version, request)?;
+        self.last_error = first_error(&response);
+        self.last_error.is_none().then_some(response)
     }
 
     /// Repeats an admin request at the controller until it succeeds, or fails as the retry of a success does.
@@ -245,7 +248,11 @@ impl Deployment {
             if let Some(result) = attempt(self) {
                 return result;
             }
-            assert!(self.bed.now < deadline, "{what} does not succeed");
+            assert!(
+                self.bed.now < deadline,
+                "{what} does not succeed (last error: {:?})",
+                self.last_error
+            );
             self.bed.run_at_most(backoff, |_| false);
             backoff = (backoff * 3 / 2).min(MAX_BACKOFF);
         }
