@@ -18,6 +18,7 @@ use super::process::{Effect, Fatal, Process, Turn};
 use super::traffic::Traffic;
 use crate::broker::soon;
 use crate::event_queue::BEGIN;
+use crate::workload::DEADLINE;
 
 /// A silent node counts as unreachable after four times this.
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_millis(500);
@@ -247,7 +248,15 @@ impl Testbed {
         }
     }
 
-    /// Both copies of a request get a response, so every second one is lost.
+    /// How long a step may take. A lost response to a snapshot chunk costs a timeout, because the receiver ignores the chunk's copy.
+    pub(super) fn time_limit(&self) -> Duration {
+        match self.repeats_messages && self.plan.topology.replicas > 1 {
+            true => 10 * DEADLINE,
+            false => DEADLINE,
+        }
+    }
+
+    /// Most requests get a response to both copies, so every second response is lost.
     fn loses_response(&mut self, connection: (i32, i32, engine::Lane), message: &Bytes) -> bool {
         const RESPONSE: u8 = 1;
         self.repeats_messages

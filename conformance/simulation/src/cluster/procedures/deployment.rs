@@ -16,7 +16,6 @@ use crate::cluster::testbed::Testbed;
 use crate::requests::{message, name};
 use crate::swarm::pick;
 use crate::topology::CONTROLLER;
-use crate::workload::DEADLINE;
 
 pub(super) const CLUSTER_ID: &str = "simulated";
 const MAX_BACKOFF: Duration = Duration::from_millis(200);
@@ -243,7 +242,10 @@ impl Deployment {
         what: &str,
         mut attempt: impl FnMut(&mut Self) -> Option<T>,
     ) -> T {
-        let (deadline, mut backoff) = (self.bed.now + DEADLINE, Duration::from_millis(1));
+        let (deadline, mut backoff) = (
+            self.bed.now + self.bed.time_limit(),
+            Duration::from_millis(1),
+        );
         loop {
             if let Some(result) = attempt(self) {
                 return result;

@@ -537,6 +537,11 @@ impl Operator {
             // The shard serves its own clients meanwhile, but the controller must not send it any before it has the changes.
             cluster.bed.run_for(2);
             clients.locate(cluster, shard);
+            if cluster.random.chance(50) {
+                // The shard's heartbeats return first, and the update that they cause is lost.
+                cluster.bed.cut = itertools::iproduct!(controller.clone(), hosts).collect();
+                cluster.bed.run_for(1);
+            }
             cluster.bed.cut.clear();
             clients.write(cluster, &topic, &controller);
             return Some(());
