@@ -59,7 +59,10 @@ fn taken_over(world: &World, state: &State, taker: &Producer) -> Option<(Produce
     let mut records = state.partitions.iter().flat_map(|it| &it.log);
     let prepared = records
         .find(|it| it.kind == RecordKind::Data && Some(it.identity) == state.manager.prepared);
-    prepared.map_or(Some((predecessor, 0)), |it| {
-        it.ghost.ghost_reveal(world.scenario.ghost_key)
-    })
+    match prepared {
+        Some(record) => record.ghost.ghost_reveal(world.scenario.ghost_key),
+        // Its records have gone with their topic, and it may have been another producer's.
+        None if state.partitions.iter().any(|partition| partition.deleted) => None,
+        None => Some((predecessor, 0)),
+    }
 }

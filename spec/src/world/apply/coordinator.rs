@@ -1,8 +1,9 @@
 //! Applies the actions of coordinators and the transaction-state partition.
 
 use super::{State, World, spending};
-use crate::client::Phase;
+use crate::client::{Phase, Producer};
 use crate::fault::Fault;
+use crate::message::RequestKind;
 use crate::step::{Out, Step};
 use crate::types::*;
 
@@ -45,7 +46,7 @@ impl World {
         let mut instances =
             producers.filter(|it| self.workload(it.index).transactional_id == Some(id));
         instances.clone().any(|it| it.phase == Phase::Crashed)
-            && instances.all(|it| it.is_finished())
+            && instances.all(|it| it.is_finished() || awaits_successor(state, id, it))
     }
 
     /// A transactional id expires.
@@ -113,4 +114,15 @@ impl World {
             Step::Handled
         })
     }
+}
+
+/// Whether a fenced instance waits in OffsetFetch for the pending offsets of the instance that has fenced it.
+fn awaits_successor(state: &State, id: TransactionalId, producer: &Producer) -> bool {
+    let current = state.log.committed[usize::from(id.0)].map(|metadata| metadata.identity());
+    producer.request == Some(RequestKind::OffsetFetch)
+        && producer.identity != current
+        && state.group.as_ref().is_some_and(|group| {
+            let mut pending = group.staged.iter();
+            group.member == producer.index && pending.any(|offset| Some(offset.identity) == current)
+        })
 }

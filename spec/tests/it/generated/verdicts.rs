@@ -188,6 +188,22 @@ fn with_faults_tv2_fixed_violates_only_waived_properties() {
 }
 
 #[test]
+fn rarely_generated_scenarios_raise_no_false_alarm() {
+    for text in [
+        // Only a timeout ends the transaction for whose offsets the fenced instance waits.
+        "P: fetch offset;Q: commit offset;faults: producer-crash",
+        // The topic's deletion removes the only record of the transaction that Q takes over.
+        "P: send p0;Q: commit offset, takes over Q;start: id 0 ongoing at 42/5, client 42/6, next producer id 73;faults: topic-deletion",
+    ] {
+        let entry =
+            fencepost_spec::scenario::named(&format!("{text};rules: tv2-fixed")).expect(text);
+        for world in worlds(Some(entry)) {
+            assert_eq!(holds_unless_waived(world, 10_000), Ok(()), "{text}");
+        }
+    }
+}
+
+#[test]
 fn reductions_keep_verdicts() {
     no_reduction_changes_a_verdict(QUICK);
 }
