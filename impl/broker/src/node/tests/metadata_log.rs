@@ -183,11 +183,12 @@ fn iterations(broker: &mut Fixture, initial_user: Option<&str>, user: &str) -> O
 }
 
 #[test]
-fn initial_credentials_do_not_overwrite_a_changed_password() {
+fn initial_credentials_are_ignored_once_a_user_exists() {
     let broker = &mut secured(0, |config| set_initial_user(config, "u"));
     assert_eq!(iterations(broker, None, "u"), Some(8192));
     broker.succeed(0, &upsert_credential("u"));
     assert_eq!(iterations(broker, Some("u"), "u"), Some(4096));
+    assert_eq!(iterations(broker, Some("other"), "other"), None);
 }
 
 #[test]
