@@ -28,6 +28,8 @@ pub(crate) struct Image {
     sizes: Sizes,
     published: Option<CredentialStore>,
     end_offset: Offset,
+    /// Whether the log's topic existed at the start. A crash can keep its creation and lose its first batch.
+    pub(crate) is_recovered: bool,
 }
 
 impl Image {
@@ -42,6 +44,7 @@ impl Image {
             sizes: Sizes::default(),
             published: None,
             end_offset: Offset::ZERO,
+            is_recovered: false,
         }
     }
 

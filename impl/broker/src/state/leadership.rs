@@ -2,6 +2,8 @@
 //!
 //! A coordinator whose log cannot be read stays in the loading state: it never serves requests from part of its log.
 
+use std::collections::BTreeMap;
+
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::{Coordinator, Effect, Leadership};
 use fencepost::group::{self, GroupCoordinator};
@@ -37,8 +39,28 @@ pub(crate) fn lead_all(router: &mut Router<'_>) {
         load_groups(router.state, partition, leader_epoch);
     }
     router.run();
+    complete_topic_deletions(router.state);
     // A recovered transaction sends its markers at once, and a group coordinator rejects them until it has loaded.
     lead_transactions(router);
+}
+
+/// A crash can keep a topic's deletion and lose the tombstones of its offsets, which follow it in the journal.
+fn complete_topic_deletions(state: &mut State) {
+    let Replicas { topics, groups, .. } = &state.replicas;
+    for (partition, coordinator) in (0..).zip(groups.iter()) {
+        let offsets = coordinator.offsets();
+        let pending = offsets.staged().map(|(_, key, _)| key);
+        let keys = offsets.iter().map(|(key, _)| key).chain(pending);
+        let deleted: BTreeMap<_, _> = keys
+            .map(|key| &key.partition.topic)
+            .filter(|name| topics.topic(name.as_str()).is_none())
+            .map(|name| (name.clone(), None))
+            .collect();
+        if !deleted.is_empty() {
+            let event = group::Event::TopicsDeleted(deleted.into());
+            state.queue.push(Work::Group(partition, event));
+        }
+    }
 }
 
 /// Makes this node the transaction coordinator.

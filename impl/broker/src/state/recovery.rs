@@ -74,7 +74,8 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
         .controller
         .recover(&recovered.metadata, state.config.topology.shard());
     // The metadata log stays out of the topic catalogue.
-    recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
+    let metadata_topic = recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
+    state.metadata.is_recovered = metadata_topic.is_some();
     if let Some((log, reader)) = recovered
         .partitions
         .get(&METADATA_PARTITION)
@@ -220,8 +221,8 @@ fn found_cluster(state: &mut State, recorded: &MetadataImage) {
     }
     if shards > 1 {
         state.append_metadata(records.into_iter().map(Record::Shard));
-        // These may span several Raft entries. Without the cluster ID, the next leader adds the rest.
-        entries.rotate_left(1);
     }
+    // These may span several frames or Raft entries. Without the cluster ID, the next start or leader adds the rest.
+    entries.rotate_left(1);
     entries.into_iter().for_each(|it| state.store.record(it));
 }
