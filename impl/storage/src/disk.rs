@@ -83,6 +83,12 @@ pub trait Disk: Debug + Send + Sync {
     /// Those of the operating system.
     fn available(&self) -> io::Result<u64>;
 
+    /// The size of a buffer for reading or writing this disk. A simulated disk lowers it, because its small files would never fill one.
+    #[doc(hidden)]
+    fn buffer_bytes(&self, preferred: usize) -> usize {
+        preferred
+    }
+
     /// The size of the volume in bytes, if it is known.
     fn volume_bytes(&self) -> Option<u64> {
         None

@@ -72,7 +72,7 @@ impl Machine {
         observer: SharedObserver,
     ) -> Self {
         Self {
-            disk: SimDisk::new(plan.seed),
+            disk: SimDisk::with_varied_buffers(plan.seed),
             settings,
             random,
             starts: 0,

@@ -92,7 +92,7 @@ impl Nodes {
             let shard = nodes.shard_of(node);
             let disk = migrated
                 .take()
-                .unwrap_or_else(|| SimDisk::new(nodes.random.number()));
+                .unwrap_or_else(|| SimDisk::with_varied_buffers(nodes.random.number()));
             let joins = plan.migrates(shard) && node > 1;
             if joins {
                 nodes.operators[shard].add(node);
@@ -346,7 +346,11 @@ impl Nodes {
         let shard = self.shard_of(node);
         // A start-up script may well repeat the founders' `cluster init`.
         let joins = self.plan.migrates(shard) || self.random.chance(50);
-        let mut machine = Machine::new(node, SimDisk::new(self.random.number()), joins);
+        let mut machine = Machine::new(
+            node,
+            SimDisk::with_varied_buffers(self.random.number()),
+            joins,
+        );
         machine.clock_offset_ms = self.machine(node).clock_offset_ms;
         *self.machine(node) = machine;
         self.operators[shard].add(node);

@@ -88,7 +88,8 @@ impl Testbed {
     /// Gives a host an empty disk, and returns it.
     pub(crate) fn replace_disk(&mut self, host: i32) -> Arc<dyn Disk> {
         self.kill(host);
-        self.disks.insert(host, SimDisk::new(self.random.number()));
+        self.disks
+            .insert(host, SimDisk::with_varied_buffers(self.random.number()));
         self.disk(host)
     }
 

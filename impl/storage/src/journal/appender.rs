@@ -10,6 +10,8 @@ use crate::disk::{Disk, DiskFile};
 use crate::options::{Fsync, Options};
 use crate::reserve;
 
+/// A frame is closed at this size, so that a long queue is not held in memory twice.
+const FRAME_BYTES: usize = 4 << 20;
 /// A new file grows by this many zeros at a time, because an fsync is faster if the length does not change.
 const FILL_BYTES: u64 = 1 << 20;
 /// A frame that will be fsynced is padded to the kernel's unit of writing.
@@ -49,7 +51,7 @@ impl Appender {
             first: last.next(),
         };
         let (file, filled) = next_file(disk.as_ref(), name)?;
-        let mut frame = Frame::new(salt);
+        let mut frame = Frame::new(salt, disk.buffer_bytes(FRAME_BYTES));
         frame.begin();
         Ok(Self {
             frame,

@@ -28,9 +28,6 @@ const MAGIC: u32 = 0x4650_4a31;
 const CRC_AT: usize = 8;
 const CRC_COVERS_FROM: usize = 12;
 
-/// A frame is closed at this size, so that a long queue is not held in memory twice.
-const FRAME_BYTES: usize = 4 << 20;
-
 /// The header of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
@@ -83,14 +80,16 @@ impl Header {
 #[derive(Debug)]
 pub(super) struct Frame {
     salt: u64,
+    full_bytes: usize,
     bytes: Vec<u8>,
     count: u32,
 }
 
 impl Frame {
-    pub(super) fn new(salt: u64) -> Self {
+    pub(super) fn new(salt: u64, full_bytes: usize) -> Self {
         Self {
             salt,
+            full_bytes,
             bytes: Vec::new(),
             count: 0,
         }
@@ -103,7 +102,7 @@ impl Frame {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.bytes.len() >= FRAME_BYTES
+        self.bytes.len() >= self.full_bytes
     }
 
     pub(super) fn count(&self) -> u32 {
@@ -167,7 +166,7 @@ mod tests {
     use bytes::Bytes;
 
     fn frame() -> Vec<u8> {
-        let mut frame = Frame::new(1);
+        let mut frame = Frame::new(1, usize::MAX);
         frame.begin();
         frame.push(&Entry::Metadata(Metadata::NextProducerId(7)));
         frame.finish(3, Position(5), Position(4), SECTOR).to_vec()

@@ -110,6 +110,8 @@ struct JournalFile {
     path: String,
     file: Arc<dyn DiskFile>,
     len: u64,
+    /// A multiple of the sector size.
+    survey_bytes: usize,
 }
 
 /// A frame that no later frame confirms as durable.
@@ -158,6 +160,7 @@ impl JournalFile {
             path,
             file,
             len,
+            survey_bytes: disk.buffer_bytes(SURVEY_BYTES).next_multiple_of(SECTOR),
         };
         // Every file starts with a frame. With the wrong salt, all frames would look torn and be discarded.
         let is_other = |it: &Header| it.salt != salt && it.term == name.term;
@@ -239,7 +242,11 @@ impl JournalFile {
             goes_on_at: None,
             unreadable: None,
         };
-        let mut chunk = vec![0; SURVEY_BYTES.min(self.len.saturating_sub(from) as usize)];
+        let mut chunk = vec![
+            0;
+            self.survey_bytes
+                .min(self.len.saturating_sub(from) as usize)
+        ];
         let mut start = from;
         while start < self.len {
             let size = chunk.len().min((self.len - start) as usize);

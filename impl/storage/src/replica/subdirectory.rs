@@ -80,6 +80,10 @@ impl Disk for Subdirectory {
         self.disk.lock(&self.path(path))
     }
 
+    fn buffer_bytes(&self, preferred: usize) -> usize {
+        self.disk.buffer_bytes(preferred)
+    }
+
     fn available(&self) -> io::Result<u64> {
         self.disk.available()
     }

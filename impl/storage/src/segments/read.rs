@@ -163,7 +163,8 @@ impl LogFiles<'_> {
     ) -> io::Result<u64> {
         let mut previous_end = None;
         while position < segment.log_bytes {
-            match self.batches_after(segment, (position, previous_end.take()), SCAN_BYTES)? {
+            let max_bytes = self.disk.buffer_bytes(SCAN_BYTES);
+            match self.batches_after(segment, (position, previous_end.take()), max_bytes)? {
                 Ok(batches) => {
                     previous_end = batches.last().map(|it| it.next_offset().get());
                     for batch in batches {
@@ -196,7 +197,8 @@ impl LogFiles<'_> {
     ) -> io::Result<u64> {
         let mut previous_end = None;
         while position < segment.log_bytes {
-            match self.batches_after(segment, (position, previous_end.take()), LOOK_BYTES)? {
+            let max_bytes = self.disk.buffer_bytes(LOOK_BYTES);
+            match self.batches_after(segment, (position, previous_end.take()), max_bytes)? {
                 Ok(batches) => {
                     previous_end = batches.last().map(|it| it.next_offset().get());
                     for batch in batches {

@@ -25,13 +25,14 @@ struct Output {
     file: Arc<dyn DiskFile>,
     offset: u64,
     bytes: Vec<u8>,
+    full_bytes: usize,
     has_written: bool,
 }
 
 impl Output {
     fn push(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.bytes.extend_from_slice(bytes);
-        if self.bytes.len() >= BUFFER_BYTES {
+        if self.bytes.len() >= self.full_bytes {
             self.write()?;
         }
         Ok(())
@@ -234,6 +235,7 @@ impl<'a> SegmentWriter<'a> {
                     file: self.files.open_end(&name, offset)?,
                     offset,
                     bytes: Vec::new(),
+                    full_bytes: self.files.disk.buffer_bytes(BUFFER_BYTES),
                     has_written: false,
                 }))
             }

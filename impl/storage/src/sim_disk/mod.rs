@@ -49,6 +49,7 @@ struct State {
     fail_at: Option<(u64, io::ErrorKind)>,
     is_off: bool,
     capacity: u64,
+    max_buffer_bytes: usize,
     /// Files that a power cut has left in part.
     torn: u64,
     /// A file, and where the sector of it begins that cannot be read.
@@ -73,6 +74,7 @@ impl SimDisk {
             fail_at: None,
             is_off: false,
             capacity: u64::MAX,
+            max_buffer_bytes: usize::MAX,
             torn: 0,
             bad_sector: None,
             open: Arc::default(),
@@ -80,6 +82,17 @@ impl SimDisk {
         Self {
             state: Arc::new(Mutex::new(state)),
         }
+    }
+
+    /// An empty disk. For one seed in three, journal frames and other buffers fill after a few batches or a single one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_varied_buffers(seed: u64) -> Self {
+        let disk = Self::new(seed);
+        if let Some(bytes) = [1, 300, 2000].get(Random::new(seed).below(9) as usize) {
+            disk.state().max_buffer_bytes = *bytes;
+        }
+        disk
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -397,6 +410,10 @@ impl Disk for SimDisk {
             path: path.to_string(),
             process: state.process,
         }))
+    }
+
+    fn buffer_bytes(&self, preferred: usize) -> usize {
+        preferred.min(self.state().max_buffer_bytes)
     }
 
     fn available(&self) -> io::Result<u64> {

@@ -53,7 +53,7 @@ pub(super) struct Fixture {
 
 impl Fixture {
     pub(super) fn new(random: &mut Random, fsync: Fsync, configs: &[(&str, &str)]) -> Self {
-        let disk = SimDisk::new(random.number());
+        let disk = SimDisk::with_varied_buffers(random.number());
         let options = Options {
             fsync,
             journal_file_bytes: JOURNAL_FILE_BYTES,
