@@ -555,7 +555,8 @@ impl Operator {
             _ => {
                 let has_user = clients.expected.has_user;
                 let login = |bed: &Testbed, host| bed.processes[host].member.has_credentials(USER);
-                let admit = cluster.bed.run_until(LONG, |bed| {
+                // A member may need a snapshot first.
+                let admit = cluster.bed.run_at_most(cluster.bed.time_limit(), |bed| {
                     let is_stale = hosts.iter().any(|host| login(bed, host) == Some(!has_user));
                     assert!(
                         !is_stale,
