@@ -98,9 +98,7 @@ pub(crate) fn module(faults: &[Fault]) -> String {
         it.is_in_cores() && !it.needs_boundary
     });
     list(&mut out, "BOUNDARIES", faults, |it| it.needs_boundary);
-    list(&mut out, "NODE", faults, |it| {
-        !it.is_in_cores() && !it.needs_process && !it.needs_cluster && !it.needs_shards
-    });
+    list(&mut out, "NODE", faults, |it| it.needs_node);
     list(&mut out, "CLUSTER", faults, |it| it.needs_cluster);
     list(&mut out, "SHARDS", faults, |it| it.needs_shards);
     list(&mut out, "SYSCALLS", faults, |it| it.needs_process);

@@ -22,9 +22,6 @@ const SYSCALLS_TABLE: &str = include_str!("../syscalls.txt");
 /// The state machines' directory, relative to `impl`.
 pub(crate) const CORES: &str = "src/";
 
-/// State-machine code outside the model, which covers a group's offsets but not partition assignment.
-const UNMODELLED: &str = "src/group/consumer/";
-
 /// Every fault: those in the state machines first, then those in storage and the broker.
 ///
 /// # Errors
@@ -39,7 +36,10 @@ pub(crate) fn all() -> Result<Vec<Fault>, String> {
                 ..fault
             }),
     );
-    faults.extend(read(NODE_TABLE, "")?);
+    faults.extend(read(NODE_TABLE, "")?.into_iter().map(|fault| Fault {
+        needs_node: true,
+        ..fault
+    }));
     faults.extend(read(CLUSTER_TABLE, "")?.into_iter().map(|fault| Fault {
         needs_cluster: true,
         ..fault
@@ -70,6 +70,8 @@ pub(crate) struct Fault {
     pub edits: Vec<Edit>,
     /// Whether the system-call checks must detect it, rather than lockstep or the simulator.
     pub needs_process: bool,
+    /// Whether the simulator must detect it on one node, because the model lacks the code or the input.
+    pub needs_node: bool,
     /// Whether only a simulated cluster runs the code.
     pub needs_cluster: bool,
     /// Whether only a simulated cluster of several shards runs the code.
@@ -92,9 +94,7 @@ pub(crate) struct Edit {
 impl Fault {
     /// Whether the fault is confined to state-machine code that lockstep compares with the model.
     pub(crate) fn is_in_cores(&self) -> bool {
-        let is_modelled =
-            |edit: &Edit| edit.file.starts_with(CORES) && !edit.file.starts_with(UNMODELLED);
-        self.edits.iter().all(is_modelled)
+        !self.needs_node && self.edits.iter().all(|edit| edit.file.starts_with(CORES))
     }
 }
 
