@@ -1,7 +1,7 @@
 //! Validates the node's events against the model during a simulation.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::ops::AddAssign;
+use std::ops::{AddAssign, Range};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fencepost::types::TransactionVersion;
@@ -59,8 +59,11 @@ pub struct ModelValidation {
     validator: Validator,
     rejection: Option<Rejection>,
     shown: Shown,
-    /// Events that survive a crash once the journal is durable up to the given position.
-    waiting: VecDeque<(Position, Vec<Event>)>,
+    /// The journal's end before and after some steps, with their events. These survive a crash once the latter is durable.
+    waiting: VecDeque<(Range<Position>, Vec<Event>)>,
+    appended: Position,
+    /// Whether a crash has kept only some entries of a step. Events have no positions, so validation ends there.
+    is_torn: bool,
     written: Position,
     /// Requests passed to the model that have no response yet.
     open: BTreeSet<u64>,
@@ -100,6 +103,8 @@ impl ModelValidation {
             rejection: None,
             shown: Shown::default(),
             waiting: VecDeque::new(),
+            appended: Position::default(),
+            is_torn: false,
             written: Position::default(),
             open: BTreeSet::new(),
             exchanges: (0, 0),
@@ -120,6 +125,9 @@ impl ModelValidation {
     }
 
     fn validate_event(&mut self, event: &Event) {
+        if self.is_torn {
+            return;
+        }
         match event {
             // Only the first incarnation starts empty, so ignore later reports of the initial state.
             Event::Shows { .. } if std::mem::replace(&mut self.has_begun, true) => return,
@@ -161,6 +169,11 @@ impl ModelValidation {
 impl Observer for ModelValidation {
     fn begins(&mut self, found: Position) -> Box<dyn Watch> {
         self.written(found);
+        self.is_torn |= self
+            .waiting
+            .front()
+            .is_some_and(|(step, _)| step.start < found);
+        self.appended = found;
         self.waiting.clear();
         self.shown.events().clear();
         for exchange in self.open.clone() {
@@ -171,10 +184,11 @@ impl Observer for ModelValidation {
     }
 
     fn appended(&mut self, last: Position) {
+        let step = std::mem::replace(&mut self.appended, last)..last;
         let shown = std::mem::take(&mut *self.shown.events());
         if !shown.is_empty() {
             let shown = shown.into_iter().map(|it| self.numbered(it)).collect();
-            self.waiting.push_back((last, shown));
+            self.waiting.push_back((step, shown));
             // A response that depends on no new journal entry.
             self.written(self.written);
         }
@@ -182,7 +196,7 @@ impl Observer for ModelValidation {
 
     fn written(&mut self, up_to: Position) {
         self.written = up_to;
-        while let Some((_, events)) = self.waiting.pop_front_if(|(last, _)| *last <= up_to) {
+        while let Some((_, events)) = self.waiting.pop_front_if(|(step, _)| step.end <= up_to) {
             events.iter().for_each(|it| self.validate_event(it));
         }
     }
