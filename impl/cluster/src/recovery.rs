@@ -27,6 +27,9 @@ const TERM_GAP: u64 = 1000;
 pub const DATA_LOSS_MARKER: &str = "#data-loss";
 /// The key in that topic's config for the recovery's term. Every later term has appended only after the loss.
 pub const DATA_LOSS_TERM: &str = "term";
+/// The key for the last term that the recovered member had.
+#[doc(hidden)]
+pub const DATA_LOSS_LAST_TERM: &str = "last.term";
 
 /// The end of a member's log. Of two members of one cluster, the greater has every committed entry that the other has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,7 +136,9 @@ pub fn recover(
         id: Uuid::from_u64_pair(disk.random(), disk.random()),
         name: DATA_LOSS_MARKER.to_owned(),
         partitions: 1,
-        config: [(DATA_LOSS_TERM.to_owned(), term.to_string())].into(),
+        config: [(DATA_LOSS_TERM, term), (DATA_LOSS_LAST_TERM, last.term)]
+            .map(|(key, term)| (key.to_owned(), term.to_string()))
+            .into(),
     };
     let position = last_position(&mut log)?;
     let payloads = [

@@ -9,10 +9,8 @@ use fencepost::types::{
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::StrBytes;
 
-use crate::metadata_log::registry::Registry;
 use crate::protocol::rejection::{ApiError, RequestError};
 use crate::state::pending::Outcome;
-use crate::state::topics::Topics;
 
 /// The partitions of a request by topic, in request order.
 pub(super) type TopicIndexes = Vec<(TopicName, Vec<i32>)>;
@@ -69,27 +67,6 @@ pub(super) fn offset_to_commit(
         leader_epoch: LeaderEpoch::from_wire(leader_epoch),
         metadata: metadata.unwrap_or_default().to_owned(),
     }
-}
-
-/// Lowers a position in records that a recovery has lost, which a consumer that kept running may still commit. Its group would
-/// skip the records that have taken their offsets.
-pub(super) fn before_lost_records(
-    mut commit: OffsetToCommit,
-    topics: &Topics,
-    registry: &Registry,
-) -> OffsetToCommit {
-    if let Some(read_in) = commit.leader_epoch
-        && let Some(at) = topics.partition_id(&commit.partition)
-    {
-        let owner = topics.placements.shard(at.topic, at.partition);
-        let since = registry
-            .truncations(owner, at.topic)
-            .iter()
-            .filter(|truncation| read_in.get() < truncation.epoch);
-        let ends = since.map(|truncation| Offset::committed(truncation.end_of(at.partition)));
-        commit.offset = ends.fold(commit.offset, Offset::min);
-    }
-    commit
 }
 
 pub(super) fn topic_partitions(topics: &TopicIndexes) -> impl Iterator<Item = TopicPartition> {

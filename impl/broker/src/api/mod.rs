@@ -49,6 +49,7 @@ mod list_groups;
 mod list_offsets;
 mod list_partition_reassignments;
 mod list_transactions;
+mod lost_position;
 mod metadata;
 mod offset_commit;
 mod offset_delete;
@@ -230,9 +231,7 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
         ApiKey::AddOffsetsToTxn => add_offsets_to_txn::handle(cx),
         ApiKey::EndTxn => end_txn::handle(cx),
         ApiKey::WriteTxnMarkers => write_txn_markers::handle(cx, replicas),
-        ApiKey::TxnOffsetCommit => {
-            txn_offset_commit::handle(cx, &replicas.topics, image.registry())
-        }
+        ApiKey::TxnOffsetCommit => txn_offset_commit::handle(cx, replicas, image.registry()),
         ApiKey::CreateAcls => create_acls::handle(cx, log(image, store)),
         ApiKey::DeleteAcls => delete_acls::handle(cx, log(image, store)),
         ApiKey::DescribeAcls => describe_acls::handle(cx),

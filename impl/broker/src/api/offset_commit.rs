@@ -9,7 +9,8 @@ use kafka_protocol::messages::offset_commit_response::{
 use kafka_protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
 
 use super::context::{Handled, RequestContext};
-use super::convert::{before_lost_records, by_topic, member_identity, offset_to_commit};
+use super::convert::{by_topic, member_identity, offset_to_commit};
+use super::lost_position::before_lost_records;
 use super::verdicts::Verdicts;
 use crate::metadata_log::registry::Registry;
 use crate::security::authorization::acl::Resource;
@@ -33,7 +34,7 @@ pub(super) fn handle(
                 it.committed_leader_epoch,
                 it.committed_metadata.as_deref(),
             );
-            before_lost_records(commit, &replicas.topics, registry)
+            before_lost_records(commit, &request.group_id, replicas, registry)
         }));
         topics.push((
             topic.name,

@@ -10,23 +10,23 @@ use kafka_protocol::messages::{self, TxnOffsetCommitRequest, TxnOffsetCommitResp
 use uuid::Uuid;
 
 use super::context::{Handled, RequestContext};
-use super::convert::{
-    TopicIndexes, before_lost_records, by_topic, claim, member_identity, offset_to_commit,
-};
+use super::convert::{TopicIndexes, by_topic, claim, member_identity, offset_to_commit};
+use super::lost_position::before_lost_records;
 use super::verdicts::Verdicts;
 use crate::metadata_log::registry::Registry;
 use crate::protocol::rejection::RequestError;
 use crate::protocol::txn_offset_commit::{TOPIC_ID_VERSION, decode, encode};
 use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
+use crate::state::replicas::Replicas;
 use crate::state::topics::Topics;
 
 pub(super) fn handle(
     mut cx: RequestContext<'_>,
-    catalogue: &Topics,
+    replicas: &Replicas,
     registry: &Registry,
 ) -> Handled {
-    let (request, ids) = decode_with_names(&cx, catalogue)?;
+    let (request, ids) = decode_with_names(&cx, &replicas.topics)?;
     let (mut topics, mut offsets) = (TopicIndexes::new(), Vec::new());
     for topic in request.topics {
         offsets.extend(topic.partitions.iter().map(|it| {
@@ -36,7 +36,7 @@ pub(super) fn handle(
                 it.committed_leader_epoch,
                 it.committed_metadata.as_deref(),
             );
-            before_lost_records(commit, catalogue, registry)
+            before_lost_records(commit, &request.group_id, replicas, registry)
         }));
         let indexes = topic.partitions.iter().map(|it| it.partition_index);
         topics.push((topic.name, indexes.collect()));

@@ -6,7 +6,7 @@
 //! | 7 | shard (`u16`) | list of lineages, list of members: node ID (`i32`), peer address, is a voter (a byte) |
 //! | 8 | topic ID | list of shards (`u16`) |
 //! | 9 | | list of lineages, producer ID (`i64`) |
-//! | 10 | shard (`u16`), topic ID | list of truncations: ID, list of log end offsets (`i64`) |
+//! | 10 | shard (`u16`), topic ID | list of truncations: ID, list of log end offsets (`i64`), next and last kept leader epoch (`i32`) |
 
 use bytes::Bytes;
 use fencepost_cluster::{ShardId, Wire, wire};
@@ -60,6 +60,8 @@ pub(crate) struct Truncation {
     pub(crate) ends: Vec<i64>,
     /// The records that follow it have at least this leader epoch.
     pub(crate) epoch: i32,
+    /// The records before it have at most this one.
+    pub(crate) last_kept_epoch: i32,
 }
 
 impl Truncation {
@@ -68,7 +70,7 @@ impl Truncation {
     }
 }
 
-wire!(struct Truncation { id, ends, epoch });
+wire!(struct Truncation { id, ends, epoch, last_kept_epoch });
 wire!(struct Registration { lineages, members });
 wire!(struct ShardMember { node, address, is_voter });
 wire!(struct Fencing { recoveries, fenced_below });

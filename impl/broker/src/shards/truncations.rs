@@ -144,14 +144,18 @@ fn own_truncations(state: &State) -> Truncations {
                 let end =
                     |partition| end_after(topics, &TopicPartition::new(name, partition), loss);
                 let ends = (0..topic.partition_count()).map(end).collect();
-                let epoch = match loss {
-                    Loss::Recovery(Some(term)) => epoch_of_term(*term),
-                    Loss::Recovery(None) | Loss::Topics(_) => topics.leader_epoch,
+                let [last_kept_epoch, epoch] = match loss {
+                    // The founding entry has term 0, which has no epoch.
+                    Loss::Recovery(Some(terms)) => {
+                        [terms.last_kept.max(1), terms.recovery].map(epoch_of_term)
+                    }
+                    Loss::Recovery(None) | Loss::Topics(_) => [topics.leader_epoch; 2],
                 };
                 truncations.push(Truncation {
                     id,
                     ends,
                     epoch: epoch.get(),
+                    last_kept_epoch: last_kept_epoch.get(),
                 });
             }
         }
@@ -163,7 +167,7 @@ fn own_truncations(state: &State) -> Truncations {
 /// The log end offset just after a loss. Abort markers may have followed, at offsets where another backup has records.
 fn end_after(topics: &Topics, at: &TopicPartition, loss: &Loss) -> i64 {
     let end = match loss {
-        Loss::Recovery(Some(term)) => topics.next_epoch_start(at, epoch_of_term(*term)),
+        Loss::Recovery(Some(terms)) => topics.next_epoch_start(at, epoch_of_term(terms.recovery)),
         Loss::Recovery(None) => topics.epoch_start(at),
         Loss::Topics(_) => None,
     };

@@ -1,20 +1,27 @@
 //! The topics of this shard that may have lost records, as long as groups on any shard may have offsets beyond their ends.
 //!
 //! The journal records each loss as a topic named [`DATA_LOSS_MARKER`]. The keys of its config are the IDs of the affected topics.
-//! `fencepost cluster recover` writes one without any, which stands for all topics, and with its term.
+//! `fencepost cluster recover` writes one without any, which stands for all topics, and with its terms.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencepost_cluster::{DATA_LOSS_MARKER, DATA_LOSS_TERM};
+use fencepost_cluster::{DATA_LOSS_LAST_TERM, DATA_LOSS_MARKER, DATA_LOSS_TERM};
 use fencepost_storage::{Metadata, MetadataImage};
 use uuid::Uuid;
 
 #[derive(Debug)]
 pub(crate) enum Loss {
-    /// The logs of all topics may lack their ends since a recovery in this term, which an earlier release did not record.
-    Recovery(Option<i32>),
+    /// The logs of all topics may lack their ends since a recovery, whose terms an earlier release did not record.
+    Recovery(Option<Terms>),
     /// These topics have lost all their records.
     Topics(BTreeSet<Uuid>),
+}
+
+/// The terms between these two are lost.
+#[derive(Debug)]
+pub(crate) struct Terms {
+    pub(crate) last_kept: i32,
+    pub(crate) recovery: i32,
 }
 
 /// By the topic ID of the marker.
@@ -30,12 +37,14 @@ impl Losses {
         let losses = markers.map(|(id, marker)| {
             let topics = marker.config.keys().filter_map(|key| key.parse().ok());
             let topics = BTreeSet::from_iter(topics);
-            let term = marker
-                .config
-                .get(DATA_LOSS_TERM)
-                .and_then(|term| term.parse().ok());
+            let term = |key| marker.config.get(key)?.parse().ok();
+            let terms = term(DATA_LOSS_LAST_TERM).zip(term(DATA_LOSS_TERM));
+            let terms = terms.map(|(last_kept, recovery)| Terms {
+                last_kept,
+                recovery,
+            });
             match topics.is_empty() {
-                true => (id, Loss::Recovery(term)),
+                true => (id, Loss::Recovery(terms)),
                 false => (id, Loss::Topics(topics)),
             }
         });

@@ -224,6 +224,7 @@ mod tests {
                         id: topic,
                         ends: vec![12],
                         epoch: 13,
+                        last_kept_epoch: 2,
                     }],
                 )],
             ),
