@@ -27,6 +27,20 @@ fn compact(fixture: &mut Fixture, time: i64) {
         .expect(HEALTHY);
 }
 
+fn lose_power_while_compacting(fixture: &mut Fixture, time: i64, random: &mut Random) {
+    fixture.checkpoint(time);
+    let at = fixture.disk.operations() + 1 + random.below(60);
+    fixture.disk.cut_power_at(at);
+    let background = &mut fixture.storage.background;
+    let result = background.compact(Timestamp::from_millis(time));
+    assert!(
+        result.is_ok() || fixture.disk.operations() >= at,
+        "a pass fails without a fault: {result:?}"
+    );
+    fixture.disk.lose_power();
+    fixture.restart();
+}
+
 /// Appends a record, always with the same key. With 2,000 bytes it has a segment to itself.
 fn append(fixture: &mut Fixture, time: i64, bytes: usize) {
     let record = NewRecord::new(
@@ -72,6 +86,9 @@ fn check_contents(random: &mut Random) {
     for time in [1000, 1049, 1050, 1100] {
         // A pass needs a dirty segment.
         append(fixture, time, 2000);
+        if random.chance(50) {
+            lose_power_while_compacting(fixture, time, random);
+        }
         compact(fixture, time);
         expected.retain(|_, it| it.value.is_some() || time < 1050);
         let stored = log.read_all(&fixture.storage.reader);
