@@ -25,6 +25,9 @@ const PROCEDURES_PER_RUN: usize = 5;
 /// Returns `None` without any effect if it does not apply to the cluster.
 type Procedure = fn(&mut Operator) -> Option<()>;
 
+/// This many of the first procedures only take and restore backups.
+const RESTORES: usize = 4;
+
 /// Each with its weight.
 const PROCEDURES: [(&str, usize, Procedure); 14] = [
     ("backup", 2, Operator::back_up),
@@ -71,7 +74,14 @@ const PROCEDURES: [(&str, usize, Procedure); 14] = [
 pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violation> {
     let mut random = plan.workload.random(11);
     let mut operator = Operator::new(plan, Random::new(random.number()));
-    let weighted = PROCEDURES.iter().flat_map(|entry| vec![entry; entry.1]);
+    // Some bugs need several recoveries from a tree of backups, which a mix of all procedures rarely builds.
+    let only_restores = random.chance(20);
+    let enabled = PROCEDURES.iter().take(if only_restores {
+        RESTORES
+    } else {
+        PROCEDURES.len()
+    });
+    let weighted = enabled.flat_map(|entry| vec![entry; entry.1]);
     let weighted = Vec::from_iter(weighted);
     let result = panics::caught(|| {
         operator.found();

@@ -257,39 +257,42 @@ impl Operator {
     }
 
     pub(super) fn restore_in_place(&mut self, shard: usize, backup: Backup) {
-        self.lose_shards(&[shard]);
-        self.recover(&[(shard, backup)]);
+        self.lose_and_recover(&[(shard, backup)], false);
         self.work();
     }
 
     pub(super) fn restore(&mut self) -> Option<()> {
         let shard = self.cluster.any_shard();
         let backup = self.outdated_backup(shard);
-        let consumer = self
-            .chance(50)
-            .then(|| self.clients.start_consumer(&mut self.cluster));
-        self.lose_shards(&[shard]);
         let moves = self.chance(30);
-        if moves {
-            self.cluster.relocate(backup.node);
-        }
-        self.recover(&[(shard, backup)]);
+        self.lose_and_recover(&[(shard, backup)], moves);
         if moves {
             self.backups.retain(|other, _| *other == shard);
         }
+        Some(())
+    }
+
+    /// In half of the cases, the operator overlooks a consumer.
+    fn lose_and_recover(&mut self, backups: &[(usize, Backup)], moves: bool) {
+        let consumer = self
+            .chance(50)
+            .then(|| self.clients.start_consumer(&mut self.cluster));
+        self.lose_shards(&Vec::from_iter(backups.iter().map(|(shard, _)| *shard)));
+        for (_, backup) in backups.iter().filter(|_| moves) {
+            self.cluster.relocate(backup.node);
+        }
+        self.recover(backups);
         if let Some(consumer) = consumer {
             self.note("a consumer that has kept running commits its positions".to_owned());
             self.clients.stop_consumer(&mut self.cluster, consumer);
         }
-        Some(())
     }
 
     pub(super) fn restore_several(&mut self) -> Option<()> {
         let shards = [self.cluster.any_shard(), self.cluster.any_shard()];
         (shards[0] != shards[1]).then_some(())?;
         let backups = shards.map(|shard| (shard, self.outdated_backup(shard)));
-        self.lose_shards(&shards);
-        self.recover(&backups);
+        self.lose_and_recover(&backups, false);
         Some(())
     }
 
