@@ -106,6 +106,13 @@ fn files_show_the_verdict(subject: &Subject) {
     let xml = std::fs::read_to_string(junit).expect("a JUnit report");
     assert_eq!(report["ok"], !xml.contains("<failure"), "{xml}");
     assert_eq!(subject.is_partial(), xml.contains("<skipped"), "{xml}");
+    let count = |value: &Value| value.as_array().map_or(0, Vec::len);
+    let idle: usize = list(&report["runs"])
+        .iter()
+        .map(|run| count(&run["idle"]))
+        .sum();
+    let warnings = idle + count(&report["warnings"]) + count(&report["ignored_flags"]);
+    assert_eq!(xml.matches("Warning: ").count(), warnings, "{xml}");
     for violation in violations(&report) {
         let replayed = fencepost(&["replay", text(&violation["saved"])]);
         assert_eq!(code(&replayed), 0, "{replayed:?}");

@@ -54,11 +54,7 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     let runs = in_order(allocation.at_once, searches.len(), check, print)?;
     let report = Report::of(args, runs, started.elapsed());
     if let Some(path) = &args.junit {
-        let cases: Vec<_> = report
-            .runs
-            .iter()
-            .flat_map(RunReport::junit_cases)
-            .collect();
+        let cases = report.junit_cases();
         traces::write(path, &junit::report("fencepost check", &cases, None))?;
     }
     if json {

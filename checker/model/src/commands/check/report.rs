@@ -178,6 +178,16 @@ impl Report {
         }
     }
 
+    /// A warning can depend on several runs, so the first case carries them all.
+    pub(super) fn junit_cases(&self) -> Vec<junit::Case> {
+        let mut cases = Vec::from_iter(self.runs.iter().flat_map(RunReport::junit_cases));
+        if let Some(first) = cases.first_mut() {
+            first.details += &warnings::text(&self.warnings);
+            first.details += &warnings::text(&self.ignored_flags);
+        }
+        cases
+    }
+
     pub(super) fn is_ok(&self) -> bool {
         self.runs.iter().all(|run| run.ok)
     }
@@ -315,7 +325,7 @@ impl RunReport {
     }
 
     /// A case for the run, and a skipped one for what it has not checked.
-    pub(super) fn junit_cases(&self) -> Vec<junit::Case> {
+    fn junit_cases(&self) -> Vec<junit::Case> {
         let violated = self.unexpected.iter().map(|id| format!("{id} is violated"));
         let reasons: Vec<_> = violated.chain(self.problems()).collect();
         let kind = if self.target.fair { " liveness" } else { "" };
