@@ -176,8 +176,8 @@ fn raft_config(config: &Config) -> io::Result<Arc<openraft::Config>> {
     let raft = openraft::Config {
         election_timeout_min: timeout,
         election_timeout_max: timeout * 3 / 2,
-        // openraft discards a response that takes longer than this, so it is nearly as long as it may be. `leadership` sends the
-        // heartbeats.
+        // openraft counts a heartbeat that takes longer than this as failed, so it is nearly as long as it may be. `leadership`
+        // sends the heartbeats.
         heartbeat_interval: timeout * 4 / 5,
         enable_heartbeat: false,
         // A restarted leader would otherwise keep its term, and reuse its leader and coordinator epochs.
