@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use fencepost_wire::{Cluster, Connection, Endpoint, IsolationLevel, RequestError, TopicPartition};
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -115,7 +116,10 @@ pub fn preview(
         let stored_end = topic.and_then(|topic| topic.end_offsets.get(&at.partition));
         let stored_end = stored_end.copied().unwrap_or(0);
         let epochs = topic.and_then(|topic| topic.epochs.get(&at.partition));
-        let first = common_end(leader, at, epochs.map_or(&[], Vec::as_slice), stored_end)?;
+        let mut first = common_end(leader, at, epochs.map_or(&[], Vec::as_slice), stored_end)?;
+        if first < stored_end.min(end) {
+            first = first_aborted(leader, at, first)?;
+        }
         Ok((end > first).then(|| LostOffsets {
             partition: format!("{}-{}", at.topic, at.partition),
             first,
@@ -154,6 +158,20 @@ fn common_end(
         }
     }
     Ok(end)
+}
+
+/// The start of the transactions that the leader has aborted since the logs diverged at `offset`. The directory may commit them.
+fn first_aborted(
+    leader: &mut Connection,
+    at: &TopicPartition,
+    offset: i64,
+) -> Result<i64, RequestError> {
+    let (response, _) = leader.fetch_up_to(at, offset, IsolationLevel::ReadCommitted, 1)?;
+    if response.error.0 != ResponseError::OffsetOutOfRange.code() {
+        RequestError::check("Fetch", response.error.0)?;
+    }
+    let aborted = response.aborted.into_iter().flatten();
+    Ok(aborted.map(|(_, first)| first).fold(offset, i64::min))
 }
 
 /// -1 for an epoch after the leader's.

@@ -200,7 +200,7 @@ mod tests {
         let (id, member) = (uuid::Uuid::from_bytes(*b"0123456789abcdef"), ShardMember { node: 4, address: "h:1".into(), is_voter: true });
         let registration = ShardRecord::Registration(2, Registration { lineages: vec![id], members: vec![member] });
         let fencing = ShardRecord::Fencing(Fencing { recoveries: vec![id], fenced_below: 5 });
-        let truncations = ShardRecord::Truncations(2, id, vec![Truncation { id, ends: vec![5], epoch: 6, last_kept_epoch: 4 }]);
+        let truncations = ShardRecord::Truncations(2, id, vec![Truncation { id, ends: vec![5], stable_ends: vec![3], epoch: 6, last_kept_epoch: 4 }]);
         [
             (b"\x01\x03\x04\x08\x02\0\0\0\x01g\0\0\0\x03U:a\0\0\0\x01*", b"\0", Record::Acl { acl, exists: true }),
             (b"\x02\x02\0\0\0\x01u", b"\0\0\0\x10\0\0\0\0\x01a\0\0\0\x01b\0\0\0\x01c", scram),
@@ -211,7 +211,7 @@ mod tests {
             (b"\x07\0\x02", b"\0\0\0\0\x010123456789abcdef\0\0\0\x01\0\0\0\x04\0\0\0\x03h:1\x01", Record::Shard(registration)),
             (b"\x080123456789abcdef", b"\0\0\0\0\x02\0\x01\0\0", Record::Shard(ShardRecord::Placement(id, Some(vec![1, 0])))),
             (b"\x09", b"\0\0\0\0\x010123456789abcdef\0\0\0\0\0\0\0\x05", Record::Shard(fencing)),
-            (b"\x0a\0\x020123456789abcdef", b"\0\0\0\0\x010123456789abcdef\0\0\0\x01\0\0\0\0\0\0\0\x05\0\0\0\x06\0\0\0\x04", Record::Shard(truncations)),
+            (b"\x0a\0\x020123456789abcdef", b"\0\0\0\0\x010123456789abcdef\0\0\0\x01\0\0\0\0\0\0\0\x05\0\0\0\x01\0\0\0\0\0\0\0\x03\0\0\0\x06\0\0\0\x04", Record::Shard(truncations)),
         ]
     }
 

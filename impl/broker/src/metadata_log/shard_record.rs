@@ -6,7 +6,7 @@
 //! | 7 | shard (`u16`) | list of lineages, list of members: node ID (`i32`), peer address, is a voter (a byte) |
 //! | 8 | topic ID | list of shards (`u16`) |
 //! | 9 | | list of lineages, producer ID (`i64`) |
-//! | 10 | shard (`u16`), topic ID | list of truncations: ID, list of log end offsets (`i64`), next and last kept leader epoch (`i32`) |
+//! | 10 | shard (`u16`), topic ID | list of truncations: ID, lists of log end offsets and of stable offsets (`i64`), next and last kept leader epoch (`i32`) |
 
 use bytes::Bytes;
 use fencepost_cluster::{ShardId, Wire, wire};
@@ -58,6 +58,8 @@ pub(crate) struct Truncation {
     pub(crate) id: Uuid,
     /// The log end offset of each partition afterwards. A later partition was empty.
     pub(crate) ends: Vec<i64>,
+    /// Each end, or the first offset of a transaction that was open there and has not committed since.
+    pub(crate) stable_ends: Vec<i64>,
     /// The records that follow it have at least this leader epoch.
     pub(crate) epoch: i32,
     /// The records before it have at most this one.
@@ -68,9 +70,16 @@ impl Truncation {
     pub(crate) fn end_of(&self, partition: i32) -> i64 {
         self.ends.get(partition as usize).copied().unwrap_or(0)
     }
+
+    pub(crate) fn stable_end_of(&self, partition: i32) -> i64 {
+        self.stable_ends
+            .get(partition as usize)
+            .copied()
+            .unwrap_or(0)
+    }
 }
 
-wire!(struct Truncation { id, ends, epoch, last_kept_epoch });
+wire!(struct Truncation { id, ends, stable_ends, epoch, last_kept_epoch });
 wire!(struct Registration { lineages, members });
 wire!(struct ShardMember { node, address, is_voter });
 wire!(struct Fencing { recoveries, fenced_below });

@@ -29,16 +29,11 @@ pub(super) fn adopt(router: &mut Router<'_>, owner: ShardId, mut report: Truncat
     }
     let differences = report.iter().map(|(topic, reported)| {
         let known = registry.truncations(owner, *topic);
-        let is_on_one_side = |one: &&Truncation| !(known.contains(one) && reported.contains(one));
-        (
-            *topic,
-            known
-                .iter()
-                .chain(reported)
-                .filter(is_on_one_side)
-                .cloned()
-                .collect(),
-        )
+        let difference = Difference {
+            added: without(reported, known),
+            reverted: without(known, reported),
+        };
+        (*topic, difference)
     });
     let limits = Limits {
         owner,
@@ -101,10 +96,30 @@ fn all_offsets(
     offsets.iter().chain(pending)
 }
 
+fn without(truncations: &[Truncation], others: &[Truncation]) -> Vec<Truncation> {
+    let rest = truncations.iter().filter(|one| !others.contains(one));
+    rest.cloned().collect()
+}
+
+/// The truncations of a topic that only its owner has, and those that only this shard has.
+struct Difference {
+    added: Vec<Truncation>,
+    reverted: Vec<Truncation>,
+}
+
+impl Difference {
+    fn limit(&self, partition: i32) -> Option<Offset> {
+        let added = self.added.iter().map(|one| one.end_of(partition));
+        // The groups have passed the transactions that a reverted recovery aborted, which may be committed again.
+        let reverted = self.reverted.iter().map(|one| one.stable_end_of(partition));
+        Offset::from_wire(added.chain(reverted).min()?)
+    }
+}
+
 struct Limits {
     owner: ShardId,
-    /// By topic ID, the truncations that only one side has.
-    differences: BTreeMap<Uuid, Vec<Truncation>>,
+    /// By topic ID.
+    differences: BTreeMap<Uuid, Difference>,
 }
 
 impl Limits {
@@ -119,11 +134,7 @@ impl Limits {
         let is_affected = topics.placements.shard(at.topic, at.partition) == self.owner
             // An offset of a deleted topic of that name is never served.
             && offset.value.topic_id.is_none_or(|id| id == at.topic.into_bytes());
-        let truncations = self.differences.get(&at.topic)?.iter();
-        let end = truncations
-            .map(|truncation| truncation.end_of(at.partition))
-            .min()?;
-        let end = Offset::from_wire(end)?;
+        let end = self.differences.get(&at.topic)?.limit(at.partition)?;
         (is_affected && offset.value.offset > end).then_some(end)
     }
 

@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencepost::types::TopicPartition;
+use fencepost::partition::Partition;
+use fencepost::types::{Offset, TopicPartition};
 use fencepost_cluster::{CONTROLLER, ShardId};
 use uuid::Uuid;
 
@@ -130,10 +131,11 @@ pub(super) fn exist(state: &State) -> bool {
 /// Those in the journal, and one for each loss that is not there yet.
 fn own_truncations(state: &State) -> Truncations {
     let (topics, own) = (&state.replicas.topics, state.config.topology.shard());
-    let own_topics = topics.iter().filter(|(name, topic)| {
-        topics.user_topic(name).is_some() && topics.shards_of(topic).contains(&own)
-    });
-    let truncated = own_topics.filter_map(|(name, topic)| {
+    // Even a topic without a partition on this shard counts, because the recovery may have lost the partition itself.
+    let user_topics = topics
+        .iter()
+        .filter(|(name, _)| topics.user_topic(name).is_some());
+    let truncated = user_topics.filter_map(|(name, topic)| {
         let mut truncations = state
             .metadata
             .registry()
@@ -141,9 +143,14 @@ fn own_truncations(state: &State) -> Truncations {
             .to_vec();
         for (&id, loss) in topics.losses.of(topic.id) {
             if truncations.iter().all(|known| known.id != id) {
-                let end =
-                    |partition| end_after(topics, &TopicPartition::new(name, partition), loss);
-                let ends = (0..topic.partition_count()).map(end).collect();
+                let ends = (0..topic.partition_count()).map(|partition| {
+                    let at = TopicPartition::new(name, partition);
+                    let end = end_after(topics, &at, loss);
+                    let replica = state.replicas.get(&at);
+                    let stable = replica.map_or(end, |replica| stable_end(replica, end));
+                    (end.get(), stable.get())
+                });
+                let (ends, stable_ends) = ends.unzip();
                 let [last_kept_epoch, epoch] = match loss {
                     // The founding entry has term 0, which has no epoch.
                     Loss::Recovery(Some(terms)) => {
@@ -154,6 +161,7 @@ fn own_truncations(state: &State) -> Truncations {
                 truncations.push(Truncation {
                     id,
                     ends,
+                    stable_ends,
                     epoch: epoch.get(),
                     last_kept_epoch: last_kept_epoch.get(),
                 });
@@ -165,11 +173,21 @@ fn own_truncations(state: &State) -> Truncations {
 }
 
 /// The log end offset just after a loss. Abort markers may have followed, at offsets where another backup has records.
-fn end_after(topics: &Topics, at: &TopicPartition, loss: &Loss) -> i64 {
+fn end_after(topics: &Topics, at: &TopicPartition, loss: &Loss) -> Offset {
     let end = match loss {
         Loss::Recovery(Some(terms)) => topics.next_epoch_start(at, epoch_of_term(terms.recovery)),
         Loss::Recovery(None) => topics.epoch_start(at),
         Loss::Topics(_) => None,
     };
-    end.map_or(0, |offset| offset.get())
+    end.unwrap_or(Offset::ZERO)
+}
+
+/// The recovery may have aborted some of the transactions that were open at `end` already.
+fn stable_end(partition: &Partition, end: Offset) -> Offset {
+    let aborted = partition.aborted().collect(end, end).into_iter();
+    let open = partition.producers().ongoing().map(|(first, _)| first);
+    aborted
+        .map(|aborted| aborted.first_offset)
+        .chain(open)
+        .fold(end, Offset::min)
 }

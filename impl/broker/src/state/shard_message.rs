@@ -223,6 +223,7 @@ mod tests {
                     vec![Truncation {
                         id: topic,
                         ends: vec![12],
+                        stable_ends: vec![10],
                         epoch: 13,
                         last_kept_epoch: 2,
                     }],

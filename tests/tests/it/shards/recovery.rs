@@ -133,17 +133,20 @@ fn the_preview_of_a_backup_from_before_a_recovery_finds_where_the_logs_diverge()
     let mut cluster = start(&[&[1], &[2]], &[]);
     let client = client(&cluster, 1);
     let orders = client.topic_on("orders", &[2]);
-    let [older, newer] = [(); 2].map(|()| {
-        commit_twice(client, &orders);
-        back_up(&mut cluster, 2)
-    });
+    commit_twice(client, &orders);
+    // Both backups have the record at offset 4, but only the newer one commits it.
+    let producer = client.begin_on("open", &orders);
+    let older = back_up(&mut cluster, 2);
+    client.commit("open", producer);
+    commit_twice(client, &orders);
+    let newer = back_up(&mut cluster, 2);
     restore(&mut cluster, 2, older);
     cluster.admin(&["status", "--wait", "2m"]).unwrap();
     commit_twice(client, &orders);
 
     let bootstrap = cluster.bootstrap();
     let report = recover_with(newer.path(), &["--dry-run", "--bootstrap", &bootstrap]);
-    let expected = json!({ "partition": "orders-0", "first": 4, "last": 7, "diverges": true });
+    let expected = json!({ "partition": "orders-0", "first": 4, "last": 9, "diverges": true });
     assert_eq!(lost_orders(&report), [&expected]);
 }
 
