@@ -59,6 +59,13 @@ struct Position {
     leader_epoch: i32,
 }
 
+struct Transaction {
+    id: String,
+    producer: ProducerId,
+    /// The number of the topic and the value, once the write is acknowledged.
+    record: Option<(u64, u64)>,
+}
+
 #[derive(Default)]
 pub(super) struct Clients {
     pub expected: Expected,
@@ -69,7 +76,9 @@ pub(super) struct Clients {
     /// The highest leader epoch that each topic has had.
     epochs: BTreeMap<u64, i32>,
     producer_ids: BTreeSet<i64>,
-    open_transactions: Vec<(String, ProducerId)>,
+    open_transactions: Vec<Transaction>,
+    /// Whether the groups read only committed records.
+    is_read_committed: bool,
     /// Numbers topics, records and transactional IDs.
     counter: u64,
 }
@@ -77,6 +86,7 @@ pub(super) struct Clients {
 impl Clients {
     pub(super) fn start(&mut self, cluster: &mut Deployment) {
         let shards = Vec::from_iter(0..cluster.shards.len());
+        self.is_read_committed = cluster.random.chance(50);
         create(cluster, GUARDED, &shards);
         for shard in shards {
             // With few offsets partitions, a shard may have no coordinator.
@@ -227,7 +237,7 @@ impl Clients {
                 acknowledged.is_none_or(|offset| *offset == from),
                 "{group} resumes {name} at {from}, not {acknowledged:?}"
             );
-            let (values, end) = read(cluster, name, from.max(0), &cluster.all_hosts());
+            let (values, end) = read(cluster, name, from.max(0), self.is_read_committed);
             consumed.extend(values);
             let mut commit = commit_offset(group, name, 0);
             commit.topics[0].partitions[0].committed_offset = end;
@@ -318,22 +328,32 @@ impl Clients {
 
     /// Leaves a transaction open, with a record and a pending offset. A recovery that has not reached every shard yet may end it.
     pub(super) fn begin_transaction(&mut self, cluster: &mut Deployment, name: &str) -> Option<()> {
-        let id = format!("transaction-{}", self.next_number());
+        let value = self.next_number();
+        let id = format!("transaction-{value}");
         let host = coordinator(cluster, &id, true);
         let producer = cluster.succeed(host, 4, &init_producer(&id))?.producer_id;
         assert!(
             self.producer_ids.insert(producer.0),
             "{producer:?} is issued twice"
         );
-        self.open_transactions.push((id.clone(), producer));
+        self.open_transactions.push(Transaction {
+            id: id.clone(),
+            producer,
+            record: None,
+        });
         cluster.succeed(host, 3, &add_partition(&id, producer, name, 0))?;
-        let write = produce(name, 0, &first_batch(Some(producer.0), true));
+        let mut batch = batch(&value.to_string());
+        batch.producer = Some(batch_producer(producer.0, 0, 0));
+        batch.is_transactional = true;
+        let write = produce(name, 0, &batch.write().expect("the record fits"));
         let (leader, _) = leader(cluster, name, &[host]);
         cluster.succeed(
             leader,
             9,
             &write.with_transactional_id(Some(crate::requests::name(&id))),
         )?;
+        self.open_transactions.last_mut()?.record =
+            Some((self.expected.topics[name].number, value));
 
         let groups = Vec::from_iter(self.groups.keys());
         let group = pick(&mut cluster.random, &groups);
@@ -343,6 +363,39 @@ impl Clients {
         cluster.succeed(host, 3, &add_offsets(&id, producer, group))?;
         let host = coordinator(cluster, group, false);
         cluster.succeed(host, 3, &commit).map(drop)
+    }
+
+    /// Ends the open transactions, and waits until the committed records are visible.
+    pub(super) fn end_transactions(&mut self, cluster: &mut Deployment) {
+        let mut committed = Vec::new();
+        for Transaction {
+            id,
+            producer,
+            record,
+        } in std::mem::take(&mut self.open_transactions)
+        {
+            let record = record.filter(|_| cluster.random.chance(80));
+            let request = abort(&id, producer).with_committed(record.is_some());
+            let error = cluster.retry("EndTxn", |cluster| {
+                let host = coordinator(cluster, &id, true);
+                let error = first_error(&cluster.bed.request(host, 3, &request)?);
+                error
+                    .is_none_or(|error| !error.is_retriable())
+                    .then_some(error)
+            });
+            committed.extend(record.filter(|_| error.is_none()));
+        }
+        for (name, topic) in &mut self.expected.topics {
+            for (_, value) in committed
+                .iter()
+                .filter(|(number, _)| *number == topic.number)
+            {
+                cluster.retry("a commit marker", |cluster| {
+                    read(cluster, name, 0, true).0.take(value)
+                });
+                topic.values.insert(*value);
+            }
+        }
     }
 
     /// An idempotent producer gets a new ID from every shard, whatever a recovery waits for.
@@ -389,19 +442,10 @@ impl Clients {
 
     /// Every acknowledged record is readable, every group has consumed it, and no transaction or offset is pending.
     pub(super) fn conclude(&mut self, cluster: &mut Deployment) {
-        for (id, producer) in std::mem::take(&mut self.open_transactions) {
-            cluster.retry("an abort", |cluster| {
-                let host = coordinator(cluster, &id, true);
-                let error = first_error(&cluster.bed.request(host, 3, &abort(&id, producer))?);
-                error
-                    .is_none_or(|error| !error.is_retriable())
-                    .then_some(())
-            });
-        }
+        self.end_transactions(cluster);
         await_no_open_transaction(cluster);
         for (name, topic) in self.expected.topics.clone() {
-            let hosts = cluster.all_hosts();
-            let lost = &topic.values - &read(cluster, &name, 0, &hosts).0;
+            let lost = &topic.values - &read(cluster, &name, 0, true).0;
             assert!(
                 lost.is_empty(),
                 "{name} has lost the acknowledged records {lost:?}"
@@ -542,10 +586,10 @@ fn read(
     cluster: &mut Deployment,
     name: &str,
     from: i64,
-    bootstrap: &[i32],
+    is_read_committed: bool,
 ) -> (BTreeSet<u64>, i64) {
-    read_from(cluster, name, from, |cluster| {
-        leader(cluster, name, bootstrap).0
+    read_from(cluster, name, from, is_read_committed, |cluster| {
+        leader(cluster, name, &cluster.all_hosts()).0
     })
 }
 
@@ -554,14 +598,16 @@ pub(super) fn read_from(
     cluster: &mut Deployment,
     name: &str,
     mut from: i64,
+    is_read_committed: bool,
     locate: impl Fn(&mut Deployment) -> i32,
 ) -> (BTreeSet<u64>, i64) {
     let mut values = BTreeSet::new();
     loop {
+        let request = fetch(name, 0..1, from).with_isolation_level(is_read_committed.into());
         let mut response =
             cluster.retry(&format!("a fetch of {name} at offset {from}"), |cluster| {
                 let host = locate(cluster);
-                cluster.succeed(host, 12, &fetch(name, 0..1, from))
+                cluster.succeed(host, 12, &request)
             });
         let log = response.responses[0].partitions.remove(0);
         let batches = RecordBatchDecoder::decode_all(&mut log.records.unwrap_or_default());
@@ -574,9 +620,18 @@ pub(super) fn read_from(
             let value = record
                 .value
                 .and_then(|bytes| str::from_utf8(&bytes).ok()?.parse::<u64>().ok());
-            values.extend(value);
+            // A producer that writes a value has only one transaction.
+            let mut aborted = log.aborted_transactions.iter().flatten();
+            if !aborted.any(|aborted| aborted.producer_id == record.producer_id) {
+                values.extend(value);
+            }
         }
-        if from >= log.high_watermark {
+        let end = if is_read_committed {
+            log.last_stable_offset
+        } else {
+            log.high_watermark
+        };
+        if from >= end {
             return (values, from);
         }
     }

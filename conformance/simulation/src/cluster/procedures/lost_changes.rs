@@ -123,24 +123,14 @@ pub(super) fn add_partition_again(operator: &mut Operator) -> Option<()> {
     let shards = Vec::from_iter(0..operator.cluster.shards.len());
     let first = operator.cluster.any_shard();
     let second = (first + 1) % shards.len();
-    operator
-        .cluster
-        .administer(5, &delete_topic(GROWN), Some(UnknownTopicOrPartition));
-    clients::create(&mut operator.cluster, GROWN, &[CONTROLLER]);
+    create_small_topic(&mut operator.cluster);
     let before = Vec::from_iter(
         shards
             .iter()
             .map(|shard| (*shard, operator.back_up_shard(*shard))),
     );
     grow(operator, first);
-    for group in operator.clients.groups() {
-        let mut commit = commit_offset(&group, GROWN, 1);
-        commit.topics[0].partitions[0].committed_offset = 1;
-        operator.cluster.retry("an offset commit", |cluster| {
-            let host = coordinator(cluster, &group, false);
-            cluster.succeed(host, 8, &commit)
-        });
-    }
+    commit_first_record(operator);
     let after = operator.back_up_shard(1);
     operator.lose_shards(&shards);
     let host = operator.start_recovered(CONTROLLER, &before[CONTROLLER].1);
@@ -157,9 +147,43 @@ pub(super) fn add_partition_again(operator: &mut Operator) -> Option<()> {
     operator.recover(&before);
     grow(operator, second);
     operator.restore_in_place(1, after);
+    check_first_record(operator, second)
+}
+
+/// The controller loses a partition of its own, and learns of it again. A backup of shard 1 has offsets for the lost record.
+pub(super) fn lose_added_partition(operator: &mut Operator) -> Option<()> {
+    create_small_topic(&mut operator.cluster);
+    let before = operator.back_up_shard(CONTROLLER);
+    grow(operator, CONTROLLER);
+    commit_first_record(operator);
+    let after = operator.back_up_shard(1);
+    operator.restore_in_place(CONTROLLER, before);
+    operator.restore_in_place(1, after);
+    check_first_record(operator, CONTROLLER)
+}
+
+fn create_small_topic(cluster: &mut Deployment) {
+    cluster.administer(5, &delete_topic(GROWN), Some(UnknownTopicOrPartition));
+    let shard = cluster.any_shard();
+    clients::create(cluster, GROWN, &[shard]);
+}
+
+fn commit_first_record(operator: &mut Operator) {
+    for group in operator.clients.groups() {
+        let mut commit = commit_offset(&group, GROWN, 1);
+        commit.topics[0].partitions[0].committed_offset = 1;
+        operator.cluster.retry("an offset commit", |cluster| {
+            let host = coordinator(cluster, &group, false);
+            cluster.succeed(host, 8, &commit)
+        });
+    }
+}
+
+/// The added partition accepts a record, and every group reads it from the start.
+fn check_first_record(operator: &mut Operator, shard: usize) -> Option<()> {
     write(
         &mut operator.cluster,
-        second,
+        shard,
         &produce_value(GROWN, 1, "record"),
     );
     for group in operator.clients.groups() {

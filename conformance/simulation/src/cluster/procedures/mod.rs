@@ -29,7 +29,7 @@ type Procedure = fn(&mut Operator) -> Option<()>;
 const RESTORES: usize = 4;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 14] = [
+const PROCEDURES: [(&str, usize, Procedure); 15] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
     ("restores in a row", 2, Operator::restore_twice),
@@ -53,6 +53,11 @@ const PROCEDURES: [(&str, usize, Procedure); 14] = [
         "start of an earlier recovery",
         1,
         lost_changes::start_earlier_recovery,
+    ),
+    (
+        "added partition lost",
+        1,
+        lost_changes::lose_added_partition,
     ),
     ("restore drill", 2, Operator::drill),
     (

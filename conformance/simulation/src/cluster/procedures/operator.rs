@@ -139,7 +139,12 @@ impl Operator {
                 rivals::race(cluster, &topic);
             }
             clients.consume(cluster, &topic, 50);
-            if cluster.random.chance(30) {
+        }
+        if cluster.random.chance(50) {
+            clients.end_transactions(cluster);
+        }
+        for topic in clients.topics() {
+            if cluster.random.chance(40) {
                 clients.begin_transaction(cluster, &topic);
             }
         }
@@ -483,7 +488,7 @@ impl Operator {
         self.run_supervised(host, LONG);
         let topics = backup.contents.topics.iter();
         for (name, topic) in topics.filter(|(_, topic)| is_renamed && topic.shard == shard) {
-            let (values, _) = clients::read_from(&mut self.cluster, name, 0, |_| host);
+            let (values, _) = clients::read_from(&mut self.cluster, name, 0, false, |_| host);
             assert!(
                 values.is_superset(&topic.values),
                 "the copy lacks records of {name}"
@@ -533,6 +538,10 @@ impl Operator {
         let Self {
             cluster, clients, ..
         } = self;
+        if stopped.is_empty() && cluster.random.chance(50) {
+            // The controller stops sending updates, even over a link that still works in that direction.
+            cluster.bed.run_for(LONG / 2);
+        }
         clients.delete_topic(cluster, &topic);
         clients.create_topic(cluster, &topic, Some(shard));
         clients.change_access(cluster);
