@@ -305,8 +305,13 @@ impl Operator {
     pub(super) fn restore_twice(&mut self) -> Option<()> {
         let backups = [(); 2].map(|()| {
             let shard = self.cluster.any_shard();
+            // It is open in this backup, and has ended in the next.
+            if let Some(topic) = self.topic_on(shard) {
+                self.clients.begin_transaction(&mut self.cluster, &topic);
+            }
             let backup = self.back_up_shard(shard);
             self.work();
+            self.clients.end_transactions(&mut self.cluster);
             (shard, backup)
         });
         for (shard, backup) in backups {
