@@ -185,6 +185,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
 }
 
 fn stored_topics(contents: Contents) -> Vec<StoredTopic> {
+    let mut placements = fencepost_broker::cluster::placements(&contents.metadata_log);
     let topics = contents.metadata.topics.into_iter().map(|(id, topic)| {
         let mut stored = StoredTopic::default();
         for partition in 0..topic.partitions {
@@ -199,6 +200,7 @@ fn stored_topics(contents: Contents) -> Vec<StoredTopic> {
                 stored.epochs.insert(partition, epochs.collect());
             }
         }
+        stored.shards = placements.remove(&id).unwrap_or_default();
         (stored.name, stored.topic_id) = (topic.name, id.to_string());
         (stored.partitions, stored.config) = (topic.partitions, topic.config);
         stored

@@ -38,6 +38,9 @@ pub struct StoredTopic {
     /// Each partition's leader epochs with their first offsets.
     #[serde(skip)]
     pub epochs: BTreeMap<i32, Vec<(i32, i64)>>,
+    /// The shard of each partition, if the directory records a placement.
+    #[serde(skip)]
+    pub shards: Vec<u16>,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -48,6 +51,8 @@ pub struct Preview {
     returning_topics: Vec<String>,
     reverted_configs: Vec<RevertedConfig>,
     lost_offsets: Vec<LostOffsets>,
+    /// The partitions that an earlier recovery lost, and that were added again on another shard than in this directory.
+    moved_partitions: Vec<String>,
     /// The partitions whose leader did not respond, which may belong to any shard.
     not_compared: Vec<String>,
 }
@@ -76,7 +81,8 @@ pub fn preview(
     shard: u16,
     stored: &[StoredTopic],
 ) -> Result<Preview, Error> {
-    let members = QuorumClient::new(endpoints.clone()).describe(shard)?;
+    let mut quorums = QuorumClient::new(endpoints.clone());
+    let members = quorums.describe(shard)?;
     let members =
         members.ok_or_else(|| Error::Rejected(format!("the cluster has no shard {shard}")))?;
     let mut cluster = Cluster::connect(endpoints, RETRY_TIMEOUT)?;
@@ -135,6 +141,26 @@ pub fn preview(
             Err(_) => preview
                 .not_compared
                 .push(format!("{}-{}", at.topic, at.partition)),
+        }
+    }
+    let mut shards = BTreeMap::from([(shard, Some(members))]);
+    for topic in live.keys().filter_map(in_both) {
+        for index in 0..topic.partitions {
+            let Ok(leader) = cluster.leader(&TopicPartition::new(&topic.name, index)) else {
+                continue;
+            };
+            // A partition without a placement is on the controller.
+            let placed = topic.shards.get(index as usize).copied().unwrap_or(0);
+            let members = shards
+                .entry(placed)
+                .or_insert_with(|| quorums.describe(placed).ok().flatten());
+            let name = format!("{}-{index}", topic.name);
+            match members {
+                Some(members) if members.has(leader) => {}
+                Some(members) if members.leader.is_some() => preview.moved_partitions.push(name),
+                _ if preview.not_compared.contains(&name) => {}
+                _ => preview.not_compared.push(name),
+            }
         }
     }
     Ok(preview)
@@ -261,6 +287,15 @@ impl fmt::Display for Preview {
                     "lose offsets {first} to {last} of {partition}, and put other records there"
                 ),
             });
+        }
+        if !self.lost_offsets.is_empty() {
+            lines.push(
+                "abort the transactions whose markers are lost, including their earlier records"
+                    .to_owned(),
+            );
+        }
+        for partition in &self.moved_partitions {
+            lines.push(format!("move {partition} back to its former shard and lose its present records, if shard 0 is recovered"));
         }
         if !lines.is_empty() {
             writeln!(out, "In the running cluster, a recovery from it would:")?;

@@ -28,6 +28,7 @@ mod shard_succession;
 mod watchdog;
 
 pub use crate::faults::timers::Timer;
+pub use crate::metadata_log::record::placements;
 pub use interface::{Input, NodeTag, Output};
 pub use member::Member;
 

@@ -13,8 +13,13 @@
 //! | 6 | a user from `sasl.scram.initial.credentials` | |
 //! | 7 to 10 | see [`ShardRecord`] | |
 
+use std::collections::BTreeMap;
+
 use bytes::{Buf, BufMut, Bytes};
+use fencepost::batch::RecordBatch;
+use fencepost_cluster::ShardId;
 use fencepost_storage::Config;
+use uuid::Uuid;
 
 use super::shard_record::ShardRecord;
 use crate::security::authorization::acl::{Acl, Operation, PatternType, Permission, ResourceType};
@@ -178,6 +183,23 @@ fn take_text(from: &mut &[u8]) -> Option<String> {
 fn take_bytes(from: &mut &[u8]) -> Option<Vec<u8>> {
     let length = from.try_get_u32().ok()? as usize;
     Some(from.split_off(..length)?.to_vec())
+}
+
+/// The shard of each partition according to a metadata log, by topic ID.
+pub fn placements(log: &[RecordBatch]) -> BTreeMap<Uuid, Vec<ShardId>> {
+    let mut placements = BTreeMap::new();
+    for record in log
+        .iter()
+        .flat_map(RecordBatch::records)
+        .flatten()
+        .flatten()
+    {
+        let decoded = record.key.and_then(|key| Record::decode(key, record.value));
+        if let Some(Record::Shard(ShardRecord::Placement(topic, shards))) = decoded {
+            placements.insert(topic, shards.unwrap_or_default());
+        }
+    }
+    placements
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
-//! The topics and log end offsets of a stopped replica, from its checkpoint and journal alone.
+//! The topics, log end offsets and metadata log of a stopped replica, read without changing a file.
 
 use std::collections::BTreeMap;
+use std::io;
 
+use fencepost::batch::RecordBatch;
 use fencepost::types::{LeaderEpoch, Offset};
 
 use super::applier::EncodedGroup;
@@ -9,6 +11,7 @@ use crate::checkpoint::Checkpoint;
 use crate::codec::FormatError;
 use crate::journal::{Entry, Position};
 use crate::metadata::{Metadata, MetadataImage, PartitionId, remove_topic};
+use crate::{Disk, METADATA_TOPIC_ID, segments};
 
 /// What a replica would hold if all its entries were committed.
 #[doc(hidden)]
@@ -20,21 +23,31 @@ pub struct Contents {
     pub ends: BTreeMap<PartitionId, Offset>,
     /// The first offset of each leader epoch.
     pub epochs: BTreeMap<PartitionId, Vec<(LeaderEpoch, Offset)>>,
+    pub metadata_log: Vec<RecordBatch>,
     applied: Position,
 }
 
 impl Contents {
-    pub(super) fn new(checkpoint: Checkpoint) -> Self {
+    pub(super) fn new(disk: &dyn Disk, checkpoint: Checkpoint) -> io::Result<Self> {
+        let metadata_log = match checkpoint
+            .partitions
+            .iter()
+            .find(|(at, _)| at.topic == METADATA_TOPIC_ID)
+        {
+            Some((at, log)) => segments::read_unopened(disk, *at, log)?,
+            None => Vec::new(),
+        };
         let logs = checkpoint.partitions.into_iter();
         let (ends, epochs) = logs
             .map(|(at, log)| ((at, log.end), (at, log.epochs.clone())))
             .unzip();
-        Self {
+        Ok(Self {
             metadata: checkpoint.metadata,
             ends,
             epochs,
+            metadata_log,
             applied: checkpoint.journal.applied,
-        }
+        })
     }
 
     /// Applies the entries of the journal's next group that the checkpoint lacks.
@@ -48,6 +61,9 @@ impl Contents {
                     let last = epochs.last().map(|(epoch, _)| *epoch);
                     let new = batch.header().leader_epoch.filter(|it| Some(*it) > last);
                     epochs.extend(new.map(|epoch| (epoch, batch.base_offset())));
+                    if at.topic == METADATA_TOPIC_ID {
+                        self.metadata_log.push(batch);
+                    }
                 }
                 Entry::Metadata(change) => {
                     if let Metadata::TopicDeleted { id } = change {

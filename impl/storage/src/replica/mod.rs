@@ -158,7 +158,9 @@ impl Directory {
     #[doc(hidden)]
     pub fn contents(&self, generation: u64) -> Result<Contents, OpenError> {
         let disk = store::disk_of(&self.disk, generation);
-        Checkpoint::read_existing(disk.as_ref()).map(Contents::new)
+        let checkpoint = Checkpoint::read_existing(disk.as_ref())?;
+        Contents::new(disk.as_ref(), checkpoint)
+            .map_err(|error| OpenError::io(disk.as_ref(), crate::segments::DIR, error))
     }
 
     /// Fsyncs every file and directory. A copy that was just made may exist only in the page cache.

@@ -21,6 +21,7 @@ mod stored_log;
 mod tools;
 mod truncate;
 mod txn_index;
+mod unopened;
 mod writer;
 
 pub(crate) use append::Appender;
@@ -34,3 +35,4 @@ pub(crate) use layout::{DIR, Kind, dir, partitions, remove_others, remove_topics
 pub(crate) use limits::{CompactionLimits, SegmentLimits};
 pub(crate) use segment::Segment;
 pub(crate) use stored_log::StoredLog;
+pub(crate) use unopened::read_unopened;

@@ -12,6 +12,10 @@ use fencepost_tests::cluster::{Cluster, eventually};
 use fencepost_tests::port::free_address;
 use fencepost_tests::program::program;
 use fencepost_tests::serve::Serve;
+use kafka_protocol::messages::create_partitions_request::{
+    CreatePartitionsAssignment, CreatePartitionsTopic,
+};
+use kafka_protocol::messages::{CreatePartitionsRequest, TopicName};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -142,12 +146,49 @@ fn the_preview_of_a_backup_from_before_a_recovery_finds_where_the_logs_diverge()
     let newer = back_up(&mut cluster, 2);
     restore(&mut cluster, 2, older);
     cluster.admin(&["status", "--wait", "2m"]).unwrap();
-    commit_twice(client, &orders);
+    assert!(client.markers(&orders[0]).contains(&false));
 
     let bootstrap = cluster.bootstrap();
     let report = recover_with(newer.path(), &["--dry-run", "--bootstrap", &bootstrap]);
-    let expected = json!({ "partition": "orders-0", "first": 4, "last": 9, "diverges": true });
+    let expected = json!({ "partition": "orders-0", "first": 4, "last": 5, "diverges": true });
     assert_eq!(lost_orders(&report), [&expected]);
+}
+
+#[test]
+fn the_preview_names_a_partition_that_was_added_again_on_another_shard() {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 1);
+    client.topic_on("orders", &[2]);
+    let add_partition_on = |broker: i32| {
+        let assignment = CreatePartitionsAssignment::default().with_broker_ids(vec![broker.into()]);
+        let topic = CreatePartitionsTopic::default()
+            .with_name(TopicName("orders".into()))
+            .with_count(2)
+            .with_assignments(Some(vec![assignment]));
+        let request = CreatePartitionsRequest::default().with_topics(vec![topic]);
+        eventually(|| {
+            let error = ErrorCode(client.connect().call(3, &request)?.results[0].error_code);
+            // An attempt whose response was lost may have added it.
+            expect(
+                matches!(&*error.name(), "NONE" | "INVALID_PARTITIONS"),
+                true,
+            )
+        });
+    };
+    let before = [1, 2].map(|node| (node, back_up(&mut cluster, node)));
+    cluster.admin(&["status", "--wait", "2m"]).unwrap();
+    add_partition_on(1);
+    let after = back_up(&mut cluster, 1);
+    cluster.process(2).kill().unwrap();
+    for (node, backup) in before {
+        restore(&mut cluster, node, backup);
+    }
+    cluster.admin(&["status", "--wait", "2m"]).unwrap();
+    add_partition_on(2);
+
+    let bootstrap = cluster.bootstrap();
+    let report = recover_with(after.path(), &["--dry-run", "--bootstrap", &bootstrap]);
+    assert_eq!(report["preview"]["moved_partitions"], json!(["orders-1"]));
 }
 
 #[test]
