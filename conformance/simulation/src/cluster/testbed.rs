@@ -252,7 +252,8 @@ impl Testbed {
     /// How long a step may take. A lost response to a snapshot chunk costs a timeout, because the receiver ignores the chunk's copy.
     pub(super) fn time_limit(&self) -> Duration {
         match self.repeats_messages && self.plan.topology.replicas > 1 {
-            true => 10 * DEADLINE,
+            // Snapshots grow with the run.
+            true => 10 * DEADLINE + self.now,
             false => DEADLINE,
         }
     }
