@@ -152,9 +152,9 @@ fn own_truncations(state: &State) -> Truncations {
                 });
                 let (ends, stable_ends) = ends.unzip();
                 let [last_kept_epoch, epoch] = match loss {
-                    // The founding entry has term 0, which has no epoch.
+                    // The founding entry has term 0, which has no epoch. Only a lost member can have led in the recovery's own term.
                     Loss::Recovery(Some(terms)) => {
-                        [terms.last_kept.max(1), terms.recovery].map(epoch_of_term)
+                        [terms.last_kept.max(1), terms.recovery + 1].map(epoch_of_term)
                     }
                     Loss::Recovery(None) | Loss::Topics(_) => [topics.leader_epoch; 2],
                 };
