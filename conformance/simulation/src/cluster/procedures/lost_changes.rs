@@ -8,7 +8,7 @@ use kafka_protocol::messages::{
     CreatePartitionsRequest, ProduceRequest, create_partitions_request,
 };
 
-use super::clients::{self, coordinator};
+use super::calls::{self, coordinator};
 use super::deployment::Deployment;
 use super::operator::{LONG, Operator};
 use crate::cluster::testbed::Testbed;
@@ -45,7 +45,7 @@ pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
     ];
     let deleting = replace_configs((TOPIC_CONFIG, EXPIRING), &configs);
     cluster.administer(5, &delete_topic(EXPIRING), Some(UnknownTopicOrPartition));
-    clients::create(cluster, EXPIRING, &[shard]);
+    calls::create(cluster, EXPIRING, &[shard]);
     cluster.administer(2, &deleting, None);
     for value in 0..RECORDS {
         let mut batch = batch(&value.to_string());
@@ -165,7 +165,7 @@ pub(super) fn lose_added_partition(operator: &mut Operator) -> Option<()> {
 fn create_small_topic(cluster: &mut Deployment) {
     cluster.administer(5, &delete_topic(GROWN), Some(UnknownTopicOrPartition));
     let shard = cluster.any_shard();
-    clients::create(cluster, GROWN, &[shard]);
+    calls::create(cluster, GROWN, &[shard]);
 }
 
 fn commit_first_record(operator: &mut Operator) {

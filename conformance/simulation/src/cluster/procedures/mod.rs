@@ -3,11 +3,15 @@
 //! A recovery loses acknowledged writes by design, so the reference model of the other runs does not apply. Here the [`clients`]
 //! know what each backup holds, and require everything else. In most seeds, the workload of the first cluster adds [`load`].
 
+mod calls;
 mod clients;
+mod copies;
 mod deployment;
 mod load;
 mod lost_changes;
 mod operator;
+mod outages;
+mod restores;
 mod rivals;
 
 use fencepost_storage::Random;
@@ -32,12 +36,12 @@ const RESTORES: usize = 4;
 const PROCEDURES: [(&str, usize, Procedure); 15] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
-    ("restores in a row", 2, Operator::restore_twice),
-    ("restore of several shards", 1, Operator::restore_several),
+    ("restores in a row", 2, restores::restore_twice),
+    ("restore of several shards", 1, restores::restore_several),
     (
         "restore without a recovery",
         1,
-        Operator::restore_without_recovery,
+        copies::restore_without_recovery,
     ),
     (
         "return with an old config",
@@ -59,11 +63,11 @@ const PROCEDURES: [(&str, usize, Procedure); 15] = [
         1,
         lost_changes::lose_added_partition,
     ),
-    ("restore drill", 2, Operator::drill),
+    ("restore drill", 2, copies::drill),
     (
         "changes while a shard is away",
         3,
-        Operator::change_during_outage,
+        outages::change_during_outage,
     ),
     ("topic recreation", 1, Operator::recreate_topic),
     ("new peer address", 1, Operator::move_member),
@@ -71,7 +75,7 @@ const PROCEDURES: [(&str, usize, Procedure); 15] = [
     (
         "leader cut off from other shards",
         1,
-        Operator::isolate_leader,
+        outages::isolate_leader,
     ),
 ];
 

@@ -1,12 +1,12 @@
-//! The procedures, as the guides describe them, and the mistakes that they warn of.
+//! The single procedures, as the guides describe them, and the backups that they leave.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencepost_cluster as engine;
 use fencepost_storage::Random;
 
-use super::clients::{self, Clients, Expected, USER};
+use super::calls;
+use super::clients::{Clients, Expected};
 use super::deployment::{Deployment, Files};
 use super::load::{self, Load, Records};
 use super::rivals;
@@ -19,47 +19,12 @@ use crate::topology::CONTROLLER;
 /// In election timeouts: long enough for a fail-over, and for a recovered shard to replace a silent one.
 pub(super) const LONG: u32 = 20;
 
-#[derive(Clone, Copy, Debug)]
-enum Outage {
-    Down,
-    Paused,
-    /// Only the leader runs, so its term continues afterwards.
-    WithoutQuorum,
-    /// From the controller.
-    CutOff {
-        inbound: bool,
-        outbound: bool,
-    },
-}
-
-impl Outage {
-    const ALL: [Self; 8] = [
-        Self::Down,
-        Self::Down,
-        Self::Paused,
-        Self::WithoutQuorum,
-        Self::WithoutQuorum,
-        Self::CutOff {
-            inbound: true,
-            outbound: true,
-        },
-        Self::CutOff {
-            inbound: true,
-            outbound: false,
-        },
-        Self::CutOff {
-            inbound: false,
-            outbound: true,
-        },
-    ];
-}
-
 #[derive(Clone)]
 pub(super) struct Backup {
-    node: i32,
+    pub node: i32,
     host: i32,
-    files: Files,
-    contents: Expected,
+    pub files: Files,
+    pub contents: Expected,
     received: Records,
 }
 
@@ -108,7 +73,7 @@ impl Operator {
         ));
     }
 
-    fn chance(&mut self, percent: u64) -> bool {
+    pub(super) fn chance(&mut self, percent: u64) -> bool {
         self.cluster.random.chance(percent)
     }
 
@@ -192,7 +157,7 @@ impl Operator {
         }
     }
 
-    fn restart_shards_except(&mut self, spared: usize) {
+    pub(super) fn restart_shards_except(&mut self, spared: usize) {
         self.load.apply(&mut self.cluster);
         self.note(format!("restart every shard but {spared}"));
         for shard in (0..self.cluster.shards.len()).filter(|shard| *shard != spared) {
@@ -230,8 +195,16 @@ impl Operator {
         backup
     }
 
+    /// Keeps only those backups of a shard that were taken on this host.
+    pub(super) fn keep_backups_of(&mut self, shard: usize, host: i32) {
+        if let Some(backups) = self.backups.get_mut(&shard) {
+            backups.retain(|backup| backup.host == host);
+        }
+        self.backups.retain(|_, backups| !backups.is_empty());
+    }
+
     /// A backup that lacks some records, and perhaps a topic's deletion or creation.
-    fn outdated_backup(&mut self, shard: usize) -> Backup {
+    pub(super) fn outdated_backup(&mut self, shard: usize) -> Backup {
         if !self.backups.contains_key(&shard) || self.chance(20) {
             self.back_up_shard(shard);
         }
@@ -246,19 +219,6 @@ impl Operator {
             self.work();
         }
         pick(&mut self.cluster.random, &self.backups[&shard])
-    }
-
-    /// A backup from between two recoveries of a shard, which an older backup of the controller does not know of.
-    fn forgotten_backup(&mut self, shard: usize) -> Backup {
-        let controller = self.back_up_shard(CONTROLLER);
-        let older = self.back_up_shard(shard);
-        self.restore_in_place(shard, older.clone());
-        let forgotten = self.back_up_shard(shard);
-        if shard != CONTROLLER {
-            self.restore_in_place(shard, older);
-        }
-        self.restore_in_place(CONTROLLER, controller);
-        forgotten
     }
 
     pub(super) fn restore_in_place(&mut self, shard: usize, backup: Backup) {
@@ -278,7 +238,7 @@ impl Operator {
     }
 
     /// In half of the cases, the operator overlooks a consumer.
-    fn lose_and_recover(&mut self, backups: &[(usize, Backup)], moves: bool) {
+    pub(super) fn lose_and_recover(&mut self, backups: &[(usize, Backup)], moves: bool) {
         let consumer = self
             .chance(50)
             .then(|| self.clients.start_consumer(&mut self.cluster));
@@ -291,33 +251,6 @@ impl Operator {
             self.note("a consumer that has kept running commits its positions".to_owned());
             self.clients.stop_consumer(&mut self.cluster, consumer);
         }
-    }
-
-    pub(super) fn restore_several(&mut self) -> Option<()> {
-        let shards = [self.cluster.any_shard(), self.cluster.any_shard()];
-        (shards[0] != shards[1]).then_some(())?;
-        let backups = shards.map(|shard| (shard, self.outdated_backup(shard)));
-        self.lose_and_recover(&backups, false);
-        Some(())
-    }
-
-    /// The second backup is newer than the first, and older than the first recovery.
-    pub(super) fn restore_twice(&mut self) -> Option<()> {
-        let backups = [(); 2].map(|()| {
-            let shard = self.cluster.any_shard();
-            // It is open in this backup, and has ended in the next.
-            if let Some(topic) = self.topic_on(shard) {
-                self.clients.begin_transaction(&mut self.cluster, &topic);
-            }
-            let backup = self.back_up_shard(shard);
-            self.work();
-            self.clients.end_transactions(&mut self.cluster);
-            (shard, backup)
-        });
-        for (shard, backup) in backups {
-            self.restore_in_place(shard, backup);
-        }
-        Some(())
     }
 
     /// Returns its host.
@@ -367,7 +300,7 @@ impl Operator {
             .iter()
             .map(|(shard, backup)| (*shard, &backup.received));
         self.load.restart(&mut self.cluster, &restored.collect());
-        clients::await_no_open_transaction(&mut self.cluster);
+        calls::await_no_open_transaction(&mut self.cluster);
     }
 
     /// Another shard is down for a while, at any moment of a recovery.
@@ -387,206 +320,6 @@ impl Operator {
         self.start_shard(shard);
     }
 
-    /// A supervisor restarts a backup that was put back without `cluster recover`.
-    pub(super) fn restore_without_recovery(&mut self) -> Option<()> {
-        let shard = self.cluster.any_shard();
-        // One backup of several voters has no majority.
-        let &[host] = &self.cluster.hosts(shard)[..] else {
-            return None;
-        };
-        self.topic_on(shard)?;
-        // No other shard reaches a member that listens elsewhere than its peer address.
-        if let Some(backups) = self.backups.get_mut(&shard) {
-            backups.retain(|backup| backup.host == host);
-        }
-        self.backups.retain(|_, backups| !backups.is_empty());
-        let backup = match self.chance(25) {
-            true => self.forgotten_backup(shard),
-            false => self.outdated_backup(shard),
-        };
-        if let Some(topic) = self.topic_on(shard) {
-            self.clients.write(&mut self.cluster, &topic, &[host]);
-        }
-        self.load.check(&mut self.cluster);
-        self.load.stop(&mut self.cluster);
-        let restarts_all = self.chance(50);
-        let others = (0..self.cluster.shards.len()).filter(|other| *other != shard);
-        self.cluster.bed.run_for(2);
-        let runs_alone = restarts_all && self.chance(50);
-        if runs_alone {
-            others.clone().for_each(|other| self.stop_shard(other));
-        } else if restarts_all {
-            self.restart_shards_except(shard);
-        }
-        self.note(format!(
-            "start the backup of shard {shard} without a recovery"
-        ));
-        self.cluster.write_files(host, &backup.files);
-        self.cluster.bed.exits.insert(host, None);
-        let topics = backup
-            .contents
-            .topics
-            .iter()
-            .filter(|(_, topic)| topic.shard == shard);
-        if runs_alone {
-            self.note("it accepts writes and restarts, before the other shards return".to_owned());
-            self.run_supervised(host, LONG / 2);
-            for (name, _) in topics.clone().cycle().take(100) {
-                self.clients.try_write(&mut self.cluster, name, host);
-            }
-            self.stop_shard(shard);
-            others.for_each(|other| self.start_shard(other));
-            self.cluster.bed.run_for(4);
-        }
-        for _ in 0..LONG {
-            self.supervise(host);
-            for (name, _) in topics.clone() {
-                let is_acknowledged = self.clients.try_write(&mut self.cluster, name, host);
-                assert!(
-                    !is_acknowledged,
-                    "a backup that was not recovered acknowledges a write"
-                );
-            }
-            self.cluster.bed.run_for(1);
-        }
-        let exit = self.cluster.bed.exits.remove(&host).flatten();
-        assert!(
-            exit.is_some(),
-            "a backup that was not recovered keeps running"
-        );
-        self.recover(&[(shard, backup)]);
-        Some(())
-    }
-
-    fn supervise(&mut self, host: i32) {
-        if !self.cluster.bed.processes.contains_key(&host) {
-            self.cluster.bed.start(host);
-        }
-    }
-
-    fn run_supervised(&mut self, host: i32, timeouts: u32) {
-        for _ in 0..timeouts {
-            self.supervise(host);
-            self.cluster.bed.run_for(1);
-        }
-    }
-
-    /// A copy runs on another host, also during an outage of the original. An exit of any original would be a panic.
-    pub(super) fn drill(&mut self) -> Option<()> {
-        let shard = self.cluster.any_shard();
-        let backup = self.outdated_backup(shard);
-        let host = self.cluster.spare_host();
-        let (is_recovered, is_renamed) = pick(
-            &mut self.cluster.random,
-            &[(true, true), (true, false), (true, false), (false, false)],
-        );
-        self.note(format!("start a copy of shard {shard} on host {host}; recovered: {is_recovered}, other cluster ID: {is_renamed}"));
-        let disk = self.cluster.write_files(host, &backup.files);
-        if is_renamed {
-            engine::set_cluster_id(&disk, "drill").expect("the backup is intact");
-        }
-        if is_recovered {
-            self.cluster.recover(backup.node, host);
-        }
-        self.cluster.bed.exits.insert(host, None);
-        self.load.apply(&mut self.cluster);
-        self.run_supervised(host, LONG);
-        let topics = backup.contents.topics.iter();
-        for (name, topic) in topics.filter(|(_, topic)| is_renamed && topic.shard == shard) {
-            let (values, _) = clients::read_from(&mut self.cluster, name, 0, false, |_| host);
-            assert!(
-                values.is_superset(&topic.values),
-                "the copy lacks records of {name}"
-            );
-        }
-        self.note(format!("shard {shard} is down"));
-        self.stop_shard(shard);
-        self.run_supervised(host, LONG);
-        self.start_shard(shard);
-        self.run_supervised(host, LONG / 2);
-        self.cluster.bed.kill(host);
-        Some(())
-    }
-
-    /// A shard returns from an outage or a cut, and clients use it from the first moment.
-    pub(super) fn change_during_outage(&mut self) -> Option<()> {
-        let founders = self.cluster.bed.plan.topology.shards;
-        let shard = 1 + self.cluster.random.below(founders as u64 - 1) as usize;
-        let topic = self.topic_on(shard)?;
-        let (hosts, controller) = (self.cluster.hosts(shard), self.cluster.hosts(CONTROLLER));
-        self.load.apply(&mut self.cluster);
-        let outage = pick(&mut self.cluster.random, &Outage::ALL);
-        self.note(format!(
-            "{topic} and the access rights change while shard {shard} is {outage:?}"
-        ));
-        let leader = self
-            .cluster
-            .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
-        let mut stopped = hosts.clone();
-        let bed = &mut self.cluster.bed;
-        match outage {
-            Outage::Down | Outage::Paused => {}
-            Outage::WithoutQuorum => stopped.retain(|host| *host != leader || hosts.len() == 1),
-            Outage::CutOff { inbound, outbound } => {
-                stopped.clear();
-                for (own, other) in itertools::iproduct!(&hosts, &controller) {
-                    bed.cut.extend(inbound.then_some((*other, *own)));
-                    bed.cut.extend(outbound.then_some((*own, *other)));
-                }
-            }
-        }
-        let [stop, start]: [fn(&mut Testbed, i32); 2] = match outage {
-            Outage::Paused => [Testbed::pause, Testbed::resume],
-            _ => [Testbed::kill, Testbed::start],
-        };
-        stopped.iter().for_each(|host| stop(bed, *host));
-        let Self {
-            cluster, clients, ..
-        } = self;
-        if stopped.is_empty() && cluster.random.chance(50) {
-            // The controller stops sending updates, even over a link that still works in that direction.
-            cluster.bed.run_for(LONG / 2);
-        }
-        clients.delete_topic(cluster, &topic);
-        clients.create_topic(cluster, &topic, Some(shard));
-        clients.change_access(cluster);
-        if stopped.is_empty() {
-            // The shard serves its own clients meanwhile, but the controller must not send it any before it has the changes.
-            cluster.bed.run_for(2);
-            clients.locate(cluster, shard);
-            if cluster.random.chance(50) {
-                // The shard's heartbeats return first, and the update that they cause is lost.
-                cluster.bed.cut = itertools::iproduct!(controller.clone(), hosts).collect();
-                cluster.bed.run_for(1);
-            }
-            cluster.bed.cut.clear();
-            clients.write(cluster, &topic, &controller);
-            return Some(());
-        }
-        stopped
-            .iter()
-            .for_each(|host| start(&mut cluster.bed, *host));
-        match cluster.random.below(3) {
-            0 => clients.write(cluster, &topic, &hosts),
-            1 if cluster.bed.plan.enforces_acls => clients.check_access(cluster, shard),
-            _ => {
-                let has_user = clients.expected.has_user;
-                let login = |bed: &Testbed, host| bed.processes[host].member.has_credentials(USER);
-                // A member may need a snapshot first.
-                let admit = cluster.bed.run_at_most(cluster.bed.time_limit(), |bed| {
-                    let is_stale = hosts.iter().any(|host| login(bed, host) == Some(!has_user));
-                    assert!(
-                        !is_stale,
-                        "shard {shard} authenticates from outdated credentials"
-                    );
-                    hosts.iter().all(|host| login(bed, host).is_some())
-                });
-                assert!(admit, "shard {shard} authenticates nobody");
-            }
-        }
-        Some(())
-    }
-
     /// A recreated partition keeps its leader epoch or gets a higher one, as librdkafka needs.
     pub(super) fn recreate_topic(&mut self) -> Option<()> {
         let topic = pick(
@@ -599,10 +332,10 @@ impl Operator {
             cluster, clients, ..
         } = self;
         let controller = cluster.hosts(CONTROLLER);
-        let (_, before) = clients::leader(cluster, &topic, &controller);
+        let (_, before) = calls::leader(cluster, &topic, &controller);
         clients.delete_topic(cluster, &topic);
         clients.create_topic(cluster, &topic, None);
-        let (_, after) = clients::leader(cluster, &topic, &controller);
+        let (_, after) = calls::leader(cluster, &topic, &controller);
         assert!(
             after >= before,
             "the leader epoch of {topic} goes back from {before} to {after} with its recreation"
@@ -639,38 +372,6 @@ impl Operator {
         self.clients
             .create_topic(&mut self.cluster, &format!("topic-{shard}"), Some(shard));
         self.backups.clear();
-        Some(())
-    }
-
-    /// Only a shard's leader loses its links to the other shards, so it must hand over.
-    pub(super) fn isolate_leader(&mut self) -> Option<()> {
-        let shard = self.cluster.any_shard();
-        (self.cluster.shards[shard].len() > 1).then_some(())?;
-        self.load.apply(&mut self.cluster);
-        let leader = self
-            .cluster
-            .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
-        let (inbound, outbound) = pick(
-            &mut self.cluster.random,
-            &[(true, true), (true, false), (false, true)],
-        );
-        self.note(format!(
-            "cut host {leader} off from the other shards; inbound: {inbound}, outbound: {outbound}"
-        ));
-        for other in self.cluster.other_hosts(shard) {
-            self.cluster
-                .bed
-                .cut
-                .extend(inbound.then_some((other, leader)));
-            self.cluster
-                .bed
-                .cut
-                .extend(outbound.then_some((leader, other)));
-        }
-        clients::await_incomplete_lists(&mut self.cluster, leader);
-        self.cluster.bed.run_for(LONG);
-        self.cluster.await_health();
-        self.cluster.bed.cut.clear();
         Some(())
     }
 }

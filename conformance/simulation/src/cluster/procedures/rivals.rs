@@ -3,7 +3,7 @@
 use fencepost_broker::test_support::first_error;
 use kafka_protocol::messages::ProduceRequest;
 
-use super::clients::{coordinator, leader};
+use super::calls::{coordinator, leader};
 use super::deployment::Deployment;
 use crate::requests::*;
 

@@ -1,0 +1,159 @@
+//! Shards and leaders that are down, paused or cut off, and return with all their data.
+
+use super::calls;
+use super::clients::USER;
+use super::operator::{LONG, Operator};
+use crate::cluster::testbed::Testbed;
+use crate::swarm::pick;
+use crate::topology::CONTROLLER;
+
+#[derive(Clone, Copy, Debug)]
+enum Outage {
+    Down,
+    Paused,
+    /// Only the leader runs, so its term continues afterwards.
+    WithoutQuorum,
+    /// From the controller.
+    CutOff {
+        inbound: bool,
+        outbound: bool,
+    },
+}
+
+impl Outage {
+    const ALL: [Self; 8] = [
+        Self::Down,
+        Self::Down,
+        Self::Paused,
+        Self::WithoutQuorum,
+        Self::WithoutQuorum,
+        Self::CutOff {
+            inbound: true,
+            outbound: true,
+        },
+        Self::CutOff {
+            inbound: true,
+            outbound: false,
+        },
+        Self::CutOff {
+            inbound: false,
+            outbound: true,
+        },
+    ];
+}
+
+/// A shard returns from an outage or a cut, and clients use it from the first moment.
+pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
+    let founders = operator.cluster.bed.plan.topology.shards;
+    let shard = 1 + operator.cluster.random.below(founders as u64 - 1) as usize;
+    let topic = operator.topic_on(shard)?;
+    let (hosts, controller) = (
+        operator.cluster.hosts(shard),
+        operator.cluster.hosts(CONTROLLER),
+    );
+    operator.load.apply(&mut operator.cluster);
+    let outage = pick(&mut operator.cluster.random, &Outage::ALL);
+    operator.note(format!(
+        "{topic} and the access rights change while shard {shard} is {outage:?}"
+    ));
+    let leader = operator
+        .cluster
+        .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
+    let mut stopped = hosts.clone();
+    let bed = &mut operator.cluster.bed;
+    match outage {
+        Outage::Down | Outage::Paused => {}
+        Outage::WithoutQuorum => stopped.retain(|host| *host != leader || hosts.len() == 1),
+        Outage::CutOff { inbound, outbound } => {
+            stopped.clear();
+            for (own, other) in itertools::iproduct!(&hosts, &controller) {
+                bed.cut.extend(inbound.then_some((*other, *own)));
+                bed.cut.extend(outbound.then_some((*own, *other)));
+            }
+        }
+    }
+    let [stop, start]: [fn(&mut Testbed, i32); 2] = match outage {
+        Outage::Paused => [Testbed::pause, Testbed::resume],
+        _ => [Testbed::kill, Testbed::start],
+    };
+    stopped.iter().for_each(|host| stop(bed, *host));
+    let Operator {
+        cluster, clients, ..
+    } = operator;
+    if stopped.is_empty() && cluster.random.chance(50) {
+        // The controller stops sending updates, even over a link that still works in that direction.
+        cluster.bed.run_for(LONG / 2);
+    }
+    clients.delete_topic(cluster, &topic);
+    clients.create_topic(cluster, &topic, Some(shard));
+    clients.change_access(cluster);
+    if stopped.is_empty() {
+        // The shard serves its own clients meanwhile, but the controller must not send it any before it has the changes.
+        cluster.bed.run_for(2);
+        clients.locate(cluster, shard);
+        if cluster.random.chance(50) {
+            // The shard's heartbeats return first, and the update that they cause is lost.
+            cluster.bed.cut = itertools::iproduct!(controller.clone(), hosts).collect();
+            cluster.bed.run_for(1);
+        }
+        cluster.bed.cut.clear();
+        clients.write(cluster, &topic, &controller);
+        return Some(());
+    }
+    stopped
+        .iter()
+        .for_each(|host| start(&mut cluster.bed, *host));
+    match cluster.random.below(3) {
+        0 => clients.write(cluster, &topic, &hosts),
+        1 if cluster.bed.plan.enforces_acls => clients.check_access(cluster, shard),
+        _ => {
+            let has_user = clients.expected.has_user;
+            let login = |bed: &Testbed, host| bed.processes[host].member.has_credentials(USER);
+            // A member may need a snapshot first.
+            let admit = cluster.bed.run_at_most(cluster.bed.time_limit(), |bed| {
+                let is_stale = hosts.iter().any(|host| login(bed, host) == Some(!has_user));
+                assert!(
+                    !is_stale,
+                    "shard {shard} authenticates from outdated credentials"
+                );
+                hosts.iter().all(|host| login(bed, host).is_some())
+            });
+            assert!(admit, "shard {shard} authenticates nobody");
+        }
+    }
+    Some(())
+}
+
+/// Only a shard's leader loses its links to the other shards, so it must hand over.
+pub(super) fn isolate_leader(operator: &mut Operator) -> Option<()> {
+    let shard = operator.cluster.any_shard();
+    (operator.cluster.shards[shard].len() > 1).then_some(())?;
+    operator.load.apply(&mut operator.cluster);
+    let leader = operator
+        .cluster
+        .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
+    let (inbound, outbound) = pick(
+        &mut operator.cluster.random,
+        &[(true, true), (true, false), (false, true)],
+    );
+    operator.note(format!(
+        "cut host {leader} off from the other shards; inbound: {inbound}, outbound: {outbound}"
+    ));
+    for other in operator.cluster.other_hosts(shard) {
+        operator
+            .cluster
+            .bed
+            .cut
+            .extend(inbound.then_some((other, leader)));
+        operator
+            .cluster
+            .bed
+            .cut
+            .extend(outbound.then_some((leader, other)));
+    }
+    calls::await_incomplete_lists(&mut operator.cluster, leader);
+    operator.cluster.bed.run_for(LONG);
+    operator.cluster.await_health();
+    operator.cluster.bed.cut.clear();
+    Some(())
+}
