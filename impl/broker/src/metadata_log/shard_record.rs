@@ -116,11 +116,29 @@ impl ShardRecord {
             (FENCING, Some(value)) if key.is_empty() => Self::Fencing(decode(value)?),
             (TRUNCATIONS, Some(value)) => {
                 let (shard, topic) = decode(key)?;
-                Self::Truncations(shard, topic, decode(value)?)
+                let truncations = decode(value).or_else(|| decode_short_truncations(value))?;
+                Self::Truncations(shard, topic, truncations)
             }
             _ => return None,
         })
     }
+}
+
+/// Earlier builds stored only the ID and the ends of a truncation, with or without the next leader epoch.
+fn decode_short_truncations(value: &[u8]) -> Option<Vec<Truncation>> {
+    let complete = |((id, ends), epoch): ((Uuid, Vec<i64>), i32)| Truncation {
+        id,
+        stable_ends: ends.clone(),
+        ends,
+        epoch,
+        last_kept_epoch: epoch,
+    };
+    let without_epochs = || {
+        let stored = decode::<Vec<_>>(value)?.into_iter();
+        Some(stored.map(|fields| (fields, 0)).collect())
+    };
+    let stored: Vec<_> = decode(value).or_else(without_epochs)?;
+    Some(stored.into_iter().map(complete).collect())
 }
 
 /// Accepts only what `encode` writes.
