@@ -47,7 +47,10 @@ impl Scenario {
         let group = self
             .procedures
             .has_consumer
-            .then(|| format!("a group that consumes p0 on shard {COORDINATOR}"));
+            .then(|| match self.procedures.keeps_offset {
+                true => "a group that consumes p0, whose offset no recovery loses".to_owned(),
+                false => format!("a group that consumes p0 on shard {COORDINATOR}"),
+            });
         let mut all = first
             .chain(recreated.map(|it| format!("the recreated p0 on shard {it}")))
             .chain(group);
@@ -249,6 +252,21 @@ pub const CATALOGUE: &[Entry] = &[
             backups: 2,
             recoveries: 2,
             has_consumer: true,
+            ..RECOVERY
+        },
+        faults: NO_FAULTS,
+    },
+    Entry {
+        name: "shards-recovery-aborts",
+        description: "A group consumes a transaction and keeps its offset. After the write, the operator takes three backups and recovers three times.",
+        actors: "P: send p0",
+        placement: on(&[REMOTE]),
+        procedures: Procedures {
+            backups: 3,
+            recoveries: 3,
+            has_consumer: true,
+            keeps_offset: true,
+            awaits_record: true,
             ..RECOVERY
         },
         faults: NO_FAULTS,

@@ -1,9 +1,9 @@
-//! A group that consumes a partition of the other shard, while either shard may go back to a backup.
+//! A group that consumes a partition of another shard with `read_committed`, while shards may go back to a backup.
 
 use super::placement::{COORDINATOR, REMOTE};
 use super::rules::Rules;
-use crate::partition::Record;
-use crate::types::ProducerId;
+use crate::partition::{Partition, Record, RecordKind, decided};
+use crate::types::{ProducerId, TransactionResult};
 use std::collections::BTreeSet;
 
 /// Where the log ended after one recovery.
@@ -11,6 +11,14 @@ use std::collections::BTreeSet;
 pub(super) struct Truncation {
     pub id: u8,
     pub end: u8,
+    /// The first offset of a transaction that was open there, or the end.
+    pub stable_end: u8,
+}
+
+impl Truncation {
+    fn limit(&self, is_stable: bool) -> u8 {
+        if is_stable { self.stable_end } else { self.end }
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -21,15 +29,20 @@ pub(super) struct Consumer {
     /// By shard: those with which the committed offset agrees, and those of the log.
     pub truncations: [Vec<Truncation>; 2],
     pub awaits_report: bool,
+    /// Whether it has learned of an earlier recovery, of either shard.
+    pub may_undo_aborts: bool,
     /// Each producer writes one record.
     ghost_consumed: BTreeSet<ProducerId>,
 }
 
 impl Consumer {
-    pub(super) fn consume(&mut self, log: &[Record]) -> Option<()> {
+    pub(super) fn consume(&mut self, partition: &Partition) -> Option<()> {
         let offset = self.position.unwrap_or(self.committed);
-        self.ghost_consumed
-            .insert(log.get(usize::from(offset))?.identity.producer_id);
+        let record = partition.log.get(usize::from(offset))?;
+        (record.offset < partition.last_stable_offset()).then_some(())?;
+        if is_visible(&partition.log, record) {
+            self.ghost_consumed.insert(record.identity.producer_id);
+        }
         self.position = Some(offset + 1);
         Some(())
     }
@@ -44,21 +57,33 @@ impl Consumer {
         let [known, reported] = &self.truncations;
         let new = reported
             .iter()
-            .filter(|truncation| !known.contains(truncation));
+            .filter(|truncation| !known.contains(truncation))
+            .map(|truncation| {
+                truncation.limit(self.may_undo_aborts && rules.reread_open_transactions)
+            });
         let reverted = known
             .iter()
-            .filter(|truncation| rules.compare_truncations && !reported.contains(truncation));
-        if let Some(end) = new.chain(reverted).map(|truncation| truncation.end).min() {
+            .filter(|truncation| rules.compare_truncations && !reported.contains(truncation))
+            .map(|truncation| truncation.limit(rules.reread_reverted_aborts));
+        if let Some(end) = new.chain(reverted).min() {
             self.committed = self.committed.min(end);
             self.position.take_if(|_| rules.remove_members);
         }
         self.truncations[COORDINATOR] = self.truncations[REMOTE].clone();
         self.awaits_report = false;
+        self.may_undo_aborts = true;
     }
 
-    /// S6: the group has consumed every record below its committed offset.
+    /// S6: the group has consumed every visible record below its committed offset.
     pub(super) fn skips_nothing(&self, log: &[Record]) -> bool {
-        let mut passed = log.iter().take(self.committed.into());
-        passed.all(|record| self.ghost_consumed.contains(&record.identity.producer_id))
+        let passed = log.iter().take(self.committed.into());
+        passed
+            .filter(|record| is_visible(log, record))
+            .all(|record| self.ghost_consumed.contains(&record.identity.producer_id))
     }
+}
+
+fn is_visible(log: &[Record], record: &Record) -> bool {
+    record.kind == RecordKind::Data
+        && (!record.transactional || decided(log, record) == Some(TransactionResult::Commit))
 }

@@ -170,4 +170,20 @@ pub const MUTANTS: &[Mutant] = &[
         violates: S6,
         edit: |r| r.remove_members = false,
     },
+    Mutant {
+        id: "H19",
+        description: "A group skips a transaction that one recovery has aborted, and that the next one's backup has committed.",
+        scenario: "shards-recovery-aborts",
+        rules: &[Tv1, Tv2],
+        violates: S6,
+        edit: |r| r.reread_reverted_aborts = false,
+    },
+    Mutant {
+        id: "H20",
+        description: "A group skips a transaction that its coordinator's recovery has aborted, and that backups with its marker in flight then commit.",
+        scenario: "shards-recovery-aborts",
+        rules: &[Tv1, Tv2],
+        violates: S6,
+        edit: |r| r.reread_open_transactions = false,
+    },
 ];

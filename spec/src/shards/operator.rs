@@ -14,8 +14,12 @@ pub(super) struct Procedures {
     pub restarts: u8,
     pub backups: u8,
     pub recoveries: u8,
-    /// Whether a group on the coordinator's shard consumes partition 0.
+    /// Whether a group consumes partition 0.
     pub has_consumer: bool,
+    /// Whether its offset survives a recovery of the coordinator's shard, as it would on a third shard.
+    pub keeps_offset: bool,
+    /// Whether backups begin only once partition 0 has a record, which keeps three of them within reach.
+    pub awaits_record: bool,
 }
 
 impl Procedures {
@@ -24,6 +28,8 @@ impl Procedures {
         backups: 0,
         recoveries: 0,
         has_consumer: false,
+        keeps_offset: false,
+        awaits_record: false,
     };
 }
 
@@ -42,7 +48,8 @@ pub(super) enum Fencing {
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub(super) struct Backup {
     pub journal: Committed,
-    pub truncations: Vec<Truncation>,
+    /// `None` on a shard that has neither the log nor the offset.
+    pub truncations: Option<Vec<Truncation>>,
     /// The group's committed offset, on its coordinator's shard.
     pub offset: Option<u8>,
 }

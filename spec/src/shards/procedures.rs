@@ -22,11 +22,15 @@ pub(super) fn restart(leader: &mut Leader<'_, '_>) -> Option<()> {
 pub(super) fn back_up(leader: &mut Leader<'_, '_>) -> Option<()> {
     let journal = leader.state.journal(leader.placement, leader.shard);
     let operator = &mut leader.state.operator;
+    if operator.left.awaits_record && leader.state.world.partitions[0].log.is_empty() {
+        return None;
+    }
     spend(&mut operator.left.backups)?;
+    let is_restored = leader.shard == REMOTE || !operator.left.keeps_offset;
     let backup = Arc::new(Backup {
         journal,
-        truncations: operator.consumer.truncations[leader.shard].clone(),
-        offset: (leader.shard == COORDINATOR).then_some(operator.consumer.committed),
+        truncations: is_restored.then(|| operator.consumer.truncations[leader.shard].clone()),
+        offset: (is_restored && leader.shard == COORDINATOR).then_some(operator.consumer.committed),
     });
     let backups = &mut operator.backups[leader.shard];
     (!backups.contains(&backup)).then(|| backups.push(backup))
@@ -47,11 +51,14 @@ pub(super) fn recover(leader: &mut Leader<'_, '_>, backup: u8) -> Option<()> {
     if operator.left.has_consumer {
         let consumer = &mut operator.consumer;
         consumer.committed = backup.offset.unwrap_or(consumer.committed);
-        consumer.truncations[leader.shard].clone_from(&backup.truncations);
+        if let Some(truncations) = &backup.truncations {
+            consumer.truncations[leader.shard].clone_from(truncations);
+        }
         if leader.shard == REMOTE {
             consumer.truncations[REMOTE].push(Truncation {
                 id: operator.left.recoveries,
                 end: backup.journal.partitions[0].log.len() as u8,
+                stable_end: backup.journal.partitions[0].last_stable_offset().0,
             });
         }
         consumer.awaits_report |= leader.shard == REMOTE || leader.rules.repeat_truncations;

@@ -42,6 +42,10 @@ pub(super) struct Rules {
     pub compare_truncations: bool,
     /// A group coordinator that learns of a truncation removes the group's members.
     pub remove_members: bool,
+    /// A truncation that the log no longer has lowers the offset to the start of the transactions that were open at it.
+    pub reread_reverted_aborts: bool,
+    /// So does a new one, after an earlier recovery of any shard.
+    pub reread_open_transactions: bool,
 }
 
 impl Rules {
@@ -69,6 +73,8 @@ impl Rules {
             repeat_truncations: true,
             compare_truncations: true,
             remove_members: true,
+            reread_reverted_aborts: true,
+            reread_open_transactions: true,
         }
     }
 }

@@ -182,7 +182,7 @@ impl Shards {
                 .state
                 .operator
                 .consumer
-                .consume(&state.world.partitions[0].log)?,
+                .consume(&state.world.partitions[0])?,
             Event::CommitPosition => leader.state.operator.consumer.commit()?,
             Event::Elect => {
                 spend(&mut faults.elections[shard])?;
