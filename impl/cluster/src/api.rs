@@ -273,6 +273,8 @@ pub enum Command {
     },
     /// Starts to hand leadership to this node, or to the most up-to-date voter.
     TransferLeadership(Option<i32>),
+    /// Ends this term, and starts an election for at least the given one.
+    RaiseTerm(u64),
 }
 
 /// Why a [`Command`] did not complete.

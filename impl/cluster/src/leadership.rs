@@ -1,4 +1,4 @@
-//! A term as leader: opening it, and its quorum rounds.
+//! A term as leader: opening it, its quorum rounds, and ending it early.
 
 use std::io;
 use std::rc::Rc;
@@ -7,14 +7,18 @@ use fencepost::types::LeaderEpoch;
 use fencepost_storage::Group;
 use fencepost_storage::replica::EncodedGroup;
 use openraft::impls::ProgressResponder;
+use openraft::raft::VoteRequest;
 use openraft::{AsyncRuntime, ReadPolicy};
 use openraft_rt::{Instant as _, Select2, WatchReceiver};
 use tokio::sync::mpsc::UnboundedReceiver;
+use uuid::Uuid;
 
 use crate::api::Event;
 use crate::host::Host;
+use crate::identity::ReplicaId;
 use crate::runtime::{Instant, SteppedRuntime, sleep};
 use crate::state_machine::Raft;
+use crate::types::{LogId, Vote};
 
 /// The term and the group of each [`crate::Input::Propose`].
 pub(crate) type Proposal = (u64, Option<Group>);
@@ -49,6 +53,25 @@ pub(crate) async fn send_heartbeats(host: Rc<Host>, raft: Raft) {
             return;
         }
     }
+}
+
+/// openraft has no call that skips terms, so the leader first votes for a replica that does not exist. Raft tolerates a candidate
+/// that is never heard from again. Returns `None` if Raft has stopped.
+pub(crate) async fn raise_term(raft: &Raft, min: u64) -> Option<()> {
+    let own = raft.server_metrics().borrow_watched().vote;
+    let term = min.saturating_sub(1).max(own.leader_id.term + 1);
+    let nobody = ReplicaId {
+        node: i32::MAX,
+        directory: Uuid::max(),
+    };
+    let request = VoteRequest {
+        vote: Vote::new(term, nobody),
+        last_log_id: Some(LogId::new_term_index(term, 0)),
+        // It overrides the leader's lease.
+        leadership_transfer_from: Some(own),
+    };
+    raft.vote(request).await.ok()?;
+    raft.trigger().elect(false).await.ok()
 }
 
 /// Its methods retry for ever. They are cancelled when the term ends.

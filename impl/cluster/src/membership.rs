@@ -13,6 +13,7 @@ use uuid::Uuid;
 
 use crate::api::{Command, CommandError, Lane};
 use crate::identity::ReplicaId;
+use crate::leadership;
 use crate::rpc::{Peer, Rpc};
 use crate::runtime::{sleep, timeout};
 use crate::state_machine::Raft;
@@ -74,6 +75,9 @@ impl Admin {
                 self.remove(node, directory).await
             }
             Command::TransferLeadership(to) => self.transfer(to).await,
+            Command::RaiseTerm(min) => leadership::raise_term(&self.raft, min)
+                .await
+                .ok_or(CommandError::NotLeader),
         }
     }
 

@@ -16,6 +16,8 @@ enum Purpose {
     ShutDown,
     /// A hand-over to a follower that reaches more shards.
     Reconnect,
+    /// A topic that has lost its records needs a new leader epoch.
+    NewEpoch,
 }
 
 #[derive(Debug, Default)]
@@ -43,7 +45,7 @@ impl Commands {
         self.stop_by.is_some()
     }
 
-    /// Issues the commands that the leader's clients have requested, and the hand-over of a shutdown.
+    /// Issues the commands that the leader's clients have requested, and those that end its term.
     pub(super) fn poll(
         &mut self,
         leader: &mut Leader,
@@ -53,9 +55,13 @@ impl Commands {
         for (token, command) in leader.node.take_commands() {
             outputs.push(self.issue(Purpose::Request(token), command, ids));
         }
-        let is_handing_over = (self.pending.values()).any(|purpose| *purpose == Purpose::ShutDown);
+        if let Some(term) = leader.required_term()
+            && !self.is_pending(Purpose::NewEpoch)
+        {
+            outputs.push(self.issue(Purpose::NewEpoch, Command::RaiseTerm(term), ids));
+        }
         // A hand-over during a quorum round would close the connections that wait for that round.
-        if self.is_stopping() && leader.is_idle() && !is_handing_over {
+        if self.is_stopping() && leader.is_idle() && !self.is_pending(Purpose::ShutDown) {
             outputs.push(self.issue(Purpose::ShutDown, Command::TransferLeadership(None), ids));
         }
     }
@@ -67,6 +73,10 @@ impl Commands {
             Command::TransferLeadership(Some(to)),
             ids,
         )
+    }
+
+    fn is_pending(&self, purpose: Purpose) -> bool {
+        self.pending.values().any(|pending| *pending == purpose)
     }
 
     fn issue(&mut self, purpose: Purpose, command: Command, ids: &mut Random) -> Output {
@@ -83,7 +93,7 @@ impl Commands {
             Purpose::Reconnect => drop(self.pending.remove(&id)),
             // It stays pending, so that it is issued only once. After a failure there is nothing left to wait for.
             Purpose::ShutDown if has_failed => self.stop_by = Some(now),
-            Purpose::ShutDown => {}
+            Purpose::ShutDown | Purpose::NewEpoch => {}
         }
         None
     }

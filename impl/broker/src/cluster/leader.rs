@@ -75,6 +75,9 @@ pub(super) struct Leader {
     is_confirmed: bool,
     /// How many more of the controller's heartbeats are to be noted in the journal.
     heartbeats_to_note: u8,
+    committed: Position,
+    /// The journal position at which a loss began to require a higher term.
+    outdated_at: Option<Position>,
     progress: Progress,
     reporting: Reporting,
     gate: CommitGate<RaftJournal, (), Held>,
@@ -132,6 +135,8 @@ impl Leader {
         };
         Ok(Self {
             term,
+            committed: node.recovered(),
+            outdated_at: None,
             progress,
             reporting: Reporting::From(Position(0)),
             gate: CommitGate::new(journal, node.recovered()),
@@ -310,6 +315,7 @@ impl Leader {
 
     pub(super) fn committed(&mut self) -> Vec<(Recipient, Action)> {
         let position = self.gate.journal().proposed;
+        self.committed = position;
         if matches!(self.reporting, Reporting::From(first) if first <= position) {
             self.progress.committed = position.0;
         }
@@ -335,6 +341,14 @@ impl Leader {
 
     pub(super) fn take_confirmation(&mut self) -> bool {
         std::mem::take(&mut self.is_confirmed)
+    }
+
+    /// The higher term that a loss requires, once the next leader is sure to find that loss.
+    pub(super) fn required_term(&mut self) -> Option<u64> {
+        let state = self.node.state();
+        let term = state.replicas.topics.required_term()?;
+        let position = *self.outdated_at.get_or_insert(state.store.position());
+        (position <= self.committed).then_some(term)
     }
 
     pub(super) fn is_idle(&self) -> bool {

@@ -116,6 +116,12 @@ impl Registry {
         self.truncations.contains_key(&shard)
     }
 
+    /// Whether any shard has reported a truncation of a topic, as each does after its recovery.
+    pub(crate) fn is_truncated(&self, topic: Uuid) -> bool {
+        let mut shards = self.truncations.values();
+        shards.any(|topics| topics.contains_key(&topic))
+    }
+
     /// Oldest first.
     pub(crate) fn truncations(&self, shard: ShardId, topic: Uuid) -> &[Truncation] {
         let known = self.truncations.get(&shard);

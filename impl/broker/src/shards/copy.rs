@@ -42,7 +42,7 @@ pub(super) fn apply(
     }
     let registered = state.metadata.registry().lineages(CONTROLLER).last();
     if registered.is_some_and(|lineage| *lineage != from.lineage) {
-        mark_returned_topics(state, &topics);
+        mark_returned_topics(state, &topics, from.term);
     }
     // Deletions come first, because another topic may have taken the name.
     for (id, _) in topics.iter().filter(|(_, image)| image.is_none()) {
@@ -88,7 +88,11 @@ pub(super) fn apply(
 
 /// A recovered controller brings back the topics that were deleted after its backup, with their committed offsets but without
 /// this shard's records.
-fn mark_returned_topics(state: &mut State, images: &BTreeMap<Uuid, Option<TopicImage>>) {
+fn mark_returned_topics(
+    state: &mut State,
+    images: &BTreeMap<Uuid, Option<TopicImage>>,
+    controller_term: u64,
+) {
     let topics = &mut state.replicas.topics;
     let existing = images.iter().filter(|(_, image)| image.is_some());
     let returned = existing
@@ -96,7 +100,10 @@ fn mark_returned_topics(state: &mut State, images: &BTreeMap<Uuid, Option<TopicI
         .filter(|id| topics.name(*id).is_none());
     let returned = BTreeSet::from_iter(returned);
     if !returned.is_empty() {
-        let marker = topics.losses.insert(state.ids.uuid(), returned);
+        // A running consumer looks for a truncation only when the leader epoch rises (KIP-320), and it may have read a topic of
+        // that name on any shard. A recovery's term exceeds all that preceded it.
+        let min_term = controller_term.max(topics.term() + 1);
+        let marker = topics.losses.insert(state.ids.uuid(), returned, min_term);
         state.store.record(marker);
     }
 }

@@ -28,7 +28,7 @@ use crate::protocol::rejection::response_error;
 use crate::state::State;
 use crate::state::pending::{Origin, Outcome};
 use crate::state::router::Router;
-use crate::state::shard_message::ShardMessage;
+use crate::state::shard_message::{Marker, ShardMessage};
 use crate::state::topology::LeaderId;
 use fencing::Fencer;
 use publisher::Publisher;
@@ -62,6 +62,9 @@ impl ShardLeader {
                 ShardMessage::VerifyResponse(token, codes) => {
                     complete(router, token, Outcome::Verified(codes))
                 }
+                // The truncation must show which transactions were open. The coordinator resends the marker.
+                ShardMessage::WriteMarker(Marker(at, _))
+                    if truncations::is_unrecorded(router.state, at.topic) => {}
                 ShardMessage::WriteMarker(marker) => {
                     transactions::write_marker(router.state, from, marker)
                 }

@@ -32,6 +32,7 @@ pub(super) fn adopt(router: &mut Router<'_>, owner: ShardId, mut report: Truncat
         let difference = Difference {
             added: without(reported, known),
             reverted: without(known, reported),
+            may_undo_aborts: registry.is_truncated(*topic),
         };
         (*topic, difference)
     });
@@ -105,12 +106,18 @@ fn without(truncations: &[Truncation], others: &[Truncation]) -> Vec<Truncation>
 struct Difference {
     added: Vec<Truncation>,
     reverted: Vec<Truncation>,
+    /// An earlier recovery may have aborted a transaction that is open at an added truncation. A backup of its coordinator
+    /// can still commit it (mutant H20).
+    may_undo_aborts: bool,
 }
 
 impl Difference {
     fn limit(&self, partition: i32) -> Option<Offset> {
-        let added = self.added.iter().map(|one| one.end_of(partition));
-        // The groups have passed the transactions that a reverted recovery aborted, which may be committed again.
+        let added = self.added.iter().map(|one| match self.may_undo_aborts {
+            true => one.stable_end_of(partition),
+            false => one.end_of(partition),
+        });
+        // The groups have passed the transactions that a reverted recovery aborted, which may be committed again (mutant H19).
         let reverted = self.reverted.iter().map(|one| one.stable_end_of(partition));
         Offset::from_wire(added.chain(reverted).min()?)
     }

@@ -48,6 +48,10 @@ impl Reporter {
         if state.awaits_metadata() || state.awaits_registration() {
             return [CONTROLLER].into();
         }
+        // A later term reports the loss, with the leader epoch that the new records will have.
+        if state.replicas.topics.required_term().is_some() {
+            return [own].into();
+        }
         if losses != self.losses {
             *self = Self {
                 losses,
@@ -128,6 +132,15 @@ pub(super) fn exist(state: &State) -> bool {
     !state.replicas.topics.losses.is_empty() || state.metadata.registry().has_truncations(own)
 }
 
+/// Whether a topic has a loss whose truncation is not in the journal yet.
+pub(super) fn is_unrecorded(state: &State, topic: Uuid) -> bool {
+    let (topics, own) = (&state.replicas.topics, state.config.topology.shard());
+    let recorded = state.metadata.registry().truncations(own, topic);
+    let mut losses = topics.losses.of(topic);
+    losses.any(|(id, _)| recorded.iter().all(|known| known.id != *id))
+        && (topics.name(topic)).is_some_and(|name| topics.user_topic(name).is_some())
+}
+
 /// Those in the journal, and one for each loss that is not there yet.
 fn own_truncations(state: &State) -> Truncations {
     let (topics, own) = (&state.replicas.topics, state.config.topology.shard());
@@ -156,7 +169,7 @@ fn own_truncations(state: &State) -> Truncations {
                     Loss::Recovery(Some(terms)) => {
                         [terms.last_kept.max(1), terms.recovery + 1].map(epoch_of_term)
                     }
-                    Loss::Recovery(None) | Loss::Topics(_) => [topics.leader_epoch; 2],
+                    Loss::Recovery(None) | Loss::Topics(..) => [topics.leader_epoch; 2],
                 };
                 truncations.push(Truncation {
                     id,
@@ -177,7 +190,7 @@ fn end_after(topics: &Topics, at: &TopicPartition, loss: &Loss) -> Offset {
     let end = match loss {
         Loss::Recovery(Some(terms)) => topics.next_epoch_start(at, epoch_of_term(terms.recovery)),
         Loss::Recovery(None) => topics.epoch_start(at),
-        Loss::Topics(_) => None,
+        Loss::Topics(..) => None,
     };
     end.unwrap_or(Offset::ZERO)
 }

@@ -1,7 +1,7 @@
 //! The topics of this shard that may have lost records, as long as groups on any shard may have offsets beyond their ends.
 //!
-//! The journal records each loss as a topic named [`DATA_LOSS_MARKER`]. The keys of its config are the IDs of the affected topics.
-//! `fencepost cluster recover` writes one without any, which stands for all topics, and with its terms.
+//! The journal records each loss as a topic named [`DATA_LOSS_MARKER`]. The keys of its config are the IDs of the affected topics, and
+//! [`MIN_TERM`]. `fencepost cluster recover` writes one without IDs, which stands for all topics, and with its terms.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,12 +9,14 @@ use fencepost_cluster::{DATA_LOSS_LAST_TERM, DATA_LOSS_MARKER, DATA_LOSS_TERM};
 use fencepost_storage::{Metadata, MetadataImage};
 use uuid::Uuid;
 
+const MIN_TERM: &str = "min.term";
+
 #[derive(Debug)]
 pub(crate) enum Loss {
     /// The logs of all topics may lack their ends since a recovery, whose terms an earlier release did not record.
     Recovery(Option<Terms>),
-    /// These topics have lost all their records.
-    Topics(BTreeSet<Uuid>),
+    /// These topics have lost all their records, and accept no new ones before this term.
+    Topics(BTreeSet<Uuid>, u64),
 }
 
 /// The terms between these two are lost.
@@ -45,22 +47,32 @@ impl Losses {
             });
             match topics.is_empty() {
                 true => (id, Loss::Recovery(terms)),
-                false => (id, Loss::Topics(topics)),
+                false => (
+                    id,
+                    Loss::Topics(topics, term(MIN_TERM).map_or(0, |term| term as u64)),
+                ),
             }
         });
         Self(losses.collect())
     }
 
     /// Adds a loss in some topics, and returns its journal entry.
-    pub(crate) fn insert(&mut self, marker: Uuid, topics: BTreeSet<Uuid>) -> Metadata {
+    pub(crate) fn insert(
+        &mut self,
+        marker: Uuid,
+        topics: BTreeSet<Uuid>,
+        min_term: u64,
+    ) -> Metadata {
         let config = topics.iter().map(|id| (id.to_string(), String::new()));
         let entry = Metadata::TopicCreated {
             id: marker,
             name: DATA_LOSS_MARKER.to_owned(),
             partitions: 1,
-            config: config.collect(),
+            config: config
+                .chain([(MIN_TERM.to_owned(), min_term.to_string())])
+                .collect(),
         };
-        self.0.insert(marker, Loss::Topics(topics));
+        self.0.insert(marker, Loss::Topics(topics, min_term));
         entry
     }
 
@@ -68,6 +80,15 @@ impl Losses {
     pub(crate) fn clear(&mut self) -> impl Iterator<Item = Metadata> + use<> {
         let markers = std::mem::take(&mut self.0).into_keys();
         markers.map(|id| Metadata::TopicDeleted { id })
+    }
+
+    /// The first term in which all losses may end.
+    pub(crate) fn min_term(&self) -> Option<u64> {
+        let terms = self.0.values().filter_map(|loss| match loss {
+            Loss::Recovery(_) => None,
+            Loss::Topics(_, min_term) => Some(*min_term),
+        });
+        terms.max()
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -86,7 +107,7 @@ impl Losses {
     pub(crate) fn of(&self, topic: Uuid) -> impl Iterator<Item = (&Uuid, &Loss)> {
         self.0.iter().filter(move |(_, loss)| match loss {
             Loss::Recovery(_) => true,
-            Loss::Topics(topics) => topics.contains(&topic),
+            Loss::Topics(topics, _) => topics.contains(&topic),
         })
     }
 }

@@ -347,6 +347,16 @@ impl Topics {
         self.by_name.values_mut().flat_map(|it| &mut it.partitions)
     }
 
+    /// The Raft term of the current leader epoch.
+    pub(crate) fn term(&self) -> u64 {
+        (self.leader_epoch.get() + 1) as u64
+    }
+
+    /// The term that a loss waits for.
+    pub(crate) fn required_term(&self) -> Option<u64> {
+        self.losses.min_term().filter(|min| *min > self.term())
+    }
+
     pub(crate) fn epoch_start(&self, at: &TopicPartition) -> Option<Offset> {
         self.topic(at.topic.as_str())?
             .epoch_starts
