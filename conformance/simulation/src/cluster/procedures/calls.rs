@@ -114,6 +114,20 @@ pub(super) fn leader(cluster: &mut Deployment, name: &str, bootstrap: &[i32]) ->
     })
 }
 
+/// The offset at which a leader epoch ends, or -1.
+pub(super) fn epoch_end(cluster: &mut Deployment, topic: &str, shard: usize, epoch: i32) -> i64 {
+    use offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
+    let topic = message!(OffsetForLeaderTopic {
+        topic: name(topic),
+        partitions: vec![OffsetForLeaderPartition::default().with_leader_epoch(epoch)],
+    });
+    let request = OffsetForLeaderEpochRequest::default().with_topics(vec![topic]);
+    cluster.retry("OffsetForLeaderEpoch", |cluster| {
+        let host = cluster.any_host(shard);
+        Some(cluster.succeed(host, 4, &request)?.topics[0].partitions[0].end_offset)
+    })
+}
+
 pub(super) fn coordinator(cluster: &mut Deployment, key: &str, is_transactional: bool) -> i32 {
     let request = message!(FindCoordinatorRequest {
         key: name(key),

@@ -9,7 +9,8 @@ use kafka_protocol::ResponseError::{
 use kafka_protocol::messages::*;
 
 use super::calls::{
-    GUARDED, await_no_open_transaction, committed, coordinator, create, leader, read, record,
+    GUARDED, await_no_open_transaction, committed, coordinator, create, epoch_end, leader, read,
+    record,
 };
 use super::deployment::Deployment;
 use crate::requests::*;
@@ -69,8 +70,10 @@ pub(super) struct Clients {
     groups: BTreeMap<String, BTreeSet<u64>>,
     /// The last acknowledged offset of a group for a topic, unless a recovery or a transaction may have changed it.
     offsets: BTreeMap<(String, u64), i64>,
-    /// The highest leader epoch that each topic has had.
-    epochs: BTreeMap<u64, i32>,
+    /// The highest leader epoch that any topic of a name has had, below which librdkafka ignores metadata.
+    epochs: BTreeMap<String, i32>,
+    /// For each topic and leader epoch, the highest offset at which a consumer may have read a record.
+    last_offsets: BTreeMap<u64, BTreeMap<i32, i64>>,
     producer_ids: BTreeSet<i64>,
     open_transactions: Vec<Transaction>,
     /// Whether the groups read only committed records.
@@ -120,10 +123,7 @@ impl Clients {
         create(cluster, name, shard.as_slice());
         let shard = shard.unwrap_or_else(|| {
             let (host, _) = leader(cluster, name, &cluster.hosts(CONTROLLER));
-            let mut shards = 0..cluster.shards.len();
-            shards
-                .find(|shard| cluster.hosts(*shard).contains(&host))
-                .expect("a member")
+            cluster.shard_of_host(host)
         });
         let topic = Topic {
             number: self.next_number(),
@@ -194,11 +194,12 @@ impl Clients {
     /// Writes a record to the leader that one of these hosts names.
     pub(super) fn write(&mut self, cluster: &mut Deployment, name: &str, bootstrap: &[i32]) {
         let value = self.next_number();
-        let epoch = cluster.retry("a write", |cluster| {
+        let (offset, epoch) = cluster.retry("a write", |cluster| {
             let (host, epoch) = leader(cluster, name, bootstrap);
-            cluster.succeed(host, 9, &produce(name, 0, &record(value)))?;
+            let response = cluster.succeed(host, 9, &produce(name, 0, &record(value)))?;
+            let offset = response.responses[0].partition_responses[0].base_offset;
             // Another host may be behind the leader.
-            Some(epoch.max(leader(cluster, name, &[host]).1))
+            Some((offset, epoch.max(leader(cluster, name, &[host]).1)))
         });
         let topic = self
             .expected
@@ -206,12 +207,21 @@ impl Clients {
             .get_mut(name)
             .expect("the topic exists");
         topic.values.insert(value);
-        let seen = self.epochs.entry(topic.number).or_insert(epoch);
+        let seen = self.epochs.entry(name.to_owned()).or_insert(epoch);
         assert!(
             epoch >= *seen,
             "the leader epoch of {name} goes back from {seen} to {epoch}"
         );
         *seen = epoch;
+        // A consumer that has passed this offset goes back only to the end of its last record's leader epoch (KIP-320).
+        let last_offsets = self.last_offsets.entry(topic.number).or_default();
+        for (&read_in, _) in last_offsets.iter().filter(|(_, last)| **last >= offset) {
+            assert!(
+                (0..=offset).contains(&epoch_end(cluster, name, topic.shard, read_in)),
+                "{name} reuses offset {offset}, which a consumer from leader epoch {read_in} skips"
+            );
+        }
+        last_offsets.insert(epoch, offset);
     }
 
     /// Whether a host acknowledges a record at the first attempt.
@@ -323,7 +333,12 @@ impl Clients {
     }
 
     /// Leaves a transaction open, with a record and a pending offset. A recovery that has not reached every shard yet may end it.
-    pub(super) fn begin_transaction(&mut self, cluster: &mut Deployment, name: &str) -> Option<()> {
+    /// Returns the request that would commit it.
+    pub(super) fn begin_transaction(
+        &mut self,
+        cluster: &mut Deployment,
+        name: &str,
+    ) -> Option<EndTxnRequest> {
         let value = self.next_number();
         let id = format!("transaction-{value}");
         let host = coordinator(cluster, &id, true);
@@ -358,7 +373,8 @@ impl Clients {
             committed(cluster, group, name, false).max(0);
         cluster.succeed(host, 3, &add_offsets(&id, producer, group))?;
         let host = coordinator(cluster, group, false);
-        cluster.succeed(host, 3, &commit).map(drop)
+        cluster.succeed(host, 3, &commit)?;
+        Some(abort(&id, producer).with_committed(true))
     }
 
     /// Ends the open transactions, and waits until the committed records are visible.
@@ -424,7 +440,16 @@ impl Clients {
             &current
         }
         .clone();
-        for topic in self.expected.topics.values_mut() {
+        for (name, topic) in &mut self.expected.topics {
+            // A running consumer keeps its position when an earlier topic of that name returns.
+            let replaced = current.topics.get(name);
+            let positions = replaced
+                .and_then(|replaced| self.last_offsets.get(&replaced.number))
+                .cloned();
+            self.last_offsets
+                .entry(topic.number)
+                .or_default()
+                .extend(positions.unwrap_or_default());
             let source = if topic.shard == shard {
                 backup
             } else {
@@ -436,12 +461,13 @@ impl Clients {
         self.open_transactions.clear();
     }
 
-    /// Every acknowledged record is readable, every group has consumed it, and no transaction or offset is pending.
+    /// Every acknowledged record is readable, every group has consumed all readable ones, and no transaction or offset is pending.
     pub(super) fn conclude(&mut self, cluster: &mut Deployment) {
         self.end_transactions(cluster);
         await_no_open_transaction(cluster);
         for (name, topic) in self.expected.topics.clone() {
-            let lost = &topic.values - &read(cluster, &name, 0, true).0;
+            let (readable, _) = read(cluster, &name, 0, true);
+            let lost = &topic.values - &readable;
             assert!(
                 lost.is_empty(),
                 "{name} has lost the acknowledged records {lost:?}"
@@ -449,7 +475,7 @@ impl Clients {
             self.consume(cluster, &name, 100);
             for (group, consumed) in &self.groups {
                 committed(cluster, group, &name, true);
-                let skipped = &topic.values - consumed;
+                let skipped = &readable - consumed;
                 assert!(
                     skipped.is_empty(),
                     "{group} has skipped the records {skipped:?} of {name}"

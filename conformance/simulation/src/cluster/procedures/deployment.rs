@@ -86,6 +86,13 @@ impl Deployment {
         self.bed.plan.topology.shard_of(node)
     }
 
+    pub(super) fn shard_of_host(&self, host: i32) -> usize {
+        let mut shards = 0..self.shards.len();
+        shards
+            .find(|shard| self.hosts(*shard).contains(&host))
+            .expect("a member")
+    }
+
     /// The host of a node that a response names.
     pub(super) fn host_of(&self, node: BrokerId) -> Option<i32> {
         self.shards

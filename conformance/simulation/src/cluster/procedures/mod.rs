@@ -26,18 +26,23 @@ use operator::Operator;
 pub(super) const PROPERTY: &str = "operator-procedure";
 const PROCEDURES_PER_RUN: usize = 5;
 
-/// Returns `None` without any effect if it does not apply to the cluster.
+/// Returns `None` if it does not apply to the cluster.
 type Procedure = fn(&mut Operator) -> Option<()>;
 
 /// This many of the first procedures only take and restore backups.
-const RESTORES: usize = 4;
+const RESTORES: usize = 5;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 15] = [
+const PROCEDURES: [(&str, usize, Procedure); 16] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
     ("restores in a row", 2, restores::restore_twice),
     ("restore of several shards", 1, restores::restore_several),
+    (
+        "restore with a commit in flight",
+        1,
+        restores::restore_commit_in_flight,
+    ),
     (
         "restore without a recovery",
         1,

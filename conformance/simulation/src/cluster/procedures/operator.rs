@@ -173,6 +173,14 @@ impl Operator {
     }
 
     pub(super) fn back_up_shard(&mut self, shard: usize) -> Backup {
+        let backup = self.stop_and_copy_member(shard);
+        self.cluster.bed.start(backup.host);
+        self.cluster.bed.run_for(8);
+        self.cluster.await_health();
+        backup
+    }
+
+    pub(super) fn stop_and_copy_member(&mut self, shard: usize) -> Backup {
         let received = load::received(&self.cluster);
         // Every member gets time to receive all entries, also by a snapshot.
         self.cluster.bed.run_for(4);
@@ -189,9 +197,6 @@ impl Operator {
             received,
         };
         self.backups.entry(shard).or_default().push(backup.clone());
-        self.cluster.bed.start(host);
-        self.cluster.bed.run_for(8);
-        self.cluster.await_health();
         backup
     }
 

@@ -1,5 +1,6 @@
 //! Recoveries of several shards, or several in a row.
 
+use super::calls;
 use super::operator::Operator;
 
 pub(super) fn restore_several(operator: &mut Operator) -> Option<()> {
@@ -27,6 +28,42 @@ pub(super) fn restore_twice(operator: &mut Operator) -> Option<()> {
     });
     for (shard, backup) in backups {
         operator.restore_in_place(shard, backup);
+    }
+    Some(())
+}
+
+/// A coordinator's recovery aborts a transaction. Backups of both shards, with its commit in flight between them, then commit it.
+pub(super) fn restore_commit_in_flight(operator: &mut Operator) -> Option<()> {
+    let owner = operator.cluster.any_shard();
+    let topic = operator.topic_on(owner)?;
+    let (coordinator, commit) = (0..5).find_map(|_| {
+        let cluster = &mut operator.cluster;
+        let commit = operator.clients.begin_transaction(cluster, &topic)?;
+        let host = calls::coordinator(cluster, &commit.transactional_id, true);
+        let shard = cluster.shard_of_host(host);
+        (shard != owner).then_some((shard, commit))
+    })?;
+    operator.load.check(&mut operator.cluster);
+    operator.load.stop(&mut operator.cluster);
+    let undecided = operator.back_up_shard(coordinator);
+    let open = operator.stop_and_copy_member(owner);
+    operator.stop_shard(owner);
+    operator.note(format!("commit a transaction while shard {owner} is down"));
+    for host in operator.cluster.hosts(coordinator) {
+        operator.cluster.succeed(host, 3, &commit);
+    }
+    let decided = operator.stop_and_copy_member(coordinator);
+    operator.stop_shard(coordinator);
+    operator.start_shard(owner);
+    operator.recover(&[(coordinator, undecided)]);
+    operator.clients.consume(&mut operator.cluster, &topic, 100);
+    // Its groups have passed the aborted transaction.
+    let aborted = operator.back_up_shard(coordinator);
+    operator.lose_shards(&[owner, coordinator]);
+    operator.recover(&[(owner, open), (coordinator, decided)]);
+    if operator.chance(50) {
+        operator.lose_shards(&[coordinator]);
+        operator.recover(&[(coordinator, aborted)]);
     }
     Some(())
 }
