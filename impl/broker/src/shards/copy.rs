@@ -99,10 +99,10 @@ fn mark_returned_topics(
         .map(|(id, _)| *id)
         .filter(|id| topics.name(*id).is_none());
     let returned = BTreeSet::from_iter(returned);
-    if !returned.is_empty() {
-        // A running consumer looks for a truncation only when the leader epoch rises (KIP-320), and it may have read a topic of
-        // that name on any shard. A recovery's term exceeds all that preceded it.
-        let min_term = controller_term.max(topics.term() + 1);
+    // A running consumer looks for a truncation only when the leader epoch rises (KIP-320). It may have read a topic of that name on
+    // any shard, even if this one has missed the deletion, and a recovery's term exceeds all that preceded it.
+    let min_term = controller_term.max(topics.term() + u64::from(!returned.is_empty()));
+    if min_term > topics.term() {
         let marker = topics.losses.insert(state.ids.uuid(), returned, min_term);
         state.store.record(marker);
     }

@@ -1,7 +1,7 @@
 //! The topics of this shard that may have lost records, as long as groups on any shard may have offsets beyond their ends.
 //!
 //! The journal records each loss as a topic named [`DATA_LOSS_MARKER`]. The keys of its config are the IDs of the affected topics, and
-//! [`MIN_TERM`]. `fencepost cluster recover` writes one without IDs, which stands for all topics, and with its terms.
+//! [`MIN_TERM`]. `fencepost cluster recover` writes one without these, which stands for all topics, and with its terms.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ const MIN_TERM: &str = "min.term";
 pub(crate) enum Loss {
     /// The logs of all topics may lack their ends since a recovery, whose terms an earlier release did not record.
     Recovery(Option<Terms>),
-    /// These topics have lost all their records, and accept no new ones before this term.
+    /// These topics, if any, have lost all their records. The loss lasts until this term.
     Topics(BTreeSet<Uuid>, u64),
 }
 
@@ -45,7 +45,7 @@ impl Losses {
                 last_kept,
                 recovery,
             });
-            match topics.is_empty() {
+            match topics.is_empty() && term(MIN_TERM).is_none() {
                 true => (id, Loss::Recovery(terms)),
                 false => (
                     id,
