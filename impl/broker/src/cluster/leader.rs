@@ -289,7 +289,7 @@ impl Leader {
         let notes = self.node.state().controller.notes.iter();
         notes.filter_map(|(note, text)| match note {
             Note::Progress(shard) => Some((*shard, Progress::from_text(text)?)),
-            Note::Unreported => None,
+            Note::Unreported | Note::Listeners(_) => None,
         })
     }
 

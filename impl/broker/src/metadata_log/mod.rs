@@ -28,6 +28,8 @@ pub(crate) enum Note {
     Progress(ShardId),
     /// The journal position since which no other shard has had a heartbeat from this one.
     Unreported,
+    /// The client addresses of another shard's leader, or of this shard's members.
+    Listeners(ShardId),
 }
 
 pub(crate) type Notes = BTreeMap<Note, String>;
@@ -37,6 +39,7 @@ impl Note {
         match self {
             Self::Progress(CONTROLLER) => "controller.progress".to_owned(),
             Self::Progress(shard) => format!("shard.{shard}.progress"),
+            Self::Listeners(shard) => format!("shard.{shard}.listeners"),
             Self::Unreported => "unreported.since".to_owned(),
         }
     }
@@ -45,7 +48,7 @@ impl Note {
 /// The notes in this topic's config.
 pub(crate) fn notes(config: &Config) -> Notes {
     let all = (0..MAX_SHARDS)
-        .map(Note::Progress)
+        .flat_map(|shard| [Note::Progress(shard), Note::Listeners(shard)])
         .chain([Note::Unreported]);
     all.filter_map(|note| Some((note, config.get(&note.key())?.clone())))
         .collect()

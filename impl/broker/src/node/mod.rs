@@ -187,16 +187,9 @@ impl Node {
         registration::register(&mut self.state, candidate)
     }
 
-    /// Records a note or its removal in the journal, unless it is unchanged.
+    /// See [`State::note`].
     pub(crate) fn note(&mut self, note: Note, text: Option<String>) {
-        let notes = &mut self.state.controller.notes;
-        let previous = match &text {
-            Some(text) => notes.insert(note, text.clone()),
-            None => notes.remove(&note),
-        };
-        if previous != text {
-            self.state.config_admin().record_config();
-        }
+        self.state.note(note, text);
     }
 
     /// Handles messages that another shard has sent to this term, after all that it sent earlier.

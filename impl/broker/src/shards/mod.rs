@@ -5,6 +5,7 @@
 //! | `transactions` | serves other shards' markers and verifications; `state::router` sends this shard's |
 //! | `registration` | on the controller, admits shards and records their members |
 //! | `publisher`, `copy` | send the controller's metadata, and record it in another shard's journal |
+//! | `known_leaders` | keeps the other shards' leaders across a restart |
 //! | `fencing` | ends all transactions after a shard was recovered |
 //! | `truncations`, `offset_limits` | report where recovered logs ended, and lower the committed offsets that lie beyond |
 //!
@@ -12,6 +13,7 @@
 
 mod copy;
 mod fencing;
+mod known_leaders;
 mod offset_limits;
 mod publisher;
 pub(crate) mod registration;
@@ -31,6 +33,7 @@ use crate::state::router::Router;
 use crate::state::shard_message::{Marker, ShardMessage};
 use crate::state::topology::LeaderId;
 use fencing::Fencer;
+use known_leaders::KnownLeaders;
 use publisher::Publisher;
 use transactions::Verifications;
 use truncations::Reporter;
@@ -40,6 +43,7 @@ use truncations::Reporter;
 pub(crate) struct ShardLeader {
     verifications: Verifications,
     publisher: Publisher,
+    known_leaders: KnownLeaders,
     fencer: Fencer,
     truncations: Reporter,
     /// The warnings that were logged last, and when to compare them with the current ones.
@@ -110,14 +114,18 @@ impl ShardLeader {
     pub(crate) fn tick(&mut self, router: &mut Router<'_>) {
         if router.state.is_sharded() && router.state.replicas.topics.is_leader {
             self.verifications.retry(router.state);
+            self.known_leaders.forget_after_deletion(router.state);
+            self.known_leaders.tick(router.state);
             self.fencer.tick(router);
             self.report_truncations(router);
             self.log_warnings(router.state);
         }
     }
 
-    /// A shard that has just appeared may lack this one's truncations. `cluster status` must not pass before the tick that sends them.
+    /// Completes a new topology, on a follower too.
     pub(crate) fn topology_changed(&self, state: &mut State) {
+        known_leaders::recall(state);
+        // A shard that has just appeared may lack this one's truncations. `cluster status` must not pass before the tick that sends them.
         if state.is_sharded() && state.replicas.topics.is_leader && truncations::exist(state) {
             let awaited = self.truncations.unconfirmed(state);
             state.config.topology.recovery_awaits.extend(awaited);
@@ -159,8 +167,11 @@ impl ShardLeader {
         }
     }
 
-    /// On the controller, sends changed metadata, and the responses that have waited for it.
+    /// Ends a step. On the controller, it sends changed metadata, and the responses that have waited for it.
     pub(crate) fn publish(&mut self, router: &mut Router<'_>) {
+        if router.state.replicas.topics.is_leader {
+            self.known_leaders.forget_after_deletion(router.state);
+        }
         if publishes(router.state) {
             for (origin, body) in self.publisher.poll(router.state) {
                 router.respond(&origin, Ok(Some(body)));

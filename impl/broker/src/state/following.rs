@@ -7,7 +7,7 @@ use fencepost_cluster::DATA_LOSS_MARKER;
 use fencepost_storage::{Entry, Metadata};
 
 use super::State;
-use crate::metadata_log::METADATA_PARTITION;
+use crate::metadata_log::{METADATA_PARTITION, notes};
 
 /// After a restart or a snapshot, entries that the state already reflects may come again. The last of them restores it.
 pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
@@ -50,6 +50,9 @@ pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
                 let current = topics.topic(&name).map_or(0, |it| it.partition_count());
                 topics.add_empty_partitions(&name, partitions - current);
             }
+        }
+        Metadata::TopicConfigured { id, config } if id == METADATA_PARTITION.topic => {
+            state.controller.notes = notes(&config);
         }
         Metadata::TopicConfigured { id, config } => {
             if let Some(name) = name_of(id) {

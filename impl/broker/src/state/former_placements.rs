@@ -12,12 +12,21 @@ const MAX_TOPICS: usize = 1024;
 
 /// Newest first. It is not stored: every member of the controller remembers the deletions that it has applied since its start.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct FormerPlacements(VecDeque<(Arc<str>, Arc<[ShardId]>)>);
+pub(crate) struct FormerPlacements {
+    topics: VecDeque<(Arc<str>, Arc<[ShardId]>)>,
+    deletions: u64,
+}
 
 impl FormerPlacements {
     pub(super) fn insert(&mut self, name: &str, shards: Vec<ShardId>) {
-        self.0.push_front((name.into(), shards.into()));
-        self.0.truncate(MAX_TOPICS);
+        self.topics.push_front((name.into(), shards.into()));
+        self.topics.truncate(MAX_TOPICS);
+        self.deletions += 1;
+    }
+
+    /// Counts those that have been evicted too.
+    pub(crate) fn deletions(&self) -> u64 {
+        self.deletions
     }
 
     pub(crate) fn contains(&self, name: &str) -> bool {
@@ -26,7 +35,10 @@ impl FormerPlacements {
 
     /// The shard of each partition, for every deleted topic of this name.
     pub(super) fn of<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a [ShardId]> {
-        let topics = self.0.iter().filter(move |(former, _)| **former == *name);
+        let topics = self
+            .topics
+            .iter()
+            .filter(move |(former, _)| **former == *name);
         topics.map(|(_, shards)| &shards[..])
     }
 }

@@ -43,6 +43,7 @@ use fencepost::coordinator::{Coordinator, Ownership, Slot};
 use fencepost_cluster::ShardId;
 
 use crate::clock::Clock;
+use crate::metadata_log::Note;
 use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
 use crate::pattern::resolver::RegexResolver;
@@ -207,6 +208,18 @@ impl State {
             replicas: &self.replicas,
             pending: &self.pending,
             elapsed: self.timers.clock().elapsed,
+        }
+    }
+
+    /// Records a note or its removal in the journal, unless it is unchanged.
+    pub(crate) fn note(&mut self, note: Note, text: Option<String>) {
+        let notes = &mut self.controller.notes;
+        let previous = match &text {
+            Some(text) => notes.insert(note, text.clone()),
+            None => notes.remove(&note),
+        };
+        if previous != text {
+            self.config_admin().record_config();
         }
     }
 

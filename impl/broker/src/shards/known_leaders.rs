@@ -1,0 +1,140 @@
+//! Notes the other shards' leaders in the journal, so that a member that restarts during a cut still sends clients to them.
+//!
+//! A note is a stored format: this shard's lineage, then a node ID, a listener name, a host and a port for each listener.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use itertools::Itertools;
+use uuid::Uuid;
+
+use crate::metadata_log::Note;
+use crate::security::session::Endpoint;
+use crate::state::State;
+
+/// After this many timeouts, a shard that has missed an update no longer appears to serve.
+const TIMEOUTS_AFTER_DELETION: u32 = 3;
+
+type Listeners = BTreeMap<i32, Vec<Endpoint>>;
+
+#[derive(Debug, Default)]
+pub(super) struct KnownLeaders {
+    /// The number of deleted topics at the last step.
+    deletions: Option<u64>,
+    paused_until: Duration,
+}
+
+impl KnownLeaders {
+    /// A restarted member does not know which topics were recreated, and a shard that is cut off would append to the old ones.
+    pub(super) fn forget_after_deletion(&mut self, state: &mut State) {
+        let deletions = state.replicas.topics.former_placements.deletions();
+        let previous = self.deletions.replace(deletions);
+        if previous.unwrap_or(0) == deletions {
+            return;
+        }
+        let topology = &state.config.topology;
+        self.paused_until =
+            state.timers.clock().elapsed + topology.shard_timeout * TIMEOUTS_AFTER_DELETION;
+        // The leader that deleted a topic before this term has removed the notes.
+        if previous.is_some() {
+            for shard in Vec::from_iter(topology.others.keys().copied()) {
+                state.note(Note::Listeners(shard), None);
+            }
+        }
+    }
+
+    /// Notes each leader that serves, and the members of this shard, which may use the notes.
+    pub(super) fn tick(&self, state: &mut State) {
+        let topology = &state.config.topology;
+        let (Some(cluster), Some(lineage)) = (&topology.cluster, topology.lineage()) else {
+            return;
+        };
+        let others = topology.others.iter();
+        let leaders = others.filter_map(|(shard, other)| Some((*shard, vec![other.leader?])));
+        let mut nodes = BTreeMap::from_iter(leaders);
+        // No heartbeats reach a copy, so it never notes its own addresses.
+        if nodes.is_empty() || state.timers.clock().elapsed < self.paused_until {
+            return;
+        }
+        let members = cluster.status.replicas.iter().map(|member| member.id.node);
+        nodes.insert(topology.shard(), members.collect());
+        let notes = nodes.into_iter().map(|(shard, nodes)| {
+            let listeners = |node| Some((node, cluster.last_seen.get(&node)?.clone()));
+            (
+                shard,
+                to_text(lineage, &nodes.into_iter().filter_map(listeners).collect()),
+            )
+        });
+        for (shard, text) in Vec::from_iter(notes) {
+            state.note(Note::Listeners(shard), Some(text));
+        }
+    }
+}
+
+/// Adds the noted leader of each shard from which this process has had no heartbeat.
+pub(super) fn recall(state: &mut State) {
+    let topology = &mut state.config.topology;
+    let (own, lineage) = (topology.shard(), topology.lineage());
+    let noted = |shard| {
+        from_text(
+            lineage?,
+            state.controller.notes.get(&Note::Listeners(shard))?,
+        )
+    };
+    let Some(cluster) = &mut topology.cluster else {
+        return;
+    };
+    for (shard, other) in &mut topology.others {
+        if other.last_leader.is_none()
+            && let Some(members) = noted(own)
+            // A copy has other addresses or another lineage, and must not send its clients to the original cluster.
+            && members.get(&topology.node) == cluster.brokers.live.get(&topology.node)
+            && let Some(leader) = noted(*shard)
+        {
+            other.last_leader = leader.keys().next().copied();
+            cluster.brokers.former_leaders.extend(leader);
+        }
+    }
+}
+
+fn to_text(lineage: Uuid, listeners: &Listeners) -> String {
+    let words = listeners.iter().flat_map(|(node, endpoints)| {
+        let words = move |Endpoint { name, host, port }: &_| format!("{node} {name} {host} {port}");
+        endpoints.iter().map(words)
+    });
+    [lineage.to_string()].into_iter().chain(words).join(" ")
+}
+
+/// `None` for a note of another lineage.
+fn from_text(lineage: Uuid, text: &str) -> Option<Listeners> {
+    let (mut words, mut listeners) = (text.split(' '), Listeners::new());
+    words.next().filter(|word| word.parse() == Ok(lineage))?;
+    for (node, name, host, port) in words.tuples() {
+        let endpoint = Endpoint {
+            name: name.to_owned(),
+            host: host.to_owned(),
+            port: port.parse().ok()?,
+        };
+        listeners
+            .entry(node.parse().ok()?)
+            .or_default()
+            .push(endpoint);
+    }
+    Some(listeners)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_stored_format_is_stable() {
+        let stored =
+            "00000000-0000-0000-0000-000000000007 1 SSL a 9093 1 INTERNAL ::1 9092 4 SSL b 9093";
+        let lineage = Uuid::from_u128(7);
+        let listeners = from_text(lineage, stored).unwrap();
+        assert_eq!(listeners[&1][1].host, "::1");
+        assert_eq!(to_text(lineage, &listeners), stored);
+        assert_eq!(from_text(Uuid::from_u128(8), stored), None);
+    }
+}
