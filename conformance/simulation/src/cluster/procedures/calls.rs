@@ -114,6 +114,20 @@ pub(super) fn leader(cluster: &mut Deployment, name: &str, bootstrap: &[i32]) ->
     })
 }
 
+/// One of these hosts names the leader of a founding shard, with its address.
+pub(super) fn locate(cluster: &mut Deployment, shard: usize, bootstrap: &[i32]) {
+    cluster.retry("locating a shard across a cut", |cluster| {
+        let host = pick(&mut cluster.random, bootstrap);
+        let response = cluster.bed.request(host, 12, &metadata(GUARDED))?;
+        let leader = response.topics[0].partitions.get(shard)?.leader_id;
+        response
+            .brokers
+            .iter()
+            .find(|broker| broker.node_id == leader)
+            .map(drop)
+    });
+}
+
 /// The offset at which a leader epoch ends, or -1.
 pub(super) fn epoch_end(cluster: &mut Deployment, topic: &str, shard: usize, epoch: i32) -> i64 {
     use offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};

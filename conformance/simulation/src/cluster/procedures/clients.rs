@@ -9,8 +9,8 @@ use kafka_protocol::ResponseError::{
 use kafka_protocol::messages::*;
 
 use super::calls::{
-    GUARDED, await_no_open_transaction, committed, coordinator, create, epoch_end, leader, read,
-    record,
+    GUARDED, await_no_open_transaction, committed, coordinator, create, epoch_end, leader, locate,
+    read, record,
 };
 use super::deployment::Deployment;
 use crate::requests::*;
@@ -176,16 +176,7 @@ impl Clients {
 
     /// The controller sends clients to the partitions and coordinators of a founding shard that it cannot reach.
     pub(super) fn locate(&self, cluster: &mut Deployment, shard: usize) {
-        cluster.retry("locating a shard across a cut", |cluster| {
-            let host = cluster.any_host(CONTROLLER);
-            let response = cluster.succeed(host, 12, &metadata(GUARDED))?;
-            let leader = response.topics[0].partitions[shard].leader_id;
-            response
-                .brokers
-                .iter()
-                .find(|broker| broker.node_id == leader)
-                .map(drop)
-        });
+        locate(cluster, shard, &cluster.hosts(CONTROLLER));
         for group in self.groups.keys() {
             coordinator(cluster, group, false);
         }

@@ -4,6 +4,7 @@ use fencepost_cluster as engine;
 
 use super::calls;
 use super::operator::{Backup, LONG, Operator};
+use crate::requests::metadata;
 use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 
@@ -27,6 +28,17 @@ pub(super) fn drill(operator: &mut Operator) -> Option<()> {
     operator.cluster.bed.exits.insert(host, None);
     operator.load.apply(&mut operator.cluster);
     run_supervised(operator, host, LONG);
+    // A copy that was recovered under the same cluster ID is a candidate to replace its shard.
+    if is_renamed || !is_recovered {
+        let response = operator
+            .cluster
+            .bed
+            .request(host, 12, &metadata(calls::GUARDED));
+        for broker in response.iter().flat_map(|response| &response.brokers) {
+            let named = operator.cluster.shard_of(broker.node_id.0);
+            assert_eq!(named, shard, "a copy sends clients to the original cluster");
+        }
+    }
     let topics = backup.contents.topics.iter();
     for (name, topic) in topics.filter(|(_, topic)| is_renamed && topic.shard == shard) {
         let (values, _) = calls::read_from(&mut operator.cluster, name, 0, false, |_| host);

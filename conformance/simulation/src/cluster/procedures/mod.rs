@@ -33,7 +33,7 @@ type Procedure = fn(&mut Operator) -> Option<()>;
 const RESTORES: usize = 5;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 16] = [
+const PROCEDURES: [(&str, usize, Procedure); 18] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
     ("restores in a row", 2, restores::restore_twice),
@@ -68,6 +68,12 @@ const PROCEDURES: [(&str, usize, Procedure); 16] = [
         1,
         lost_changes::lose_added_partition,
     ),
+    (
+        "restore after a missed deletion",
+        1,
+        restores::restore_missed_deletion,
+    ),
+    ("restart during a cut", 1, outages::restart_during_cut),
     ("restore drill", 2, copies::drill),
     (
         "changes while a shard is away",

@@ -340,11 +340,11 @@ impl Operator {
         let (_, before) = calls::leader(cluster, &topic, &controller);
         clients.delete_topic(cluster, &topic);
         clients.create_topic(cluster, &topic, None);
-        let (_, after) = calls::leader(cluster, &topic, &controller);
-        assert!(
-            after >= before,
-            "the leader epoch of {topic} goes back from {before} to {after} with its recreation"
-        );
+        // One member of the controller may learn of an election later than another.
+        let what = format!("reaching leader epoch {before} in the recreated {topic}");
+        cluster.retry(&what, |cluster| {
+            (calls::leader(cluster, &topic, &controller).1 >= before).then_some(())
+        });
         Some(())
     }
 

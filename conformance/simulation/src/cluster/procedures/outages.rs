@@ -4,6 +4,7 @@ use super::calls;
 use super::clients::USER;
 use super::operator::{LONG, Operator};
 use crate::cluster::testbed::Testbed;
+use crate::requests::metadata;
 use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 
@@ -155,5 +156,50 @@ pub(super) fn isolate_leader(operator: &mut Operator) -> Option<()> {
     operator.cluster.bed.run_for(LONG);
     operator.cluster.await_health();
     operator.cluster.bed.cut.clear();
+    Some(())
+}
+
+/// One side of a cut restarts. It must still send clients to the other, except for a topic that has been recreated.
+pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
+    let founders = operator.cluster.bed.plan.topology.shards;
+    let shard = 1 + operator.cluster.random.below(founders as u64 - 1) as usize;
+    let topic = operator.topic_on(shard)?;
+    // The workload deletes topics too.
+    operator.load.check(&mut operator.cluster);
+    operator.cluster.bed.run_for(LONG);
+    let (restarted, other, recreates) = pick(
+        &mut operator.cluster.random,
+        &[
+            (shard, CONTROLLER, false),
+            (CONTROLLER, shard, false),
+            (CONTROLLER, shard, true),
+        ],
+    );
+    operator.note(format!(
+        "shard {restarted} restarts while it is cut off from shard {other}"
+    ));
+    let cluster = &mut operator.cluster;
+    for (near, far) in itertools::iproduct!(cluster.hosts(restarted), cluster.hosts(other)) {
+        cluster.bed.cut.extend([(near, far), (far, near)]);
+    }
+    if recreates {
+        operator.clients.delete_topic(cluster, &topic);
+        operator.clients.create_topic(cluster, &topic, Some(shard));
+    }
+    operator.stop_shard(restarted);
+    operator.start_shard(restarted);
+    let cluster = &mut operator.cluster;
+    cluster.bed.run_for(LONG);
+    for host in cluster.hosts(restarted) {
+        match recreates {
+            false => calls::locate(cluster, other, &[host]),
+            true => assert!(
+                cluster.succeed(host, 12, &metadata(&topic)).is_none(),
+                "the controller sends clients to a shard that has the deleted {topic}"
+            ),
+        }
+    }
+    cluster.bed.cut.clear();
+    cluster.await_health();
     Some(())
 }

@@ -1,7 +1,8 @@
 //! Recoveries of several shards, or several in a row.
 
 use super::calls;
-use super::operator::Operator;
+use super::operator::{LONG, Operator};
+use crate::topology::CONTROLLER;
 
 pub(super) fn restore_several(operator: &mut Operator) -> Option<()> {
     let shards = [operator.cluster.any_shard(), operator.cluster.any_shard()];
@@ -65,5 +66,35 @@ pub(super) fn restore_commit_in_flight(operator: &mut Operator) -> Option<()> {
         operator.lose_shards(&[coordinator]);
         operator.recover(&[(coordinator, aborted)]);
     }
+    Some(())
+}
+
+/// A topic is recreated on the controller while its shard is down, and returns with a backup. Its leader epoch must not go back.
+pub(super) fn restore_missed_deletion(operator: &mut Operator) -> Option<()> {
+    let shard = Some(operator.cluster.any_shard()).filter(|shard| *shard != CONTROLLER)?;
+    let topic = operator.topic_on(shard)?;
+    let backup = operator.back_up_shard(CONTROLLER);
+    // A recovery and the restarts give the controller the highest term, as the clients need for the recreation.
+    operator.restore_in_place(CONTROLLER, backup.clone());
+    operator.load.check(&mut operator.cluster);
+    operator.load.stop(&mut operator.cluster);
+    operator.stop_shard(shard);
+    for _ in 0..3 {
+        operator.stop_shard(CONTROLLER);
+        operator.start_shard(CONTROLLER);
+        operator.cluster.bed.run_for(LONG);
+    }
+    operator.note(format!(
+        "recreate {topic} on shard 0 while shard {shard} is down"
+    ));
+    let Operator {
+        cluster, clients, ..
+    } = operator;
+    clients.delete_topic(cluster, &topic);
+    clients.create_topic(cluster, &topic, Some(CONTROLLER));
+    clients.write(cluster, &topic, &cluster.hosts(CONTROLLER));
+    operator.stop_shard(CONTROLLER);
+    operator.start_shard(shard);
+    operator.recover(&[(CONTROLLER, backup)]);
     Some(())
 }
