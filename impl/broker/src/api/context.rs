@@ -44,6 +44,8 @@ pub(super) type Handled = Result<Response, RequestError>;
 pub(super) struct RequestContext<'a> {
     pub(super) head: &'a Head,
     pub(super) host: Option<IpAddr>,
+    /// Whether the connection has sent FindCoordinator.
+    pub(super) has_sought_coordinator: bool,
     pub(super) session: Arc<Session>,
     pub(super) access: Access,
     /// Already checked against the schema and the size limits.

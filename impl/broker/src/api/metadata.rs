@@ -43,6 +43,13 @@ pub(super) fn handle(
     // Admin tools name no topic when they look for the brokers to query, and would wait for a stopped one.
     let former_leaders = match requested().next() {
         Some(_) => cx.former_leaders(admin.config),
+        // librdkafka uses a transaction coordinator only once Metadata has listed it. Java's admin client allows creation here.
+        None if cx.has_sought_coordinator && !request.allow_auto_topic_creation => {
+            let others = || admin.config.topology.others.values();
+            let mut brokers = cx.former_leaders(admin.config);
+            brokers.retain(|(id, ..)| others().any(|shard| shard.last_leader == Some(id.0)));
+            brokers
+        }
         None => Vec::new(),
     };
     let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;

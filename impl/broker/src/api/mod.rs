@@ -113,6 +113,9 @@ pub(crate) fn handle(
             let cx = RequestContext {
                 head: &head,
                 host: state.connections.host(connection),
+                has_sought_coordinator: state
+                    .connections
+                    .track_coordinator_lookup(connection, api.key == ApiKey::FindCoordinator),
                 access: Access::new(
                     state.metadata.authorizer(),
                     &request.session,

@@ -85,6 +85,7 @@ impl From<Output> for Outgoing {
 #[derive(Debug, Default)]
 struct Connection {
     host: Option<IpAddr>,
+    has_sought_coordinator: bool,
     is_busy: bool,
     /// Requests that still arrive are discarded.
     is_closing: bool,
@@ -112,6 +113,14 @@ impl Connections {
 
     pub(crate) fn host(&self, id: ConnectionId) -> Option<IpAddr> {
         self.open.get(&id)?.host
+    }
+
+    /// Notes a request, and returns whether this or an earlier one on its connection was FindCoordinator.
+    pub(crate) fn track_coordinator_lookup(&mut self, id: ConnectionId, is_lookup: bool) -> bool {
+        self.open.get_mut(&id).is_some_and(|connection| {
+            connection.has_sought_coordinator |= is_lookup;
+            connection.has_sought_coordinator
+        })
     }
 
     pub(crate) fn enqueue(&mut self, id: ConnectionId, request: Request) {

@@ -128,6 +128,26 @@ pub(super) fn locate(cluster: &mut Deployment, shard: usize, bootstrap: &[i32]) 
     });
 }
 
+/// librdkafka looks up a transaction coordinator's node ID in a Metadata response without topics.
+pub(super) fn check_coordinators_are_listed(cluster: &mut Deployment, host: i32) {
+    let brokers_only = message!(MetadataRequest {
+        topics: Some(Vec::new()),
+        allow_auto_topic_creation: false,
+    });
+    for id in 0..4 {
+        let lookup = message!(FindCoordinatorRequest {
+            key: name(&id.to_string()),
+            key_type: 1,
+        });
+        cluster.retry("finding a coordinator among the brokers", |cluster| {
+            let connection = cluster.bed.connect(host);
+            let node = cluster.bed.call(connection, 3, &lookup)?.node_id;
+            let brokers = cluster.bed.call(connection, 12, &brokers_only)?.brokers;
+            brokers.into_iter().find(|broker| broker.node_id == node)
+        });
+    }
+}
+
 /// The offset at which a leader epoch ends, or -1.
 pub(super) fn epoch_end(cluster: &mut Deployment, topic: &str, shard: usize, epoch: i32) -> i64 {
     use offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};

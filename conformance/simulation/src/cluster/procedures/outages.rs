@@ -199,6 +199,10 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
             ),
         }
     }
+    if !recreates {
+        let host = cluster.any_host(restarted);
+        calls::check_coordinators_are_listed(cluster, host);
+    }
     cluster.bed.cut.clear();
     cluster.await_health();
     Some(())
