@@ -122,7 +122,7 @@ pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
 pub(super) fn add_partition_again(operator: &mut Operator) -> Option<()> {
     let shards = Vec::from_iter(0..operator.cluster.shards.len());
     let first = operator.cluster.any_shard();
-    let second = (first + 1) % shards.len();
+    let mut second = (first + 1) % shards.len();
     create_small_topic(&mut operator.cluster);
     let before = Vec::from_iter(
         shards
@@ -145,6 +145,10 @@ pub(super) fn add_partition_again(operator: &mut Operator) -> Option<()> {
         );
     }
     operator.recover(&before);
+    // A new shard has no truncation to report, so only the change of placement can lower the offsets.
+    if operator.chance(50) && operator.add_shard().is_some() {
+        second = shards.len();
+    }
     grow(operator, second);
     operator.restore_in_place(1, after);
     check_first_record(operator, second)
