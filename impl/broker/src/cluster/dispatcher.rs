@@ -30,6 +30,7 @@ pub(super) struct Role {
     pub(super) has_caught_up: bool,
     /// Its credentials and ACLs are current.
     pub(super) is_in_sync: bool,
+    pub(super) is_isolated: bool,
     pub(super) other_leader: Option<i32>,
     /// How long a request waits for a leader.
     pub(super) max_wait: Duration,
@@ -137,6 +138,8 @@ impl Dispatcher<'_> {
                                 .config
                                 .authorizer
                                 .allows_everything(&request.session.principal),
+                        awaits_sasl: request.session.awaits_sasl,
+                        is_isolated: role.is_isolated,
                         has_timed_out,
                         is_member: role.is_member && state.controller.is_founded(),
                         may_report_no_leader: !client.saw_no_leader,

@@ -422,6 +422,7 @@ impl Member {
                 .close_where(|client| client.in_progress > 0, LEADER_CHANGED);
         }
         self.config.credentials.set_may_be_stale(!self.is_in_sync());
+        (self.config.credentials).set_isolated(self.membership.is_isolated(now));
         let mut brokers = self.membership.brokers(now);
         let others = (self.shards.directory).describe(self.nodes.registry(), &mut brokers, now);
         let leads =
@@ -467,6 +468,7 @@ impl Member {
             is_member: !self.membership.status().replicas.is_empty(),
             has_caught_up: self.membership.has_caught_up(),
             is_in_sync: self.is_in_sync(),
+            is_isolated: self.membership.is_isolated(self.clock.elapsed),
             other_leader: self.membership.other_leader(),
             max_wait: self.max_wait,
         };

@@ -21,6 +21,8 @@ pub(super) struct Membership {
     watchdog: Watchdog,
     lag: Lag,
     announcements: Announcements,
+    /// When this node last had a leader that serves.
+    had_leader_at: Option<Duration>,
 }
 
 impl Membership {
@@ -38,6 +40,7 @@ impl Membership {
             watchdog: Watchdog::new(&timeouts, now),
             lag: Lag::default(),
             announcements: Announcements::default(),
+            had_leader_at: None,
         }
     }
 
@@ -53,6 +56,16 @@ impl Membership {
     /// The leader, if it is another node and ready for requests.
     pub(super) fn other_leader(&self) -> Option<i32> {
         self.announcements.leader(&self.status)
+    }
+
+    fn has_leader(&self) -> bool {
+        self.is_elected() || self.other_leader().is_some()
+    }
+
+    /// Whether this node has lost its leader for longer than an election takes, so that clients should not wait for it.
+    pub(super) fn is_isolated(&self, now: Duration) -> bool {
+        let timeout = self.timeouts.unreachable_after();
+        !self.has_leader() && self.had_leader_at.is_some_and(|at| now >= at + timeout)
     }
 
     pub(super) fn is_voter(&self, node: i32) -> bool {
@@ -125,6 +138,9 @@ impl Membership {
             );
         }
         self.status = status;
+        if self.has_leader() {
+            self.had_leader_at = Some(now);
+        }
         has_changed
     }
 

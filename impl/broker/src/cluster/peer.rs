@@ -72,6 +72,7 @@ impl Envelope {
     pub(super) fn into_request(self) -> Request {
         let session = Session {
             principal: self.principal,
+            awaits_sasl: false,
             address: self.address.and_then(|it| it.parse().ok()),
             listener: self.listener,
         };

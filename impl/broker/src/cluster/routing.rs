@@ -48,6 +48,10 @@ pub(super) struct Situation {
     pub(super) has_caught_up: bool,
     /// The node's ACLs are current, or none can affect this client.
     pub(super) can_authorize: bool,
+    /// The client may yet log in as a super user.
+    pub(super) awaits_sasl: bool,
+    /// The node has had no leader for longer than an election takes.
+    pub(super) is_isolated: bool,
     /// The request has waited as long as an election should take.
     pub(super) has_timed_out: bool,
     /// The node has some committed state.
@@ -63,6 +67,12 @@ impl Situation {
         use Route::{Discovery, Leader, Local, PreferLeader, Quorum, Unrestricted};
         let may_serve = self.can_authorize || route == Unrestricted;
         match (route, self.leader) {
+            // Java's clients would reconnect at once after each failure, and query no other broker while they have a connection.
+            (Unrestricted, None)
+                if self.is_isolated && !self.can_authorize && !self.awaits_sasl =>
+            {
+                Action::Close
+            }
             (Unrestricted | Local, _) | (Discovery, Some(_)) if self.has_caught_up && may_serve => {
                 Action::Serve
             }
@@ -143,7 +153,7 @@ mod tests {
     #[test]
     fn no_request_is_authorized_from_acls_that_may_be_stale() {
         use Route::{Discovery, Leader, Local, PreferLeader, Quorum};
-        for bits in 0..1 << 6 {
+        for bits in 0..=u8::MAX {
             let bit = |number: u8| bits & 1 << number != 0;
             let situation = Situation {
                 leader: bit(0).then_some(1),
@@ -152,6 +162,8 @@ mod tests {
                 is_member: bit(3),
                 may_report_no_leader: bit(4),
                 knows_brokers: bit(5),
+                awaits_sasl: bit(6),
+                is_isolated: bit(7),
                 can_authorize: false,
             };
             for route in [Local, Discovery, PreferLeader, Quorum, Leader] {

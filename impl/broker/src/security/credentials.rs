@@ -124,6 +124,7 @@ pub(crate) type ScramUsers = BTreeMap<(String, ScramMechanism), ScramCredential>
 pub(crate) struct CredentialStore {
     users: Arc<RwLock<ScramUsers>>,
     may_be_stale: Arc<AtomicBool>,
+    is_isolated: Arc<AtomicBool>,
 }
 
 // No update can panic half-way, so a poisoned lock is safe to use.
@@ -159,6 +160,15 @@ impl CredentialStore {
 
     pub(crate) fn set_may_be_stale(&self, value: bool) {
         self.may_be_stale.store(value, Ordering::SeqCst);
+    }
+
+    /// Whether those changes are worth waiting for. Java's clients query no other broker during a login.
+    pub(crate) fn expects_update(&self) -> bool {
+        self.may_be_stale() && !self.is_isolated.load(Ordering::SeqCst)
+    }
+
+    pub(crate) fn set_isolated(&self, value: bool) {
+        self.is_isolated.store(value, Ordering::SeqCst);
     }
 }
 

@@ -20,6 +20,8 @@ pub(crate) struct Endpoint {
 pub(crate) struct Session {
     /// `User:NAME`.
     pub(crate) principal: String,
+    /// The principal is not final, because the client has yet to authenticate.
+    pub(crate) awaits_sasl: bool,
     /// An IPv4-mapped address is given as IPv4. `None` without a socket.
     pub(crate) address: Option<IpAddr>,
     /// `None` stands for the node's own advertised address.
@@ -32,6 +34,7 @@ impl Session {
         static SESSION: LazyLock<Arc<Session>> = LazyLock::new(|| {
             Arc::new(Session {
                 principal: ANONYMOUS.to_owned(),
+                awaits_sasl: false,
                 address: None,
                 listener: None,
             })

@@ -69,6 +69,7 @@ impl<'a> Login<'a> {
                 .map(|it| Authenticator::new(it, random_text)),
             session: Arc::new(Session {
                 principal: ANONYMOUS.to_owned(),
+                awaits_sasl: listener.security.sasl.is_some(),
                 address: Some(peer.ip().to_canonical()),
                 listener: listener.endpoint.clone(),
             }),
@@ -178,7 +179,8 @@ impl<'a> Login<'a> {
 
     fn authenticated(&mut self, principal: String, result: Authentication) {
         debug!(peer = %self.peer, principal, "authenticated");
-        Arc::make_mut(&mut self.session).principal = principal;
+        let session = Arc::make_mut(&mut self.session);
+        (session.principal, session.awaits_sasl) = (principal, false);
         self.began = None;
         self.count(result);
     }

@@ -18,7 +18,8 @@ use ring::pbkdf2;
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::cluster::support::{
-    SLOW_ELECTIONS, TOPIC_RESOURCE, call, expect, followers, topic_config, transfer_leader,
+    SLOW_ELECTIONS, TOPIC_RESOURCE, call, expect, followers, http_get, topic_config,
+    transfer_leader,
 };
 
 const BROKER_RESOURCE: i8 = 4;
@@ -40,7 +41,11 @@ pub(crate) fn properties(user: &str) -> String {
 }
 
 pub(crate) fn connect(cluster: &Cluster, node: i32, user: &str) -> Attempt<Connection> {
-    let config = ClientConfig::parse(properties(user).as_bytes())?;
+    connect_with(cluster, node, &properties(user))
+}
+
+fn connect_with(cluster: &Cluster, node: i32, properties: &str) -> Attempt<Connection> {
+    let config = ClientConfig::parse(properties.as_bytes())?;
     let endpoint = Endpoint::new("127.0.0.1", cluster.addresses(node).client.port(), &config);
     Ok(Connection::connect(&endpoint, TIMEOUT)?)
 }
@@ -262,6 +267,44 @@ fn a_member_that_is_not_in_sync_neither_authenticates_nor_authorizes() {
             true,
         )
     });
+}
+
+/// Java's clients send ApiVersions after their login, and query no other broker once it has succeeded.
+#[test]
+fn an_isolated_member_responds_to_api_versions_only_for_a_super_user() {
+    let mut cluster = Cluster::new(3, &[]);
+    cluster.settings = client_settings();
+    cluster.settings.extend([
+        "sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN".to_owned(),
+        format!(
+            "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+             user_admin=\"{PASSWORD}\" user_bob=\"{PASSWORD}\";"
+        ),
+    ]);
+    cluster.found(&[1, 2, 3]);
+    let versions = |user| -> Attempt {
+        let mut connection = connect_with(
+            &cluster,
+            1,
+            &properties(user).replace("SCRAM-SHA-256", "PLAIN"),
+        )?;
+        connection.api_versions()?;
+        Ok(())
+    };
+    eventually(|| Ok(connect(&cluster, 1, "admin")?.list_topics()?));
+    eventually(|| versions("bob"));
+    cluster.network.isolate(&[1]);
+    // A leader that loses its quorum closes every connection with a request in progress.
+    eventually(|| {
+        expect(
+            http_get(&cluster, 1, "/readyz")?.contains("no leader"),
+            true,
+        )
+    });
+    eventually(|| expect(versions("bob").is_err(), true));
+    versions("admin").unwrap();
+    cluster.network.heal();
+    eventually(|| versions("bob"));
 }
 
 #[test]

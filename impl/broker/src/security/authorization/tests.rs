@@ -41,6 +41,7 @@ fn acl(random: &mut Random) -> Acl {
 fn the_index_agrees_with_a_scan_through_creations_and_deletions() {
     let session = Session {
         principal: "User:a".to_owned(),
+        awaits_sasl: false,
         address: Some([10, 0, 0, 1].into()),
         listener: None,
     };

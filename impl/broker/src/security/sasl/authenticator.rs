@@ -101,9 +101,9 @@ impl<'a> Authenticator<'a> {
         matches!(self.state, State::Exchanging(Attempt { is_raw: true, .. }))
     }
 
-    /// Whether the next frame would end the connection only because the credentials may be outdated.
+    /// Whether the next frame would end the connection only because an update of the credentials is about to arrive.
     pub(crate) fn awaits_credentials(&self) -> bool {
-        matches!(&self.state, State::Exchanging(it) if it.enabled.mechanism.may_be_stale())
+        matches!(&self.state, State::Exchanging(it) if it.enabled.mechanism.expects_update())
     }
 
     pub(crate) fn receive(&mut self, frame: &Bytes, clock: Clock) -> Step {

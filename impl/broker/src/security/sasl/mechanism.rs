@@ -28,6 +28,11 @@ pub(super) trait Mechanism: Send + Sync {
     fn may_be_stale(&self) -> bool {
         false
     }
+
+    /// Whether that will probably end soon.
+    fn expects_update(&self) -> bool {
+        false
+    }
 }
 
 /// One authentication attempt. Only [`Progress::Challenge`] continues it.

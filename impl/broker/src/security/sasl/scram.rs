@@ -44,6 +44,10 @@ impl Mechanism for Scram {
     fn may_be_stale(&self) -> bool {
         self.credentials.may_be_stale()
     }
+
+    fn expects_update(&self) -> bool {
+        self.credentials.expects_update()
+    }
 }
 
 impl Exchange for ScramExchange<'_> {

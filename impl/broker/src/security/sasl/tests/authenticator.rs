@@ -91,6 +91,26 @@ fn an_unsupported_mechanism_gets_the_enabled_ones() {
 }
 
 #[test]
+fn a_scram_login_waits_for_current_credentials_unless_the_node_is_isolated() {
+    let settings = settings(PLAIN);
+    let store = CredentialStore::default();
+    let config = SaslConfig::load(&settings.security.of_listener("A"), &store).unwrap();
+    let mut authenticator = Authenticator::new(&config, || "nonce".to_owned());
+    let clock = Clock {
+        now: Timestamp::from_millis(0),
+        elapsed: Duration::ZERO,
+    };
+    authenticator.receive(&frame(1, &handshake("SCRAM-SHA-256")), clock);
+    assert!(!authenticator.awaits_credentials());
+    store.set_may_be_stale(true);
+    assert!(authenticator.awaits_credentials());
+    store.set_isolated(true);
+    assert!(!authenticator.awaits_credentials());
+    let step = authenticator.receive(&frame(2, &authenticate("n,,n=alice,r=a")), clock);
+    assert_eq!(failure(step).0, None, "clients treat an error as fatal");
+}
+
+#[test]
 fn every_version_of_sasl_authenticate_works() {
     for version in 0..=2 {
         let step = run(&[
