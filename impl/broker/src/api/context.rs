@@ -23,6 +23,7 @@ use crate::state::checks::ValidatedProduce;
 use crate::state::config::NodeConfig;
 use crate::state::fetches::Fetch;
 use crate::state::hooks::{Hooks, Rights};
+use crate::state::lookups::Lookups;
 use crate::state::pending::{Body, Finish, Outcome, Pending, Waiter};
 use crate::state::queue::{Queue, Work};
 
@@ -44,8 +45,7 @@ pub(super) type Handled = Result<Response, RequestError>;
 pub(super) struct RequestContext<'a> {
     pub(super) head: &'a Head,
     pub(super) host: Option<IpAddr>,
-    /// Whether the connection has sent FindCoordinator.
-    pub(super) has_sought_coordinator: bool,
+    pub(super) lookups: Lookups,
     pub(super) session: Arc<Session>,
     pub(super) access: Access,
     /// Already checked against the schema and the size limits.
@@ -122,6 +122,15 @@ impl RequestContext<'_> {
         cluster.map_or_else(Vec::new, |it| {
             self.on_own_listener(&it.brokers.former_leaders)
         })
+    }
+
+    /// As [`Self::brokers`], for those of the shards from which no heartbeats arrive.
+    pub(super) fn unreachable_brokers(
+        &self,
+        config: &NodeConfig,
+    ) -> Vec<(BrokerId, StrBytes, i32)> {
+        let cluster = config.topology.cluster.as_ref();
+        cluster.map_or_else(Vec::new, |it| self.on_own_listener(&it.brokers.unreachable))
     }
 
     /// As [`Self::brokers`], for the voters that are offline. One whose address is unknown has an empty host and port -1.

@@ -27,21 +27,25 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
             GROUP | TRANSACTION => None,
             _ => Some(ResponseError::InvalidRequest),
         });
-    let brokers = [cx.brokers(config), cx.former_leaders(config)].concat();
+    let brokers = [
+        cx.brokers(config),
+        cx.former_leaders(config),
+        cx.unreachable_brokers(config),
+    ]
+    .concat();
     let internal = match request.key_type {
         TRANSACTION => TRANSACTIONS_TOPIC,
         _ => OFFSETS_TOPIC,
     };
-    let access = cx.access.clone();
+    let (access, lookups) = (cx.access.clone(), cx.lookups);
     let locate = |key: &str| {
         let verdict = match request.key_type {
             GROUP => access.require(Resource::Group(key)),
             TRANSACTION => access.require(Resource::TransactionalId(key)),
             _ => Ok(()),
         };
-        let leader = config
-            .topology
-            .presumed_leader_of(topics.coordinator_shard(internal, key));
+        let leader =
+            lookups.presumed_leader(&config.topology, topics.coordinator_shard(internal, key));
         let leader = brokers.iter().find(|(id, ..)| Some(id.0) == leader);
         match (verdict.err().or(error), leader.cloned()) {
             (None, Some((id, host, port))) => (0, id.0, host, port),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fencepost_cluster::ShardId;
 use fencepost_storage::Config;
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
@@ -13,9 +14,11 @@ use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 
 use super::context::{Handled, RequestContext};
 use super::convert::text;
+use crate::metadata_log::{Note, Notes};
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::controller::Controller;
+use crate::state::lookups::Lookups;
 use crate::state::topic_admin::TopicAdmin;
 use crate::state::topics::{is_internal, is_valid_name};
 
@@ -40,30 +43,36 @@ pub(super) fn handle(
         });
         return cx.respond(&MetadataResponse::default().with_topics(topics.collect()));
     }
+    // Version 0 cannot encode null, so there an empty list means all topics.
+    let selection = (request.topics.as_ref()).filter(|topics| version > 0 || !topics.is_empty());
     // Admin tools name no topic when they look for the brokers to query, and would wait for a stopped one.
-    let former_leaders = match requested().next() {
-        Some(_) => cx.former_leaders(admin.config),
+    let is_named = requested().next().is_some();
+    let may_presume = match selection {
+        Some(_) if is_named => true,
         // librdkafka uses a transaction coordinator only once Metadata has listed it. Java's admin client allows creation here.
-        None if cx.has_sought_coordinator && !request.allow_auto_topic_creation => {
-            let others = || admin.config.topology.others.values();
-            let mut brokers = cx.former_leaders(admin.config);
-            brokers.retain(|(id, ..)| others().any(|shard| shard.last_leader == Some(id.0)));
-            brokers
-        }
-        None => Vec::new(),
+        Some(_) => cx.lookups.has_sought_coordinator && !request.allow_auto_topic_creation,
+        // A consumer that subscribes by a pattern requests all topics too, but repeats the request if one has no leader.
+        None => cx.lookups.is_retrying(),
+    };
+    let mut brokers = cx.brokers(admin.config);
+    if is_named {
+        brokers.extend(cx.former_leaders(admin.config));
+    }
+    if may_presume {
+        brokers.extend(cx.unreachable_brokers(admin.config));
+    }
+    let leaders = Leaders {
+        lookups: may_presume.then_some(cx.lookups),
+        notes: &controller.notes,
     };
     let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
     let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
-    // Version 0 cannot encode null, so there an empty list means all topics.
-    let mut topics = match request
-        .topics
-        .filter(|topics| version > 0 || !topics.is_empty())
-    {
+    let mut topics = match selection {
         None => admin
             .topics
             .iter()
             .filter(|(name, _)| cx.access.allows(Resource::Topic(name)))
-            .filter_map(|(name, _)| describe(&admin, name, false))
+            .filter_map(|(name, _)| describe(&admin, name, &leaders))
             .collect_vec(),
         // An ID takes precedence over the name beside it.
         Some(topics) => topics
@@ -75,7 +84,7 @@ pub(super) fn handle(
                 )
             })
             .map(|it| {
-                find_or_create(&cx.access, &mut admin, it, &mut creations_left)
+                find_or_create(&cx.access, &mut admin, it, &mut creations_left, &leaders)
                     .unwrap_or_else(|error| rejected(it, error))
             })
             .collect(),
@@ -95,16 +104,12 @@ pub(super) fn handle(
             }
         }
     }
-    let brokers = cx
-        .brokers(admin.config)
-        .into_iter()
-        .chain(former_leaders)
-        .map(|(id, host, port)| {
-            MetadataResponseBroker::default()
-                .with_node_id(id)
-                .with_host(host)
-                .with_port(port)
-        });
+    let brokers = brokers.into_iter().map(|(id, host, port)| {
+        MetadataResponseBroker::default()
+            .with_node_id(id)
+            .with_host(host)
+            .with_port(port)
+    });
     let mut response = MetadataResponse::default()
         .with_brokers(brokers.collect())
         .with_cluster_id(Some(controller.cluster_id().into()))
@@ -121,6 +126,7 @@ fn find_or_create(
     admin: &mut TopicAdmin<'_>,
     requested: &MetadataRequestTopic,
     creations_left: &mut usize,
+    leaders: &Leaders<'_>,
 ) -> Result<MetadataResponseTopic, ResponseError> {
     let Some(name) = requested
         .name
@@ -130,7 +136,7 @@ fn find_or_create(
         let name = admin.topics.name(requested.topic_id);
         name.map_or(Ok(()), |it| access.require(Resource::Topic(it)))?;
         return name
-            .and_then(|name| describe(admin, name, true))
+            .and_then(|name| describe(admin, name, leaders))
             .ok_or(ResponseError::UnknownTopicId);
     };
     access.require(Resource::Topic(name))?;
@@ -152,7 +158,7 @@ fn find_or_create(
                 .map_err(|it| it.error)?;
         }
     }
-    describe(admin, name, true).ok_or(ResponseError::UnknownTopicOrPartition)
+    describe(admin, name, leaders).ok_or(ResponseError::UnknownTopicOrPartition)
 }
 
 fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataResponseTopic {
@@ -162,17 +168,37 @@ fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataR
         .with_error_code(error.code())
 }
 
-/// Only a request that names its topics gets the address of a presumed leader.
-fn describe(admin: &TopicAdmin<'_>, name: &str, is_named: bool) -> Option<MetadataResponseTopic> {
+/// Chooses the leaders that one response names.
+struct Leaders<'a> {
+    /// `None` if the response names only leaders that are known to serve.
+    lookups: Option<Lookups>,
+    notes: &'a Notes,
+}
+
+impl Leaders<'_> {
+    fn of(&self, admin: &TopicAdmin<'_>, topic: &str, shard: ShardId) -> Option<i32> {
+        // A shard that is out of touch may still have a deleted topic of this name, and would acknowledge writes to it. Its
+        // listeners are noted only if it has served since the last deletion.
+        let is_safe = || {
+            self.notes.contains_key(&Note::Listeners(shard))
+                || !admin.topics.former_placements.contains(topic)
+        };
+        match self.lookups {
+            Some(lookups) if is_safe() => lookups.presumed_leader(&admin.config.topology, shard),
+            Some(_) | None => admin.config.topology.leader_of(shard),
+        }
+    }
+}
+
+fn describe(
+    admin: &TopicAdmin<'_>,
+    name: &str,
+    leaders: &Leaders<'_>,
+) -> Option<MetadataResponseTopic> {
     let (topic, topology) = (admin.topics.topic(name)?, &admin.config.topology);
-    // A shard that is out of touch may still have a deleted topic of this name, and would acknowledge writes to it.
-    let may_presume = is_named && !admin.topics.former_placements.contains(name);
     let of_shard = |shard| {
         let it = topology.leadership(shard, admin.topics.leader_epoch);
-        let leader = match may_presume {
-            true => topology.presumed_leader_of(shard),
-            false => topology.leader_of(shard),
-        };
+        let leader = leaders.of(admin, name, shard);
         MetadataResponsePartition::default()
             .with_error_code(leader.map_or(ResponseError::LeaderNotAvailable.code(), |_| 0))
             .with_leader_id(leader.unwrap_or(-1).into())

@@ -113,9 +113,11 @@ pub(crate) fn handle(
             let cx = RequestContext {
                 head: &head,
                 host: state.connections.host(connection),
-                has_sought_coordinator: state
-                    .connections
-                    .track_coordinator_lookup(connection, api.key == ApiKey::FindCoordinator),
+                lookups: (state.connections).track(
+                    connection,
+                    api.key,
+                    state.timers.clock().elapsed,
+                ),
                 access: Access::new(
                     state.metadata.authorizer(),
                     &request.session,

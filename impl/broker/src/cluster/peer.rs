@@ -152,6 +152,7 @@ impl Announcements {
         Brokers {
             live,
             former_leaders,
+            unreachable: BTreeMap::new(),
         }
     }
 }

@@ -368,8 +368,7 @@ impl Received {
                 .former_leaders
                 .extend(heartbeat.former_leaders.clone());
         } else if has_joined {
-            let leader = heartbeat.live.iter().find(|(node, _)| *node == from.node);
-            brokers.former_leaders.extend(leader.cloned());
+            brokers.unreachable.extend(heartbeat.live.clone());
         }
         OtherShard {
             elected: (now < *expires).then_some(LeaderId {

@@ -1,6 +1,7 @@
-//! Notes the other shards' leaders in the journal, so that a member that restarts during a cut still sends clients to them.
+//! Notes the other shards' brokers in the journal, so that a member that restarts during a cut still sends clients to them.
 //!
-//! A note is a stored format: this shard's lineage, then a node ID, a listener name, a host and a port for each listener.
+//! A note is a stored format: this shard's lineage, then a node ID, a listener name, a host and a port for each listener. Another
+//! shard's leader comes first.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use crate::state::State;
 /// After this many timeouts, a shard that has missed an update no longer appears to serve.
 const TIMEOUTS_AFTER_DELETION: u32 = 3;
 
-type Listeners = BTreeMap<i32, Vec<Endpoint>>;
+type Listeners = Vec<(i32, Vec<Endpoint>)>;
 
 #[derive(Debug, Default)]
 pub(super) struct KnownLeaders {
@@ -43,15 +44,18 @@ impl KnownLeaders {
         }
     }
 
-    /// Notes each leader that serves, and the members of this shard, which may use the notes.
+    /// Notes the members of each shard that serves, and the members of this shard, which may use the notes.
     pub(super) fn tick(&self, state: &mut State) {
         let topology = &state.config.topology;
         let (Some(cluster), Some(lineage)) = (&topology.cluster, topology.lineage()) else {
             return;
         };
-        let others = topology.others.iter();
-        let leaders = others.filter_map(|(shard, other)| Some((*shard, vec![other.leader?])));
-        let mut nodes = BTreeMap::from_iter(leaders);
+        let serving = topology.others.iter().filter_map(|(shard, other)| {
+            let members = other.members.iter().map(|member| member.node);
+            let nodes = [other.leader?].into_iter().chain(members).unique();
+            Some((*shard, nodes.collect_vec()))
+        });
+        let mut nodes = BTreeMap::from_iter(serving);
         // No heartbeats reach a copy, so it never notes its own addresses.
         if nodes.is_empty() || state.timers.clock().elapsed < self.paused_until {
             return;
@@ -71,7 +75,7 @@ impl KnownLeaders {
     }
 }
 
-/// Adds the noted leader of each shard from which this process has had no heartbeat.
+/// Adds the noted brokers of each shard from which this process has had no heartbeat.
 pub(super) fn recall(state: &mut State) {
     let topology = &mut state.config.topology;
     let (own, lineage) = (topology.shard(), topology.lineage());
@@ -84,15 +88,16 @@ pub(super) fn recall(state: &mut State) {
     let Some(cluster) = &mut topology.cluster else {
         return;
     };
+    let own_listeners = cluster.brokers.live.get(&topology.node);
     for (shard, other) in &mut topology.others {
         if other.last_leader.is_none()
             && let Some(members) = noted(own)
             // A copy has other addresses or another lineage, and must not send its clients to the original cluster.
-            && members.get(&topology.node) == cluster.brokers.live.get(&topology.node)
-            && let Some(leader) = noted(*shard)
+            && BTreeMap::from_iter(members).get(&topology.node) == own_listeners
+            && let Some(brokers) = noted(*shard)
         {
-            other.last_leader = leader.keys().next().copied();
-            cluster.brokers.former_leaders.extend(leader);
+            other.last_leader = brokers.first().map(|(node, _)| *node);
+            cluster.brokers.unreachable.extend(brokers);
         }
     }
 }
@@ -115,10 +120,11 @@ fn from_text(lineage: Uuid, text: &str) -> Option<Listeners> {
             host: host.to_owned(),
             port: port.parse().ok()?,
         };
-        listeners
-            .entry(node.parse().ok()?)
-            .or_default()
-            .push(endpoint);
+        let node = node.parse().ok()?;
+        match listeners.last_mut() {
+            Some((last, endpoints)) if *last == node => endpoints.push(endpoint),
+            Some(_) | None => listeners.push((node, vec![endpoint])),
+        }
     }
     Some(listeners)
 }
@@ -130,10 +136,10 @@ mod tests {
     #[test]
     fn the_stored_format_is_stable() {
         let stored =
-            "00000000-0000-0000-0000-000000000007 1 SSL a 9093 1 INTERNAL ::1 9092 4 SSL b 9093";
+            "00000000-0000-0000-0000-000000000007 4 SSL a 9093 4 INTERNAL ::1 9092 1 SSL b 9093";
         let lineage = Uuid::from_u128(7);
         let listeners = from_text(lineage, stored).unwrap();
-        assert_eq!(listeners[&1][1].host, "::1");
+        assert_eq!((listeners[0].0, &*listeners[0].1[1].host), (4, "::1"));
         assert_eq!(to_text(lineage, &listeners), stored);
         assert_eq!(from_text(Uuid::from_u128(8), stored), None);
     }

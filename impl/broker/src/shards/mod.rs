@@ -5,7 +5,7 @@
 //! | `transactions` | serves other shards' markers and verifications; `state::router` sends this shard's |
 //! | `registration` | on the controller, admits shards and records their members |
 //! | `publisher`, `copy` | send the controller's metadata, and record it in another shard's journal |
-//! | `known_leaders` | keeps the other shards' leaders across a restart |
+//! | `known_leaders` | keeps the other shards' brokers across a restart |
 //! | `fencing` | ends all transactions after a shard was recovered |
 //! | `truncations`, `offset_limits` | report where recovered logs ended, and lower the committed offsets that lie beyond |
 //!

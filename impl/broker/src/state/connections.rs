@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
+use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost_storage::Position;
+use kafka_protocol::messages::ApiKey;
 
 use super::checks::Request;
+use super::lookups::Lookups;
 use crate::protocol::ResponseFrame;
 use crate::protocol::rejection::RequestError;
 
@@ -85,7 +88,7 @@ impl From<Output> for Outgoing {
 #[derive(Debug, Default)]
 struct Connection {
     host: Option<IpAddr>,
-    has_sought_coordinator: bool,
+    lookups: Lookups,
     is_busy: bool,
     /// Requests that still arrive are discarded.
     is_closing: bool,
@@ -115,11 +118,12 @@ impl Connections {
         self.open.get(&id)?.host
     }
 
-    /// Notes a request, and returns whether this or an earlier one on its connection was FindCoordinator.
-    pub(crate) fn track_coordinator_lookup(&mut self, id: ConnectionId, is_lookup: bool) -> bool {
-        self.open.get_mut(&id).is_some_and(|connection| {
-            connection.has_sought_coordinator |= is_lookup;
-            connection.has_sought_coordinator
+    /// Notes a request, and returns its connection's lookups, including this one.
+    pub(crate) fn track(&mut self, id: ConnectionId, key: ApiKey, now: Duration) -> Lookups {
+        let connection = self.open.get_mut(&id);
+        connection.map_or_else(Lookups::default, |connection| {
+            connection.lookups.track(key, now);
+            connection.lookups
         })
     }
 

@@ -17,6 +17,7 @@ pub(crate) mod hooks;
 pub(crate) mod ids;
 pub(crate) mod jobs;
 pub(crate) mod leadership;
+pub(crate) mod lookups;
 pub(crate) mod losses;
 pub(crate) mod metadata_writer;
 pub(crate) mod offset_search;

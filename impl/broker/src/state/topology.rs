@@ -99,6 +99,8 @@ pub(crate) struct Brokers {
     pub(crate) live: BTreeMap<i32, Vec<Endpoint>>,
     /// Stopped brokers that were recently the coordinator.
     pub(crate) former_leaders: BTreeMap<i32, Vec<Endpoint>>,
+    /// The brokers that were live in each shard whose heartbeats have stopped. Clients may still reach them.
+    pub(crate) unreachable: BTreeMap<i32, Vec<Endpoint>>,
 }
 
 impl Default for Topology {
@@ -213,13 +215,6 @@ impl Topology {
             true => self.leader,
             false => self.others.get(&shard)?.leader,
         }
-    }
-
-    /// Where clients should look for a shard's leader. This node cannot tell an outage of another shard from a cut between the
-    /// two, and a client keeps asking the same broker for as long as it responds.
-    pub(crate) fn presumed_leader_of(&self, shard: ShardId) -> Option<i32> {
-        let last = || self.others.get(&shard)?.last_leader;
-        self.leader_of(shard).or_else(last)
     }
 
     /// The leader of another shard, if it serves requests.

@@ -24,12 +24,14 @@ enum Round {
     Mute(&'static [usize]),
     /// The same, and both leaders hand over before the old messages arrive.
     MuteAndTransfer(&'static [usize]),
+    RestartFollowers,
 }
 
 impl Round {
     fn run(self, cluster: &mut Cluster, load: &mut Load) {
         let senders = match self {
             Self::Within(fault, shards) => return fault.run(cluster, load, shards),
+            Self::RestartFollowers => return restart_followers(cluster, load),
             Self::Mute(senders) | Self::MuteAndTransfer(senders) => senders,
         };
         println!("{self:?}");
@@ -53,6 +55,18 @@ impl Round {
         cluster.await_replicas();
         load.await_transactions(TRANSACTIONS);
     }
+}
+
+fn restart_followers(cluster: &mut Cluster, load: &Load) {
+    let leaders = [0, 1].map(|shard| cluster.leader_of(shard));
+    for node in cluster.nodes() {
+        if !leaders.contains(&node) {
+            cluster.process(node).stop().unwrap();
+            cluster.process(node).restart().unwrap();
+            cluster.await_replicas();
+        }
+    }
+    load.await_transactions(TRANSACTIONS);
 }
 
 fn survives(rounds: &[Round], settings: &[&str]) {
@@ -88,6 +102,17 @@ fn six_brokers_survive_a_fault_in_each_shard() {
         ],
         &[],
     );
+}
+
+/// Java's producer queries only brokers that it is connected to, and the restarts leave it none but the two leaders.
+#[test]
+#[ignore = "nightly"]
+fn a_producer_that_is_connected_only_to_two_isolated_leaders_finds_their_successors() {
+    let round = [
+        Round::RestartFollowers,
+        Round::Within(Fault::IsolateLeader, &[0, 1]),
+    ];
+    survives(&round.repeat(4), &[]);
 }
 
 #[test]
