@@ -7,6 +7,7 @@ mod calls;
 mod clients;
 mod copies;
 mod deployment;
+mod discovery;
 mod load;
 mod lost_changes;
 mod operator;
@@ -33,7 +34,7 @@ type Procedure = fn(&mut Operator) -> Option<()>;
 const RESTORES: usize = 5;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 18] = [
+const PROCEDURES: [(&str, usize, Procedure); 19] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
     ("restores in a row", 2, restores::restore_twice),
@@ -74,6 +75,7 @@ const PROCEDURES: [(&str, usize, Procedure); 18] = [
         restores::restore_missed_deletion,
     ),
     ("restart during a cut", 1, outages::restart_during_cut),
+    ("network partition", 4, discovery::partition_network),
     ("restore drill", 2, copies::drill),
     (
         "changes while a shard is away",

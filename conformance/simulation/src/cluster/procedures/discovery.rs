@@ -1,0 +1,250 @@
+//! Network partitions, and the elections that they hide, under a client that chooses its brokers as Java's `NetworkClient` does.
+//!
+//! The other clients of the simulator try random brokers, so they find a leader even if some brokers never name it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fencepost_broker::node::ConnectionId;
+use fencepost_broker::test_support::{ErrorCodes, first_error};
+use kafka_protocol::messages::*;
+use kafka_protocol::protocol::Request;
+
+use super::deployment::Deployment;
+use super::operator::{LONG, Operator};
+use crate::requests::*;
+use crate::swarm::pick;
+
+const LATEST: i64 = -1;
+const NO_EPOCH: i32 = -1;
+
+#[derive(Clone, Copy, Debug)]
+enum Failure {
+    Nothing,
+    LeaderDown,
+    LeaderIsolated,
+    RollingRestart,
+}
+
+/// Every shard keeps a majority, so a client that reaches all brokers must find every leader and coordinator.
+pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
+    operator
+        .cluster
+        .shards
+        .iter()
+        .all(|members| members.len() > 1)
+        .then_some(())?;
+    // The workload deletes topics, after which a broker does not name the leaders beyond a cut.
+    operator.load.check(&mut operator.cluster);
+    operator.cluster.bed.run_for(LONG);
+    let (topics, groups) = (operator.clients.topics(), operator.clients.groups());
+    let mut client = Client::new(&mut operator.cluster, topics, groups);
+    if operator.chance(50) {
+        client.await_progress(&mut operator.cluster);
+    }
+    let shards = 0..operator.cluster.shards.len();
+    let leaders = Vec::from_iter(shards.map(|shard| leader(&mut operator.cluster, shard)));
+    if operator.chance(60) {
+        let shard = operator.cluster.any_shard();
+        operator.note(format!("cut shard {shard} off from the others"));
+        let cluster = &mut operator.cluster;
+        let (near, far) = (cluster.hosts(shard), cluster.other_hosts(shard));
+        cluster.bed.separate(&near, &far);
+    }
+    let mut stopped = Vec::new();
+    for (shard, leader) in leaders.into_iter().enumerate() {
+        use Failure::*;
+        let failures = [
+            Nothing,
+            LeaderDown,
+            LeaderIsolated,
+            LeaderIsolated,
+            RollingRestart,
+        ];
+        let failure = pick(&mut operator.cluster.random, &failures);
+        operator.note(format!(
+            "{failure:?} in shard {shard}, which host {leader} leads"
+        ));
+        let cluster = &mut operator.cluster;
+        match failure {
+            Nothing => {}
+            LeaderDown => {
+                cluster.bed.kill(leader);
+                stopped.push(leader);
+            }
+            LeaderIsolated => {
+                let mut others = cluster.all_hosts();
+                others.retain(|host| *host != leader);
+                cluster.bed.separate(&[leader], &others);
+            }
+            RollingRestart => {
+                for host in cluster.hosts(shard) {
+                    client.connections.remove(&host);
+                    cluster.bed.start(host);
+                    cluster.bed.run_for(LONG / 4);
+                }
+            }
+        }
+    }
+    let cluster = &mut operator.cluster;
+    cluster.bed.run_for(LONG / 2);
+    client.await_progress(cluster);
+    cluster.bed.cut.clear();
+    stopped.into_iter().for_each(|host| cluster.bed.start(host));
+    cluster.await_health();
+    Some(())
+}
+
+fn leader(cluster: &mut Deployment, shard: usize) -> i32 {
+    cluster.retry("finding a leader", |cluster| cluster.healthy_leader(shard))
+}
+
+/// It uses one partition of each topic, and the coordinator of each group. All numbers of brokers are hosts.
+struct Client {
+    metadata: MetadataRequest,
+    /// The bootstrap addresses, or those of the last response.
+    brokers: Vec<i32>,
+    connections: BTreeMap<i32, (i32, ConnectionId)>,
+    last_attempts: BTreeMap<i32, Duration>,
+    /// With their leader epochs.
+    leaders: BTreeMap<String, (Option<i32>, i32)>,
+    coordinators: BTreeMap<String, Option<i32>>,
+}
+
+impl Client {
+    fn new(cluster: &mut Deployment, topics: Vec<String>, groups: Vec<String>) -> Self {
+        let named = topics.iter().flat_map(|topic| metadata(topic).topics);
+        let named = named.flatten().collect();
+        let is_pattern = cluster.random.chance(30);
+        let mut brokers = cluster.all_hosts();
+        let first = cluster.random.below(brokers.len() as u64);
+        brokers.rotate_left(first as usize);
+        Self {
+            metadata: message!(MetadataRequest {
+                topics: (!is_pattern).then_some(named),
+                allow_auto_topic_creation: false,
+            }),
+            brokers,
+            connections: BTreeMap::new(),
+            last_attempts: BTreeMap::new(),
+            leaders: topics
+                .into_iter()
+                .map(|topic| (topic, (None, NO_EPOCH)))
+                .collect(),
+            coordinators: groups.into_iter().map(|group| (group, None)).collect(),
+        }
+    }
+
+    fn await_progress(&mut self, cluster: &mut Deployment) {
+        cluster.retry("finding all leaders and coordinators", |cluster| {
+            let found_leaders = self.use_leaders(cluster);
+            if !found_leaders {
+                self.refresh(cluster);
+            }
+            (self.use_coordinators(cluster) && found_leaders).then_some(())
+        });
+    }
+
+    fn use_leaders(&mut self, cluster: &mut Deployment) -> bool {
+        let mut succeeds = true;
+        let leaders = self.leaders.clone();
+        for (topic, (leader, epoch)) in &leaders {
+            let mut request = list_offsets(topic, LATEST);
+            request.topics[0].partitions[0].current_leader_epoch = *epoch;
+            succeeds &= leader.is_some_and(|host| self.succeeds(cluster, host, 6, &request));
+        }
+        // The backoff for a connection is shorter than that for metadata.
+        for host in leaders.values().filter_map(|(leader, _)| *leader) {
+            self.connect(cluster, host);
+        }
+        succeeds
+    }
+
+    fn use_coordinators(&mut self, cluster: &mut Deployment) -> bool {
+        let mut succeeds = true;
+        for (group, coordinator) in self.coordinators.clone() {
+            let request = fetch_offset(&group, "none");
+            if !coordinator.is_some_and(|host| self.succeeds(cluster, host, 7, &request)) {
+                let request = FindCoordinatorRequest::default().with_key(name(&group));
+                let host = self.least_loaded(cluster);
+                let found = self.call(cluster, host, 3, &request);
+                let found = found.and_then(|response| cluster.host_of(response.node_id));
+                self.coordinators.insert(group, found);
+                succeeds = false;
+            }
+        }
+        succeeds
+    }
+
+    fn refresh(&mut self, cluster: &mut Deployment) {
+        let host = self.least_loaded(cluster);
+        let Some(response) = self.call(cluster, host, 12, &self.metadata.clone()) else {
+            return;
+        };
+        let brokers = response.brokers.iter();
+        self.brokers = Vec::from_iter(brokers.filter_map(|broker| cluster.host_of(broker.node_id)));
+        for topic in response.topics {
+            let known = topic
+                .name
+                .and_then(|name| self.leaders.get_mut(name.as_str()));
+            if let Some((known, partition)) = known.zip(topic.partitions.first())
+                && (partition.leader_epoch >= known.1 || partition.leader_epoch == NO_EPOCH)
+            {
+                *known = (cluster.host_of(partition.leader_id), partition.leader_epoch);
+            }
+        }
+        for (leader, _) in self.leaders.values_mut() {
+            leader.take_if(|host| !self.brokers.contains(host));
+        }
+    }
+
+    /// Any broker that has a connection, or else the one that was tried longest ago.
+    fn least_loaded(&self, cluster: &mut Deployment) -> i32 {
+        let brokers = self.brokers.iter().copied();
+        let connected = brokers
+            .clone()
+            .filter(|host| self.connections.contains_key(host));
+        match Vec::from_iter(connected).as_slice() {
+            [] => brokers
+                .min_by_key(|host| self.last_attempts.get(host))
+                .expect("a response lists a broker"),
+            connected => pick(&mut cluster.random, connected),
+        }
+    }
+
+    fn connect(&mut self, cluster: &mut Deployment, host: i32) -> Option<(i32, ConnectionId)> {
+        if !self.connections.contains_key(&host) {
+            self.last_attempts.insert(host, cluster.bed.now);
+            let connection = cluster.bed.connect(host);
+            cluster.bed.call(connection, 3, &api_versions("java"))?;
+            self.connections.insert(host, connection);
+        }
+        self.connections.get(&host).copied()
+    }
+
+    fn call<R: Request>(
+        &mut self,
+        cluster: &mut Deployment,
+        host: i32,
+        version: i16,
+        request: &R,
+    ) -> Option<R::Response> {
+        let connection = self.connect(cluster, host)?;
+        let response = cluster.bed.call(connection, version, request);
+        if response.is_none() {
+            self.connections.remove(&host);
+        }
+        response
+    }
+
+    fn succeeds<R: Request<Response: ErrorCodes>>(
+        &mut self,
+        cluster: &mut Deployment,
+        host: i32,
+        version: i16,
+        request: &R,
+    ) -> bool {
+        let response = self.call(cluster, host, version, request);
+        response.is_some_and(|response| first_error(&response).is_none())
+    }
+}
