@@ -98,10 +98,14 @@ pub(super) fn route(frame: &Bytes, topics: &Topics) -> Route {
 #[rustfmt::skip]
 fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
     let (head, mut body) = split(frame.clone()).ok()?;
+    // A newer client begins with a version that this broker lacks (KIP-511).
+    if head.api_key == ApiVersions as i16 {
+        return Some(Route::Unrestricted);
+    }
     let api = Api::find(head.api_key, head.version)?;
     api.check(head.version, &body).ok()?;
     Some(match api.key {
-        ApiVersions | SaslHandshake | SaslAuthenticate => Route::Unrestricted,
+        SaslHandshake | SaslAuthenticate => Route::Unrestricted,
 
         AlterReplicaLogDirs | DescribeLogDirs
         | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | WriteTxnMarkers
@@ -149,6 +153,16 @@ fn null_string<R: kafka_protocol::protocol::HeaderVersion>(version: i16) -> &'st
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_version_of_api_versions_is_unrestricted() {
+        let topics = Topics::new(Default::default(), Default::default());
+        for version in [0, 4, 5, 99] {
+            // A header with a null client ID, and without tagged fields.
+            let frame = Bytes::from(vec![0, 18, 0, version, 0, 0, 0, 1, 0xff, 0xff, 0]);
+            assert_eq!(route(&frame, &topics), Route::Unrestricted, "{version}");
+        }
+    }
 
     #[test]
     fn no_request_is_authorized_from_acls_that_may_be_stale() {
