@@ -168,8 +168,9 @@ impl Node {
         registration::register_controller(&mut self.state);
         self.shards.topology_changed(&mut self.state);
         let topics = &mut self.state.replicas.topics;
+        // This member's own terms count too. Once it is isolated, clients would ignore that it reports no leader at an older epoch.
         if let Ok(term) = i32::try_from(status.term)
-            && leader.is_some()
+            && status.leader.is_some()
             && !topics.is_leader
         {
             topics.leader_epoch = recovery::epoch_of_term(term);
