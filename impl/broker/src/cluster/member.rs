@@ -274,10 +274,11 @@ impl Member {
 
     fn open_leader(&mut self, term: u64, state: LeaderState) -> Result<(), StartError> {
         let mut leader = Leader::open(self.config.clone(), term, state, self.clock)?;
+        // After its first step, the leader would take the inherited deletions for new ones.
+        leader.node.inherit(&self.nodes.follower);
         for event in self.clients.opened() {
             leader.step(event, self.clock);
         }
-        leader.node.inherit(&self.nodes.follower);
         self.nodes.leader = Some(leader);
         self.shards.elected(&mut self.nodes, self.clock.elapsed);
         info!(
