@@ -47,20 +47,17 @@ pub(super) fn handle(
     let selection = (request.topics.as_ref()).filter(|topics| version > 0 || !topics.is_empty());
     // Admin tools name no topic when they look for the brokers to query, and would wait for a stopped one.
     let is_named = requested().next().is_some();
-    let may_presume = match selection {
-        Some(_) if is_named => true,
-        // librdkafka uses a transaction coordinator only once Metadata has listed it. Java's admin client allows creation here.
-        Some(_) => cx.lookups.has_sought_coordinator && !request.allow_auto_topic_creation,
-        // A consumer that subscribes by a pattern requests all topics too, but repeats the request if one has no leader.
-        None => cx.lookups.is_retrying(),
-    };
     let mut brokers = cx.brokers(admin.config);
     if is_named {
         brokers.extend(cx.former_leaders(admin.config));
     }
-    if may_presume {
+    // librdkafka uses only listed coordinators, and never repeats a request to a broker that leaves the list. So the brokers beyond a
+    // cut are omitted only for Java's admin client, which allows creation without naming a topic.
+    if !(selection.is_some_and(Vec::is_empty) && request.allow_auto_topic_creation) {
         brokers.extend(cx.unreachable_brokers(admin.config));
     }
+    // A tool that lists all topics sees an outage. A consumer that subscribes by a pattern sends the same request, but repeats it.
+    let may_presume = is_named || cx.lookups.is_retrying();
     let leaders = Leaders {
         lookups: may_presume.then_some(cx.lookups),
         notes: &controller.notes,

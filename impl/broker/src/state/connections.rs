@@ -88,7 +88,8 @@ impl From<Output> for Outgoing {
 #[derive(Debug, Default)]
 struct Connection {
     host: Option<IpAddr>,
-    lookups: Lookups,
+    leader_lookups: Lookups,
+    coordinator_lookups: Lookups,
     is_busy: bool,
     /// Requests that still arrive are discarded.
     is_closing: bool,
@@ -118,13 +119,15 @@ impl Connections {
         self.open.get(&id)?.host
     }
 
-    /// Notes a request, and returns its connection's lookups, including this one.
+    /// Notes a request, and returns its connection's lookups of that kind, including this one.
     pub(crate) fn track(&mut self, id: ConnectionId, key: ApiKey, now: Duration) -> Lookups {
-        let connection = self.open.get_mut(&id);
-        connection.map_or_else(Lookups::default, |connection| {
-            connection.lookups.track(key, now);
-            connection.lookups
-        })
+        let lookups = match (key, self.open.get_mut(&id)) {
+            (ApiKey::Metadata, Some(connection)) => &mut connection.leader_lookups,
+            (ApiKey::FindCoordinator, Some(connection)) => &mut connection.coordinator_lookups,
+            _ => return Lookups::default(),
+        };
+        lookups.track(now);
+        *lookups
     }
 
     pub(crate) fn enqueue(&mut self, id: ConnectionId, request: Request) {

@@ -6,45 +6,39 @@
 use std::time::Duration;
 
 use fencepost_cluster::ShardId;
-use fencepost_storage::Random;
-use kafka_protocol::messages::ApiKey;
 
 use super::topology::Topology;
 
-/// A healthy client makes fewer lookups than this, or makes them within [`STARTUP`].
-const MIN_RETRIES: u64 = 4;
+/// A client that starts makes several lookups, although none has failed.
 const STARTUP: Duration = Duration::from_secs(2);
-/// A client that waits for an unreachable host retries after 30 s. A healthy one refreshes its metadata every five minutes.
-const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(60);
-/// How often a retrying client is sent to another member. It may be retrying for an unrelated reason.
-const GUESS_PERCENT: u64 = 33;
+/// A client waits for a paused broker for up to a minute. A healthy one refreshes its metadata every five minutes.
+const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(120);
 
-/// The recent Metadata and FindCoordinator requests of one connection.
+/// The recent Metadata requests of one connection, or its FindCoordinator requests.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lookups {
-    pub(crate) has_sought_coordinator: bool,
-    count: u64,
-    first: Duration,
-    last: Duration,
+    /// The times of the first and the last.
+    span: Option<(Duration, Duration)>,
+    retries: usize,
 }
 
 impl Lookups {
-    pub(super) fn track(&mut self, key: ApiKey, now: Duration) {
-        if matches!(key, ApiKey::Metadata | ApiKey::FindCoordinator) {
-            self.has_sought_coordinator |= key == ApiKey::FindCoordinator;
-            if self.count == 0 || now > self.last + MAX_RETRY_INTERVAL {
-                (self.count, self.first) = (0, now);
+    pub(super) fn track(&mut self, now: Duration) {
+        match &mut self.span {
+            Some((first, last)) if now <= *last + MAX_RETRY_INTERVAL => {
+                self.retries += usize::from(now >= *first + STARTUP);
+                *last = now;
             }
-            (self.count, self.last) = (self.count + 1, now);
+            Some(_) | None => (self.span, self.retries) = (Some((now, now)), 0),
         }
     }
 
-    /// Whether the earlier responses appear not to have helped.
+    /// Whether an earlier response appears not to have helped.
     pub(crate) fn is_retrying(&self) -> bool {
-        self.count >= MIN_RETRIES && self.last >= self.first + STARTUP
+        self.retries > 0
     }
 
-    /// The shard's leader, or else its last known one. A retrying client sometimes gets another member, which knows the leader.
+    /// The shard's leader, or else its last known one. Retries get each member in turn, because any of them knows the leader.
     pub(crate) fn presumed_leader(&self, topology: &Topology, shard: ShardId) -> Option<i32> {
         if let Some(leader) = topology.leader_of(shard) {
             return Some(leader);
@@ -55,14 +49,9 @@ impl Lookups {
         let last = other.last_leader?;
         let unreachable = &topology.cluster.as_ref()?.brokers.unreachable;
         let members = other.members.iter().map(|member| member.node);
-        let rest =
-            Vec::from_iter(members.filter(|node| *node != last && unreachable.contains_key(node)));
-        // A fixed rotation could fall into step with the client's own sequence of requests.
-        let mut random = Random::new(self.count);
-        match self.is_retrying() && !rest.is_empty() && random.chance(GUESS_PERCENT) {
-            true => Some(rest[random.below(rest.len() as u64) as usize]),
-            false => Some(last),
-        }
+        let rest = members.filter(|node| *node != last && unreachable.contains_key(node));
+        let candidates = Vec::from_iter([last].into_iter().chain(rest));
+        Some(candidates[self.retries % candidates.len()])
     }
 }
 
@@ -70,22 +59,19 @@ impl Lookups {
 mod tests {
     use super::*;
 
-    fn is_retrying(key: ApiKey, interval_ms: u64, count: u64) -> bool {
+    fn retries(interval_ms: u64, count: u64) -> usize {
         let mut lookups = Lookups::default();
         for number in 0..count {
-            lookups.track(key, Duration::from_millis(10_000 + number * interval_ms));
+            lookups.track(Duration::from_millis(10_000 + number * interval_ms));
         }
-        lookups.is_retrying()
+        lookups.retries
     }
 
     #[test]
     fn retries_differ_from_a_startup_and_from_periodic_refreshes() {
-        assert!(is_retrying(ApiKey::Metadata, 1000, 4));
-        assert!(is_retrying(ApiKey::FindCoordinator, 100, 21));
-        assert!(is_retrying(ApiKey::Metadata, 36_000, 4));
-        assert!(!is_retrying(ApiKey::Metadata, 36_000, 3));
-        assert!(!is_retrying(ApiKey::Metadata, 10, 100));
-        assert!(!is_retrying(ApiKey::Metadata, 300_000, 100));
-        assert!(!is_retrying(ApiKey::Produce, 1000, 100));
+        assert_eq!(retries(1000, 4), 2);
+        assert_eq!(retries(61_000, 4), 3);
+        assert_eq!(retries(10, 100), 0);
+        assert_eq!(retries(300_000, 100), 0);
     }
 }

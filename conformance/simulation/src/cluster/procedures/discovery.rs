@@ -26,24 +26,40 @@ enum Failure {
     RollingRestart,
 }
 
+impl Failure {
+    const ALL: [Self; 5] = [
+        Self::Nothing,
+        Self::LeaderDown,
+        Self::LeaderIsolated,
+        Self::LeaderIsolated,
+        Self::RollingRestart,
+    ];
+}
+
 /// Every shard keeps a majority, so a client that reaches all brokers must find every leader and coordinator.
 pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
-    operator
-        .cluster
-        .shards
-        .iter()
-        .all(|members| members.len() > 1)
-        .then_some(())?;
-    // The workload deletes topics, after which a broker does not name the leaders beyond a cut.
+    let shards = &operator.cluster.shards;
+    (shards.iter().all(|members| members.len() > 1)).then_some(())?;
+    if operator.chance(50) {
+        // In the first term, every member has the leader's epoch from its start.
+        operator.restart_shards_except(usize::MAX);
+        operator.cluster.await_health();
+    }
+    if operator.chance(40) {
+        operator.recreate_topic();
+    }
+    // For a while after any topic's deletion, a cut would hide the leaders. The workload deletes topics too.
     operator.load.check(&mut operator.cluster);
     operator.cluster.bed.run_for(LONG);
-    let (topics, groups) = (operator.clients.topics(), operator.clients.groups());
-    let mut client = Client::new(&mut operator.cluster, topics, groups);
-    if operator.chance(50) {
-        client.await_progress(&mut operator.cluster);
-    }
     let shards = 0..operator.cluster.shards.len();
     let leaders = Vec::from_iter(shards.map(|shard| leader(&mut operator.cluster, shard)));
+    let (topics, groups) = (operator.clients.topics(), operator.clients.groups());
+    let mut client = Client::new(&mut operator.cluster, topics, groups);
+    if operator.chance(70) {
+        client.await_progress(&mut operator.cluster);
+        // The other connections are idle, and expire.
+        client.connections.retain(|host, _| leaders.contains(host));
+    }
     if operator.chance(60) {
         let shard = operator.cluster.any_shard();
         operator.note(format!("cut shard {shard} off from the others"));
@@ -51,33 +67,28 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
         let (near, far) = (cluster.hosts(shard), cluster.other_hosts(shard));
         cluster.bed.separate(&near, &far);
     }
-    let mut stopped = Vec::new();
+    let (mut stopped, mut failure) = (Vec::new(), Failure::Nothing);
     for (shard, leader) in leaders.into_iter().enumerate() {
-        use Failure::*;
-        let failures = [
-            Nothing,
-            LeaderDown,
-            LeaderIsolated,
-            LeaderIsolated,
-            RollingRestart,
-        ];
-        let failure = pick(&mut operator.cluster.random, &failures);
+        // Leaders that share a host or a zone fail together.
+        if shard == 0 || operator.chance(50) {
+            failure = pick(&mut operator.cluster.random, &Failure::ALL);
+        }
         operator.note(format!(
             "{failure:?} in shard {shard}, which host {leader} leads"
         ));
         let cluster = &mut operator.cluster;
         match failure {
-            Nothing => {}
-            LeaderDown => {
+            Failure::Nothing => {}
+            Failure::LeaderDown => {
                 cluster.bed.kill(leader);
                 stopped.push(leader);
             }
-            LeaderIsolated => {
+            Failure::LeaderIsolated => {
                 let mut others = cluster.all_hosts();
                 others.retain(|host| *host != leader);
                 cluster.bed.separate(&[leader], &others);
             }
-            RollingRestart => {
+            Failure::RollingRestart => {
                 for host in cluster.hosts(shard) {
                     client.connections.remove(&host);
                     cluster.bed.start(host);
@@ -135,19 +146,33 @@ impl Client {
         }
     }
 
+    /// A producer waits for one or the other, so the lookups of one cannot lead it to a better broker for the other.
     fn await_progress(&mut self, cluster: &mut Deployment) {
-        cluster.retry("finding all leaders and coordinators", |cluster| {
-            let found_leaders = self.use_leaders(cluster);
-            if !found_leaders {
+        if cluster.random.chance(30) {
+            self.await_coordinators(cluster);
+        }
+        cluster.retry("finding all leaders", |cluster| {
+            let succeeds = self.use_leaders(cluster);
+            if !succeeds {
                 self.refresh(cluster);
             }
-            (self.use_coordinators(cluster) && found_leaders).then_some(())
+            succeeds.then_some(())
+        });
+        self.await_coordinators(cluster);
+    }
+
+    fn await_coordinators(&mut self, cluster: &mut Deployment) {
+        cluster.retry("finding all coordinators", |cluster| {
+            self.use_coordinators(cluster).then_some(())
         });
     }
 
     fn use_leaders(&mut self, cluster: &mut Deployment) -> bool {
         let mut succeeds = true;
-        let leaders = self.leaders.clone();
+        let mut leaders = self.leaders.clone();
+        for (leader, _) in leaders.values_mut() {
+            leader.take_if(|host| !self.brokers.contains(host));
+        }
         for (topic, (leader, epoch)) in &leaders {
             let mut request = list_offsets(topic, LATEST);
             request.topics[0].partitions[0].current_leader_epoch = *epoch;
@@ -192,9 +217,6 @@ impl Client {
             {
                 *known = (cluster.host_of(partition.leader_id), partition.leader_epoch);
             }
-        }
-        for (leader, _) in self.leaders.values_mut() {
-            leader.take_if(|host| !self.brokers.contains(host));
         }
     }
 
