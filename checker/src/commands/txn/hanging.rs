@@ -80,7 +80,7 @@ fn text(report: &Report, abort: bool) -> String {
 fn line(row: &Transaction) -> String {
     let owner = match (&row.transactional_id, &row.state) {
         (Some(id), Some(state)) => printable(&format!("{id} is {state}")),
-        _ => "no coordinator lists it".to_owned(),
+        _ => "no coordinator that responded lists it".to_owned(),
     };
     let outcome = match &row.reason {
         Some(reason) => format!("\n  not aborted: {reason}"),

@@ -87,21 +87,44 @@ impl QuorumClient {
                 self.endpoints[0]
             )));
         }
-        let request = MetadataRequest::default().with_topics(Some(Vec::new()));
-        for broker in self.call(12, &request)?.brokers {
-            let Ok(port) = u16::try_from(broker.port) else {
-                continue;
-            };
-            let sibling = self.endpoints[0].sibling(&broker.host, port);
-            let is_known = self
+        for member in self.members_of(shard)? {
+            if self
                 .endpoints
                 .iter()
-                .any(|it| it.address() == sibling.address());
-            if shard.has(broker.node_id.0) && !is_known {
-                self.endpoints.push(sibling);
+                .all(|known| known.address() != member.address())
+            {
+                self.endpoints.push(member);
             }
         }
         Ok(())
+    }
+
+    /// Replaces another shard's view with that of the shard's own members, which may be reachable from here.
+    pub(super) fn confirm(&self, status: ShardStatus) -> ShardStatus {
+        let ask_members = || {
+            let endpoints = self.members_of(&status).ok()?;
+            let mut members = Self::new(endpoints);
+            members.time_out_after(RESPONSE_TIMEOUT.min(self.remaining() / 2));
+            members.describe(status.shard).ok()?
+        };
+        status
+            .is_indirect
+            .then(ask_members)
+            .flatten()
+            .unwrap_or(status)
+    }
+
+    fn members_of(&self, shard: &ShardStatus) -> Result<Vec<Endpoint>, Error> {
+        let request = MetadataRequest::default()
+            .with_topics(Some(Vec::new()))
+            .with_allow_auto_topic_creation(false);
+        let brokers = self.call(12, &request)?.brokers.into_iter();
+        let members = brokers
+            .filter(|broker| shard.has(broker.node_id.0))
+            .filter_map(|broker| {
+                Some(self.endpoints[0].sibling(&broker.host, broker.port.try_into().ok()?))
+            });
+        Ok(members.collect())
     }
 
     fn describe_once(&self, shard: u16) -> Result<Option<ShardStatus>, Error> {

@@ -66,7 +66,10 @@ impl Admin {
                 None => break,
             }
         }
-        Ok(Status { shards })
+        let shards = shards.into_iter().map(|shard| self.client.confirm(shard));
+        Ok(Status {
+            shards: shards.collect(),
+        })
     }
 
     /// Waits until the cluster [is healthy](Status::is_healthy), and every voter has responded to its leader and has what was
@@ -294,6 +297,10 @@ impl Admin {
 fn require_leader(status: ShardStatus) -> Result<ShardStatus, Error> {
     match status.leader {
         Some(_) => Ok(status),
+        None if status.is_indirect => Err(Error::Unreachable(format!(
+            "shard {} has no leader, or is cut off; if so, use --bootstrap with one of its brokers",
+            status.shard
+        ))),
         None => Err(Error::Unreachable(format!(
             "shard {} has no leader",
             status.shard

@@ -22,6 +22,9 @@ pub(super) struct ShardStatus {
     members: Vec<Member>,
     /// The broken links and the unfinished recoveries that its leader reports.
     warnings: Vec<String>,
+    /// It comes from a broker of another shard, which cannot tell an outage from a cut.
+    #[serde(skip)]
+    pub(super) is_indirect: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -130,6 +133,9 @@ impl ShardStatus {
             term: quorum.leader_epoch,
             committed_entries: quorum.high_watermark,
             members: members.collect(),
+            // Only a shard's own members know their directories.
+            is_indirect: leader.is_none()
+                && (quorum.current_voters.iter()).any(|voter| voter.replica_directory_id.is_nil()),
             warnings: warnings
                 .map(|line| line.replace(char::is_control, " "))
                 .collect(),
@@ -182,6 +188,10 @@ impl fmt::Display for ShardStatus {
             None if self.members.is_empty() => writeln!(
                 out,
                 "no leader, and no known member: start all founders, and check their logs"
+            )?,
+            None if self.is_indirect => writeln!(
+                out,
+                "no leader is known: none of its brokers responds, so it is down or cut off"
             )?,
             None => writeln!(
                 out,

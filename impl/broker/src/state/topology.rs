@@ -332,7 +332,7 @@ impl Topology {
             .filter(|(_, other)| other.leader.is_none());
         let unavailable = unavailable.map(|(shard, other)| match other.elected {
             None => format!("no heartbeats arrive from shard {shard}"),
-            Some(_) => format!("shard {shard} waits until its metadata is confirmed"),
+            Some(_) => format!("shard {shard} waits until its metadata is confirmed, or receives no heartbeats from this shard"),
         });
         let awaited = self.recovery_awaits.iter();
         let awaited = awaited.map(|shard| format!("a recovery waits for shard {shard}"));

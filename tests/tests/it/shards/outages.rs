@@ -1,16 +1,19 @@
 //! What the other shard and the tools do while a shard is down.
 
+use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use fencepost_broker::test_support::requests::{all_metadata, metadata};
 use fencepost_broker::testing::{Producer, TransactionVersion};
 use fencepost_conformance::suite::wire::{ErrorCode, TopicPartition};
 use fencepost_tests::cluster::eventually;
+use fencepost_tests::program::program;
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, DescribeClusterRequest, TopicName,
+    AlterPartitionReassignmentsRequest, DescribeClusterRequest, MetadataRequest, TopicName,
 };
 
 use super::support::{SIX_BROKERS, assert_fails, client, commit_twice, ids, start};
@@ -138,6 +141,40 @@ fn without_shard_1_the_controller_commits_and_txn_is_inconclusive() {
 #[ignore = "nightly"]
 fn without_the_controller_shard_1_commits_and_txn_is_inconclusive() {
     outage(0);
+}
+
+#[test]
+fn during_a_cut_one_broker_leads_clients_and_status_to_the_other_shard() {
+    let mut cluster = start(&[&[1], &[2]], &[]);
+    let client = client(&cluster, 1);
+    client.topic_on("orders", &[1, 2]);
+    let status = || {
+        let bootstrap = client.0.to_string();
+        let arguments = ["cluster", "status", "--bootstrap", &bootstrap];
+        let output = Command::new(program()).args(arguments).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    cluster.network.isolate(&[2]);
+    eventually(|| expect(status().contains("no heartbeats arrive from shard 0"), true));
+    eventually(|| expect(status().contains("no heartbeats arrive from shard 1"), true));
+    assert!(status().contains("shard 1: leader 2"));
+
+    let listed = |request: MetadataRequest| {
+        let brokers = client.send(12, &request).brokers;
+        Vec::from_iter(brokers.iter().map(|broker| broker.node_id.0))
+    };
+    let without_creation = MetadataRequest::default().with_allow_auto_topic_creation(false);
+    for request in [metadata("orders"), all_metadata(), without_creation] {
+        assert_eq!(listed(request), [1, 2], "librdkafka needs a stable list");
+    }
+    assert_eq!(
+        listed(MetadataRequest::default()),
+        [1],
+        "Java's admin client would wait for it"
+    );
+
+    cluster.process(2).kill().unwrap();
+    assert!(status().contains("shard 1: no leader is known"));
 }
 
 #[test]
