@@ -57,7 +57,7 @@ pub(super) fn handle(
         brokers.extend(cx.unreachable_brokers(admin.config));
     }
     // A tool that lists all topics sees an outage. A consumer that subscribes by a pattern sends the same request, but repeats it.
-    let may_presume = is_named || cx.lookups.is_retrying();
+    let may_presume = is_named || cx.lookups.is_repeated();
     let leaders = Leaders {
         lookups: may_presume.then_some(cx.lookups),
         notes: &controller.notes,

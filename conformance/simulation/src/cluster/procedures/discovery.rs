@@ -190,15 +190,23 @@ impl Client {
         for (group, coordinator) in self.coordinators.clone() {
             let request = fetch_offset(&group, "none");
             if !coordinator.is_some_and(|host| self.succeeds(cluster, host, 7, &request)) {
-                let request = FindCoordinatorRequest::default().with_key(name(&group));
-                let host = self.least_loaded(cluster);
-                let found = self.call(cluster, host, 3, &request);
-                let found = found.and_then(|response| cluster.host_of(response.node_id));
+                let mut found = self.find_coordinator(cluster, &group);
+                // librdkafka drops its connection when the coordinator changes, and takes that for a failure.
+                if found != coordinator && found != self.find_coordinator(cluster, &group) {
+                    found = None;
+                }
                 self.coordinators.insert(group, found);
                 succeeds = false;
             }
         }
         succeeds
+    }
+
+    fn find_coordinator(&mut self, cluster: &mut Deployment, group: &str) -> Option<i32> {
+        let request = FindCoordinatorRequest::default().with_key(name(group));
+        let host = self.least_loaded(cluster);
+        let response = self.call(cluster, host, 3, &request)?;
+        cluster.host_of(response.node_id)
     }
 
     fn refresh(&mut self, cluster: &mut Deployment) {
