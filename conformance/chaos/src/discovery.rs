@@ -116,7 +116,9 @@ fn watch(session: &mut Session<'_>) -> Result<Option<Obstacle>> {
                 return Ok(Some(Obstacle::NeverQuiet));
             }
         } else if ignores_partitions(session)
-            && (session.progress.committed > 0 || silence >= quiet)
+            // A client may commit one partition while it still looks up its offset in another.
+            && (silence >= quiet
+                || (session.progress.committed > 0 && session.progress.since.elapsed() >= quiet))
         {
             return Ok(Some(Obstacle::IgnoresPartitions));
         } else if session.is_stalled() || is_hopeless(session, silence >= quiet)? {

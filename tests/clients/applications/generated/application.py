@@ -180,11 +180,15 @@ class Pipeline:
             self.on_assign(self.consumer, [TopicPartition(topic, number) for topic in topics for number in range(2)])
         else:
             self.consumer.subscribe(topics, on_assign=self.on_assign, on_revoke=self.on_revoke, on_lost=self.on_lost)
+        if late := [TopicPartition("input", 0)] * has("slow-partition"):
+            self.consumer.incremental_unassign(late)
         size, due = 10 if has("full-10") else 7 if has("full-7") else None, 0.0
         while True:
             if (record := self.consumer.poll(0.05)) is not None and not record.error():
                 due = due if self.buffer else time.monotonic() + 0.4 * has("timed")
                 self.buffer.append(record)
+            elif late and due and time.monotonic() >= due + 1:
+                self.consumer.incremental_assign([late.pop()])
             elif size is None and time.monotonic() >= due:
                 self.flush()
             if len(self.buffer) == size:

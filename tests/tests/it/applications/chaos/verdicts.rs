@@ -50,6 +50,18 @@ fn correct_applications_are_not_accused() {
 }
 
 #[test]
+fn a_partition_that_is_fetched_late_does_not_count_as_ignored() {
+    let _cores = cpu::reserve(1);
+    if let Some(command) = processor("copy assign slow-partition") {
+        Fixture::copier().run(
+            "--stall-timeout 60s --fault kill@EndTxn:default",
+            &command,
+            0,
+        );
+    }
+}
+
+#[test]
 #[ignore = "nightly"]
 fn finds_bugs_that_need_a_particular_fault() {
     #[rustfmt::skip]
