@@ -237,6 +237,9 @@ impl Member {
                 self.dispatcher()
                     .close_where(|client| client.in_progress > 0, reason);
                 self.nodes.follower = Node::follower(self.config.clone(), clock, *state)?;
+                for event in self.clients.opened() {
+                    self.nodes.follower.handle(event, clock);
+                }
                 self.refresh();
             }
             engine::Event::Elected(term, state) => self.open_leader(term, *state)?,

@@ -86,10 +86,16 @@ impl From<Output> for Outgoing {
 }
 
 #[derive(Debug, Default)]
+struct ClientLookups {
+    leaders: Lookups,
+    coordinators: Lookups,
+}
+
+#[derive(Debug, Default)]
 struct Connection {
+    /// `None` if the client is connected to another broker, which has forwarded its request.
     host: Option<IpAddr>,
-    leader_lookups: Lookups,
-    coordinator_lookups: Lookups,
+    lookups: ClientLookups,
     is_busy: bool,
     /// Requests that still arrive are discarded.
     is_closing: bool,
@@ -104,6 +110,8 @@ pub(crate) struct Connections {
     /// Connections whose next request may start.
     ready: VecDeque<ConnectionId>,
     outputs: Vec<Output>,
+    /// Each forwarded request has a connection of its own, on which no retry would show. So they all count as one client's.
+    forwarded_lookups: ClientLookups,
 }
 
 impl Connections {
@@ -119,11 +127,15 @@ impl Connections {
         self.open.get(&id)?.host
     }
 
-    /// Notes a request, and returns its connection's lookups of that kind, including this one.
+    /// Notes a request, and returns its client's lookups of that kind, including this one.
     pub(crate) fn track(&mut self, id: ConnectionId, key: ApiKey, now: Duration) -> Lookups {
-        let lookups = match (key, self.open.get_mut(&id)) {
-            (ApiKey::Metadata, Some(connection)) => &mut connection.leader_lookups,
-            (ApiKey::FindCoordinator, Some(connection)) => &mut connection.coordinator_lookups,
+        let client = match self.open.get_mut(&id) {
+            Some(connection) if connection.host.is_some() => &mut connection.lookups,
+            Some(_) | None => &mut self.forwarded_lookups,
+        };
+        let lookups = match key {
+            ApiKey::Metadata => &mut client.leaders,
+            ApiKey::FindCoordinator => &mut client.coordinators,
             _ => return Lookups::default(),
         };
         lookups.track(now);

@@ -1,4 +1,4 @@
-//! Network partitions, and the elections that they hide, under a client that chooses its brokers as Java's `NetworkClient` does.
+//! Network partitions, and the elections that they hide, under clients that choose their brokers as Java's `NetworkClient` does.
 //!
 //! The other clients of the simulator try random brokers, so they find a leader even if some brokers never name it.
 
@@ -15,6 +15,7 @@ use super::operator::{LONG, Operator};
 use crate::requests::*;
 use crate::swarm::pick;
 
+const CLIENTS: usize = 6;
 const LATEST: i64 = -1;
 const NO_EPOCH: i32 = -1;
 
@@ -53,13 +54,7 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
     operator.cluster.bed.run_for(LONG);
     let shards = 0..operator.cluster.shards.len();
     let leaders = Vec::from_iter(shards.map(|shard| leader(&mut operator.cluster, shard)));
-    let (topics, groups) = (operator.clients.topics(), operator.clients.groups());
-    let mut client = Client::new(&mut operator.cluster, topics, groups);
-    if operator.chance(70) {
-        client.await_progress(&mut operator.cluster);
-        // The other connections are idle, and expire.
-        client.connections.retain(|host, _| leaders.contains(host));
-    }
+    let mut clients = [(); CLIENTS].map(|()| start_client(operator, &leaders));
     if operator.chance(60) {
         let shard = operator.cluster.any_shard();
         operator.note(format!("cut shard {shard} off from the others"));
@@ -90,7 +85,9 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
             }
             Failure::RollingRestart => {
                 for host in cluster.hosts(shard) {
-                    client.connections.remove(&host);
+                    for client in &mut clients {
+                        client.connections.remove(&host);
+                    }
                     cluster.bed.start(host);
                     cluster.bed.run_for(LONG / 4);
                 }
@@ -99,11 +96,30 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
     }
     let cluster = &mut operator.cluster;
     cluster.bed.run_for(LONG / 2);
-    client.await_progress(cluster);
+    for client in &mut clients {
+        client.await_progress(cluster);
+    }
     cluster.bed.cut.clear();
     stopped.into_iter().for_each(|host| cluster.bed.start(host));
     cluster.await_health();
     Some(())
+}
+
+fn start_client(operator: &mut Operator, leaders: &[i32]) -> Client {
+    let (mut topics, mut groups) = (operator.clients.topics(), operator.clients.groups());
+    // A producer of one partition may have no connection to the other shard's leader.
+    let is_producer = operator.chance(35);
+    if is_producer {
+        let index = operator.cluster.random.below(topics.len() as u64);
+        (topics, groups) = (vec![topics.swap_remove(index as usize)], Vec::new());
+    }
+    let mut client = Client::new(&mut operator.cluster, topics, groups);
+    if operator.chance(70) {
+        client.await_progress(&mut operator.cluster);
+        // The other connections are idle, and expire. The producer is younger, and still has the one from its bootstrap.
+        (client.connections).retain(|host, _| is_producer || leaders.contains(host));
+    }
+    client
 }
 
 fn leader(cluster: &mut Deployment, shard: usize) -> i32 {
@@ -124,7 +140,10 @@ struct Client {
 
 impl Client {
     fn new(cluster: &mut Deployment, topics: Vec<String>, groups: Vec<String>) -> Self {
-        let named = topics.iter().flat_map(|topic| metadata(topic).topics);
+        // A request that names an unknown topic is forwarded.
+        let unknown = cluster.random.chance(50).then_some("unknown");
+        let named = topics.iter().map(String::as_str).chain(unknown);
+        let named = named.flat_map(|topic| metadata(topic).topics);
         let named = named.flatten().collect();
         let is_pattern = cluster.random.chance(30);
         let mut brokers = cluster.all_hosts();
