@@ -232,6 +232,19 @@ pub(super) fn check_departure(cluster: &mut Cluster, random: &mut Random) {
 
 /// An isolated node names no leader, lists the brokers that it knew, and then makes the client try one of them.
 pub(super) fn check_isolation(cluster: &mut Cluster, random: &mut Random) {
+    if random.chance(70) {
+        // In the first term, every member has the leader's epoch from its start.
+        let first = cluster.leader;
+        cluster.kill(first);
+        assert!(cluster.run_until(40, |bed| bed.leader != first));
+        cluster.start(first);
+        cluster.run_for(5);
+    }
+    let epoch = |response: &MetadataResponse| {
+        let partition = response.topics[0].partitions.first();
+        partition.map(|partition| partition.leader_epoch)
+    };
+    let last_epoch = epoch(&cluster.expect(cluster.leader, 12, &metadata("t"), None));
     let node = pick(random, &[cluster.leader, cluster.followers()[0]]);
     cluster.separate(&[node], &NODES);
     let (connection, start) = (cluster.connect(node), cluster.now);
@@ -253,6 +266,8 @@ pub(super) fn check_isolation(cluster: &mut Cluster, random: &mut Random) {
         (first_error(&response), response.brokers.len()),
         (Some(LeaderNotAvailable), 3)
     );
+    // Clients ignore a lower epoch than they know, and after a higher one they could ignore the next leader.
+    assert_eq!(epoch(&response).or(last_epoch), last_epoch, "the epoch");
     match random.chance(50) {
         true => assert_eq!(cluster.call(connection, 12, &metadata("t")), None),
         false => assert_eq!(
