@@ -1,5 +1,5 @@
 //! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME,NAME` selects faults.
-//! `SEEDS=N` limits the search for a cross-shard fault.
+//! `SEEDS=N` limits the search for a cross-shard fault, whose heading in `shards.txt` selects the part of each seed that runs.
 
 use std::env;
 use std::sync::Mutex;
@@ -8,16 +8,16 @@ use std::thread::{available_parallelism, scope};
 use fencepost::fault::{self, Fault};
 use fencepost_simulation::{Plan, cluster, simulate, single};
 
-/// Runs a seed and returns its first violation.
-type Run = fn(u64) -> Option<String>;
+/// Runs a seed in search of a fault, and returns its first violation.
+type Run = fn(Fault, u64) -> Option<String>;
 
 /// Returns the number of seeds needed to detect the fault, and the violation.
 fn seeds_until_found(fault: Fault, seeds: u64, run: Run) -> Option<(u64, String)> {
     fault::set(Some(fault));
-    let found = (0..seeds).find_map(|seed| Some((seed + 1, run(seed)?)));
+    let found = (0..seeds).find_map(|seed| Some((seed + 1, run(fault, seed)?)));
     fault::set(None);
     // A seed that also fails without the fault is no evidence of detection.
-    found.filter(|(count, _)| run(count - 1).is_none())
+    found.filter(|(count, _)| run(fault, count - 1).is_none())
 }
 
 fn first(violations: &[impl ToString]) -> Option<String> {
@@ -32,13 +32,13 @@ fn on_one_node(seed: u64) -> Option<String> {
 
 #[test]
 fn every_fault_is_found() {
-    find_all(Fault::NODE, 20_000, on_one_node);
+    find_all(Fault::NODE, 20_000, |_, seed| on_one_node(seed));
 }
 
 #[test]
 #[ignore = "a nightly part"]
 fn every_replication_fault_is_found() {
-    find_all(Fault::CLUSTER, 1000, |seed| {
+    find_all(Fault::CLUSTER, 1000, |_, seed| {
         let plans = [cluster::Plan::new(seed, 3), cluster::Plan::basic(seed, 3)];
         plans.iter().find_map(|it| first(&cluster::simulate(it).violations))
     });
@@ -47,11 +47,15 @@ fn every_replication_fault_is_found() {
 #[test]
 #[ignore = "a nightly part"]
 fn every_shard_fault_is_found() {
-    // Shards of one node run several times as fast, and a restart begins a new term too.
     let seeds = env::var("SEEDS").map_or(5000, |it| it.parse().expect("SEEDS is a number"));
-    find_all(Fault::SHARDS, seeds, |seed| {
-        let nodes = if seed % 7 == 6 { 3 } else { 1 };
-        first(&cluster::simulate(&cluster::Plan::sharded(seed, 2, nodes)).violations)
+    find_all(Fault::SHARDS, seeds, |fault, seed| {
+        // Shards of one node run several times as fast, and a restart begins a new term too.
+        let has_followers = fault.kind().starts_with("Procedures with followers") || seed % 7 == 6;
+        let plan = cluster::Plan::sharded(seed, 2, if has_followers { 3 } else { 1 });
+        match fault.kind().starts_with("Procedures") {
+            true => first(cluster::simulate_procedures(&plan).as_slice()),
+            false => first(&cluster::simulate(&plan).violations),
+        }
     });
 }
 

@@ -32,14 +32,20 @@ use crate::shrink::{describe, minimise};
 /// The most runs spent on minimising one violation.
 const TRIES: usize = 150;
 
+/// The second half of a sharded [`simulate`], which does not depend on the first.
+#[doc(hidden)]
+#[must_use]
+pub fn simulate_procedures(plan: &Plan) -> Option<Violation> {
+    procedures::check(plan, &mut Default::default()).err()
+}
+
 /// Removes the faults and clients that a violation does not need, and describes the remaining run line by line.
 #[must_use]
 pub fn explain(plan: &Plan, property: &str) -> Vec<String> {
     // The procedures depend on the seed alone, and their evidence lists them.
     if property == procedures::PROPERTY {
-        let violation = procedures::check(plan, &mut Default::default()).err();
         return Vec::from_iter(
-            violation
+            simulate_procedures(plan)
                 .iter()
                 .flat_map(|it| it.evidence.lines().map(str::to_owned)),
         );
