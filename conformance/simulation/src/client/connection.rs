@@ -11,7 +11,7 @@ use bytes::Bytes;
 use fencepost_broker::node::ConnectionId;
 use fencepost_broker::protocol::client::{Encoder, decode};
 use kafka_protocol::ResponseError;
-use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::messages::{ApiKey, MetadataRequest};
 use kafka_protocol::protocol::Request;
 
 use super::Context;
@@ -23,6 +23,13 @@ pub(super) const CLIENT: Encoder = Encoder("simulated");
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// Lets a client leave a paused leader that still has its request. Only TV2 makes that safe.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(1800);
+/// During a cut between shards, a follower forwards these. The monitor still checks that the offsets are current.
+const QUERIES: [ApiKey; 4] = [
+    ApiKey::ListOffsets,
+    ApiKey::OffsetFetch,
+    ApiKey::DescribeGroups,
+    ApiKey::ConsumerGroupDescribe,
+];
 
 /// Changes the version in a request's header.
 pub(super) fn with_version(frame: &Bytes, version: i16) -> Bytes {
@@ -45,7 +52,7 @@ pub(crate) struct Connection {
 #[derive(Debug)]
 pub(super) struct Sent {
     until: Duration,
-    /// The newest term that had a leader when it was sent.
+    /// The newest term that had a leader when it was sent, or 0 if any member may respond.
     term: u64,
 }
 
@@ -90,7 +97,10 @@ impl Connection {
 
     /// Like [`Self::send_request`], for an encoded request.
     pub(super) fn send(&self, frame: io::Result<Bytes>) -> Sent {
-        let frame = ScheduledEvent::Request(self.id, frame.expect("a valid request"));
+        let frame = frame.expect("a valid request");
+        let has_key = |key: &ApiKey| frame.starts_with(&(*key as i16).to_be_bytes());
+        let needs_leader = !self.context.topology().is_sharded() || !QUERIES.iter().any(has_key);
+        let frame = ScheduledEvent::Request(self.id, frame);
         let mut shared = self.context.shared.borrow_mut();
         let shared = &mut *shared;
         let network = &mut shared.network;
@@ -106,6 +116,7 @@ impl Connection {
             term: shared
                 .leaders
                 .as_ref()
+                .filter(|_| needs_leader)
                 .map_or(0, |it| it.newest(shared.topology.shard_of(self.node)).0),
         }
     }

@@ -23,7 +23,7 @@ use crate::state::checks::ValidatedProduce;
 use crate::state::config::NodeConfig;
 use crate::state::fetches::Fetch;
 use crate::state::hooks::{Hooks, Rights};
-use crate::state::lookups::Lookups;
+use crate::state::lookups::Lookup;
 use crate::state::pending::{Body, Finish, Outcome, Pending, Waiter};
 use crate::state::queue::{Queue, Work};
 
@@ -45,7 +45,7 @@ pub(super) type Handled = Result<Response, RequestError>;
 pub(super) struct RequestContext<'a> {
     pub(super) head: &'a Head,
     pub(super) host: Option<IpAddr>,
-    pub(super) lookups: Lookups,
+    pub(super) lookup: Lookup,
     pub(super) session: Arc<Session>,
     pub(super) access: Access,
     /// Already checked against the schema and the size limits.

@@ -37,7 +37,7 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
         TRANSACTION => TRANSACTIONS_TOPIC,
         _ => OFFSETS_TOPIC,
     };
-    let (access, lookups) = (cx.access.clone(), cx.lookups);
+    let (access, lookup) = (cx.access.clone(), cx.lookup);
     let locate = |key: &str| {
         let verdict = match request.key_type {
             GROUP => access.require(Resource::Group(key)),
@@ -45,7 +45,7 @@ pub(super) fn handle(cx: RequestContext<'_>, config: &NodeConfig, topics: &Topic
             _ => Ok(()),
         };
         let leader =
-            lookups.presumed_leader(&config.topology, topics.coordinator_shard(internal, key));
+            lookup.presumed_leader(&config.topology, topics.coordinator_shard(internal, key));
         let leader = brokers.iter().find(|(id, ..)| Some(id.0) == leader);
         match (verdict.err().or(error), leader.cloned()) {
             (None, Some((id, host, port))) => (0, id.0, host, port),

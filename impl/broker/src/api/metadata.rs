@@ -18,7 +18,7 @@ use crate::metadata_log::{Note, Notes};
 use crate::security::authorization::access::Access;
 use crate::security::authorization::acl::{Operation, Resource};
 use crate::state::controller::Controller;
-use crate::state::lookups::Lookups;
+use crate::state::lookups::Lookup;
 use crate::state::topic_admin::TopicAdmin;
 use crate::state::topics::{is_internal, is_valid_name};
 
@@ -57,13 +57,17 @@ pub(super) fn handle(
         brokers.extend(cx.unreachable_brokers(admin.config));
     }
     // A tool that lists all topics sees an outage. A consumer that subscribes by a pattern sends the same request, but repeats it.
-    let may_presume = is_named || cx.lookups.is_repeated();
+    let may_presume = is_named || cx.lookup.is_repeated;
     let leaders = Leaders {
-        lookups: may_presume.then_some(cx.lookups),
+        lookup: may_presume.then_some(cx.lookup),
         notes: &controller.notes,
     };
-    let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
-    let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
+    let limit = if admin.config.auto_create_topics {
+        MAX_AUTO_CREATED
+    } else {
+        0
+    };
+    let mut creations_left = request.allow_auto_topic_creation.then_some(limit);
     let mut topics = match selection {
         None => admin
             .topics
@@ -118,11 +122,12 @@ pub(super) fn handle(
     cx.respond(&response)
 }
 
+/// `creations_left` is `None` if the request allows no creation.
 fn find_or_create(
     access: &Access,
     admin: &mut TopicAdmin<'_>,
     requested: &MetadataRequestTopic,
-    creations_left: &mut usize,
+    creations_left: &mut Option<usize>,
     leaders: &Leaders<'_>,
 ) -> Result<MetadataResponseTopic, ResponseError> {
     let Some(name) = requested
@@ -138,18 +143,24 @@ fn find_or_create(
     };
     access.require(Resource::Topic(name))?;
     if admin.topics.topic(name).is_none() {
-        if *creations_left > 0 && !access.allows_to(Operation::Create, Resource::Cluster) {
+        if matches!(creations_left, Some(1..))
+            && !access.allows_to(Operation::Create, Resource::Cluster)
+        {
             access.require_to(Operation::Create, Resource::Topic(name))?;
         }
         if !is_valid_name(name) {
             return Err(ResponseError::InvalidTopicException);
         }
-        if !admin.topics.is_leader || !admin.config.topology.is_in_controller() {
-            // Such a broker forwards this request whenever the controller has a leader.
+        // These brokers forward the request whenever they reach the controller, which may have created the topic. So a producer
+        // must keep its records. But librdkafka's consumer would not join its group, and it gets the local view, as from Kafka.
+        let needs_controller = creations_left.is_some();
+        if !admin.topics.is_leader
+            || (needs_controller && !admin.config.topology.is_in_controller())
+        {
             return Err(ResponseError::LeaderNotAvailable);
         }
-        if *creations_left > 0 {
-            *creations_left -= 1;
+        if let Some(left @ 1..) = creations_left {
+            *left -= 1;
             admin
                 .create(name, admin.config.default_partitions, Config::new())
                 .map_err(|it| it.error)?;
@@ -168,7 +179,7 @@ fn rejected(requested: &MetadataRequestTopic, error: ResponseError) -> MetadataR
 /// Chooses the leaders that one response names.
 struct Leaders<'a> {
     /// `None` if the response names only leaders that are known to serve.
-    lookups: Option<Lookups>,
+    lookup: Option<Lookup>,
     notes: &'a Notes,
 }
 
@@ -180,8 +191,8 @@ impl Leaders<'_> {
             self.notes.contains_key(&Note::Listeners(shard))
                 || !admin.topics.former_placements.contains(topic)
         };
-        match self.lookups {
-            Some(lookups) if is_safe() => lookups.presumed_leader(&admin.config.topology, shard),
+        match self.lookup {
+            Some(lookup) if is_safe() => lookup.presumed_leader(&admin.config.topology, shard),
             Some(_) | None => admin.config.topology.leader_of(shard),
         }
     }

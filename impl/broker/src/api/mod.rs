@@ -113,11 +113,7 @@ pub(crate) fn handle(
             let cx = RequestContext {
                 head: &head,
                 host: state.connections.host(connection),
-                lookups: (state.connections).track(
-                    connection,
-                    api.key,
-                    state.timers.clock().elapsed,
-                ),
+                lookup: request.lookup,
                 access: Access::new(
                     state.metadata.authorizer(),
                     &request.session,

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crate::node::{ConnectionId, Event, Request};
+use crate::state::lookups::ClientLookups;
 use crate::state::topology::LeaderId;
 
 #[derive(Debug, Default)]
@@ -20,6 +21,14 @@ pub(super) struct Client {
     pub(super) forwarded_to: Option<LeaderId>,
     /// The client received a response that reported no leader.
     pub(super) saw_no_leader: bool,
+    lookups: ClientLookups,
+}
+
+impl Client {
+    pub(super) fn enqueue(&mut self, mut request: Request, now: Duration) {
+        request.lookup = self.lookups.track(&request.frame, now);
+        self.queued.push_back((request, now));
+    }
 }
 
 #[derive(Debug, Default)]

@@ -10,7 +10,7 @@ use super::interface::Output;
 use super::leader::{Leader, Recipient};
 use super::peer::{Envelope, PeerMessage};
 use super::routing::{Action, Situation, route};
-use super::shard_directory::ShardDirectory;
+use super::shard_links::ShardLinks;
 use super::shard_peer::ShardPeerMessage;
 use super::shard_routing;
 use crate::node::{Clock, ConnectionId, Event, Node, Reply};
@@ -44,7 +44,7 @@ pub(super) struct Dispatcher<'a> {
     pub(super) forwarded: &'a mut ForwardedRequests,
     pub(super) follower: &'a mut Node,
     pub(super) leader: &'a mut Option<Leader>,
-    pub(super) shards: &'a ShardDirectory,
+    pub(super) shards: &'a ShardLinks,
     pub(super) ids: &'a mut Random,
     pub(super) outputs: &'a mut Vec<Output>,
 }
@@ -144,6 +144,9 @@ impl Dispatcher<'_> {
                         is_member: role.is_member && state.controller.is_founded(),
                         may_report_no_leader: !client.saw_no_leader,
                         knows_brokers: state.config.topology.knows_other_brokers(),
+                        may_be_cut_off: self.shards.may_be_cut_off(&state.config.topology, now),
+                        leader_knows_more: (role.other_leader)
+                            .is_some_and(|leader| self.shards.silences.is_better_informed(leader)),
                     };
                     situation.decide(route(&request.frame, &state.replicas.topics))
                 }
@@ -169,6 +172,7 @@ impl Dispatcher<'_> {
                         (Some((id, now + FORWARD_TIMEOUT)), Some(to));
                     let input = self
                         .shards
+                        .directory
                         .send(to.shard, &ShardPeerMessage::Forward(to, id, request.into()));
                     self.outputs.extend(input.map(Output::Engine));
                 }

@@ -15,6 +15,7 @@ use crate::metadata_log::Note;
 use crate::node::{Clock, ConnectionId, Event, Node, NodeConfig, Request, StartError, Unwatched};
 use crate::state::State;
 use crate::state::connections::{Action, Output};
+use crate::state::lookups::ClientLookups;
 use crate::state::shard_message::ShardMessage;
 use crate::state::topology::{Brokers, LeaderId, members};
 
@@ -86,6 +87,8 @@ pub(super) struct Leader {
     /// Each forwarded request has its own connection. Their numbers count down, away from the server's.
     forwarded: BTreeMap<ConnectionId, Recipient>,
     last_forwarded: u64,
+    /// A forwarded request does not identify its client, so all count as one client's.
+    forwarded_lookups: ClientLookups,
 }
 
 impl Leader {
@@ -149,6 +152,7 @@ impl Leader {
             held_bytes: 0,
             forwarded: BTreeMap::new(),
             last_forwarded: u64::MAX,
+            forwarded_lookups: ClientLookups::default(),
         })
     }
 
@@ -157,7 +161,13 @@ impl Leader {
         self.hold(outgoing, clock);
     }
 
-    pub(super) fn serve_forwarded(&mut self, recipient: Recipient, request: Request, clock: Clock) {
+    pub(super) fn serve_forwarded(
+        &mut self,
+        recipient: Recipient,
+        mut request: Request,
+        clock: Clock,
+    ) {
+        request.lookup = self.forwarded_lookups.track(&request.frame, clock.elapsed);
         self.last_forwarded -= 1;
         let connection = ConnectionId(self.last_forwarded);
         self.forwarded.insert(connection, recipient);

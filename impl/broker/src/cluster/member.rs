@@ -202,7 +202,7 @@ impl Member {
                 request,
             } => {
                 if let Some(client) = self.clients.get(connection) {
-                    client.queued.push_back((request, now));
+                    client.enqueue(request, now);
                     self.dispatcher().dispatch(connection);
                 }
             }
@@ -237,9 +237,6 @@ impl Member {
                 self.dispatcher()
                     .close_where(|client| client.in_progress > 0, reason);
                 self.nodes.follower = Node::follower(self.config.clone(), clock, *state)?;
-                for event in self.clients.opened() {
-                    self.nodes.follower.handle(event, clock);
-                }
                 self.refresh();
             }
             engine::Event::Elected(term, state) => self.open_leader(term, *state)?,
@@ -318,6 +315,7 @@ impl Member {
         self.shards.freshness.renew_lease(is_in_sync, now);
         self.publish();
         self.with_shards(ShardLinks::check_links);
+        self.with_shards(ShardLinks::report_silences);
     }
 
     fn update_freshness(&mut self) {
@@ -348,6 +346,9 @@ impl Member {
             }
             PeerMessage::Reply(id, reply) => self.dispatcher().relay(id, &reply),
             PeerMessage::Reaches(shards) => self.compare_links(from, &shards.into_iter().collect()),
+            PeerMessage::Misses(shards) => {
+                (self.shards.silences).reported(from, shards, self.clock.elapsed)
+            }
         }
     }
 
@@ -428,6 +429,7 @@ impl Member {
         self.config.credentials.set_may_be_stale(!self.is_in_sync());
         (self.config.credentials).set_isolated(self.membership.is_isolated(now));
         let mut brokers = self.membership.brokers(now);
+        brokers.cut_off.extend(self.shards.silences.of_others());
         let others = (self.shards.directory).describe(self.nodes.registry(), &mut brokers, now);
         let leads =
             |id: LeaderId| (others.get(&id.shard)).is_some_and(|shard| shard.elected == Some(id));
@@ -483,7 +485,7 @@ impl Member {
             forwarded: &mut self.forwarded,
             follower: &mut self.nodes.follower,
             leader: &mut self.nodes.leader,
-            shards: &self.shards.directory,
+            shards: &self.shards,
             ids: &mut self.ids,
             outputs: &mut self.outputs,
         }

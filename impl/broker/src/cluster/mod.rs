@@ -23,6 +23,7 @@ mod shard_links;
 mod shard_peer;
 mod shard_progress;
 mod shard_routing;
+mod shard_silences;
 mod shard_streams;
 mod shard_succession;
 mod watchdog;

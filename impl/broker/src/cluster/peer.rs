@@ -22,6 +22,8 @@ pub(super) enum PeerMessage {
     Leave,
     /// The other shards that the sender reaches: from a leader that misses one, and in response from a follower that reaches more.
     Reaches(Vec<ShardId>),
+    /// The other shards from which the sender has had no heartbeats for a while.
+    Misses(Vec<ShardId>),
 }
 
 #[derive(Debug)]
@@ -45,6 +47,7 @@ wire!(enum PeerMessage {
     2 => Reply(id, reply),
     3 => Leave,
     4 => Reaches(shards),
+    5 => Misses(shards),
 });
 
 impl PeerMessage {
@@ -152,7 +155,7 @@ impl Announcements {
         Brokers {
             live,
             former_leaders,
-            unreachable: BTreeMap::new(),
+            ..Brokers::default()
         }
     }
 }

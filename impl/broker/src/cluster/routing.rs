@@ -19,6 +19,9 @@ pub(super) enum Route {
     Unrestricted,
     /// On the follower, which mostly responds NOT_LEADER_OR_FOLLOWER or NOT_COORDINATOR.
     Local,
+    /// As [`Self::Local`], but on the leader while another shard may send clients here, because some do not retry these reads.
+    /// Writes have no such route: one that is delayed between the members could take effect after its retry (KAFKA-17754).
+    Query,
     /// On the follower, but the response names the leader, so it waits briefly for an election.
     Discovery,
     /// On the leader if there is one, otherwise as [`Self::Discovery`].
@@ -60,13 +63,20 @@ pub(super) struct Situation {
     pub(super) may_report_no_leader: bool,
     /// A response without other brokers would make the client forget them.
     pub(super) knows_brokers: bool,
+    /// Another shard may take this node for the leader.
+    pub(super) may_be_cut_off: bool,
+    /// The leader receives heartbeats from a shard that this node misses.
+    pub(super) leader_knows_more: bool,
 }
 
 impl Situation {
     pub(super) fn decide(self, route: Route) -> Action {
-        use Route::{Discovery, Leader, Local, PreferLeader, Quorum, Unrestricted};
+        use Route::{Discovery, Leader, Local, PreferLeader, Query, Quorum, Unrestricted};
         let may_serve = self.can_authorize || route == Unrestricted;
         match (route, self.leader) {
+            (Query, Some(leader)) if self.may_be_cut_off => Action::Forward(leader),
+            (Query, _) => self.decide(Local),
+            (Discovery, Some(leader)) if self.leader_knows_more => Action::Forward(leader),
             // Java's clients would reconnect at once after each failure, and query no other broker while they have a connection.
             (Unrestricted, None)
                 if self.is_isolated && !self.can_authorize && !self.awaits_sasl =>
@@ -108,11 +118,13 @@ fn try_route(frame: &Bytes, topics: &Topics) -> Option<Route> {
         SaslHandshake | SaslAuthenticate => Route::Unrestricted,
 
         AlterReplicaLogDirs | DescribeLogDirs
-        | Produce | Fetch | ListOffsets | OffsetForLeaderEpoch | DeleteRecords | WriteTxnMarkers
+        | Produce | Fetch | OffsetForLeaderEpoch | DeleteRecords | WriteTxnMarkers
         | AddPartitionsToTxn | AddOffsetsToTxn | EndTxn | DescribeTransactions | ListTransactions
         | JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat | ShareGroupHeartbeat
-        | OffsetCommit | OffsetFetch | OffsetDelete | TxnOffsetCommit
-        | DescribeGroups | ConsumerGroupDescribe | ListGroups | DeleteGroups => Route::Local,
+        | OffsetCommit | OffsetDelete | TxnOffsetCommit
+        | ListGroups | DeleteGroups => Route::Local,
+
+        ListOffsets | OffsetFetch | DescribeGroups | ConsumerGroupDescribe => Route::Query,
 
         FindCoordinator | DescribeCluster => Route::Discovery,
         DescribeTopicPartitions => Route::PreferLeader,
@@ -166,8 +178,8 @@ mod tests {
 
     #[test]
     fn no_request_is_authorized_from_acls_that_may_be_stale() {
-        use Route::{Discovery, Leader, Local, PreferLeader, Quorum};
-        for bits in 0..=u8::MAX {
+        use Route::{Discovery, Leader, Local, PreferLeader, Query, Quorum};
+        for bits in 0..1 << 10 {
             let bit = |number: u8| bits & 1 << number != 0;
             let situation = Situation {
                 leader: bit(0).then_some(1),
@@ -178,9 +190,11 @@ mod tests {
                 knows_brokers: bit(5),
                 awaits_sasl: bit(6),
                 is_isolated: bit(7),
+                may_be_cut_off: bit(8),
+                leader_knows_more: bit(9),
                 can_authorize: false,
             };
-            for route in [Local, Discovery, PreferLeader, Quorum, Leader] {
+            for route in [Local, Query, Discovery, PreferLeader, Quorum, Leader] {
                 let action = situation.decide(route);
                 assert!(
                     !matches!(action, Action::Serve | Action::ReportNoLeader),

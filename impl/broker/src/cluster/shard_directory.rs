@@ -188,7 +188,7 @@ impl ShardDirectory {
     }
 
     /// The shards that this shard's leader does not reach. The reports end with the first heartbeat of a new leader.
-    fn unreached(&self, now: Duration) -> impl Iterator<Item = ShardId> {
+    pub(super) fn unreached(&self, now: Duration) -> impl Iterator<Item = ShardId> {
         let recent = self
             .unheard
             .iter()

@@ -14,7 +14,9 @@ use super::shard_directory::{Admission, ShardDirectory};
 use super::shard_freshness::Freshness;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
 use super::shard_progress::Progress;
+use super::shard_silences::Silences;
 use crate::node::{Clock, Reply};
+use crate::state::topology::Topology;
 
 /// This member's own shard, borrowed for one step.
 pub(super) struct Local<'a> {
@@ -50,6 +52,7 @@ pub(super) struct ShardLinks {
     timeout: Duration,
     pub(super) directory: ShardDirectory,
     pub(super) freshness: Freshness,
+    pub(super) silences: Silences,
     /// When a leader that misses a shard next asks its followers.
     next_link_check: Duration,
 }
@@ -61,6 +64,7 @@ impl ShardLinks {
             timeout: timeouts.unreachable_after(),
             directory: ShardDirectory::new(sharding.clone(), timeouts.unreachable_after()),
             freshness: Freshness::new(timeouts),
+            silences: Silences::new(timeouts.unreachable_after()),
             next_link_check: Duration::ZERO,
         }
     }
@@ -245,6 +249,24 @@ impl ShardLinks {
             let heartbeat = (leader.progress(), heartbeat);
             let inputs = (self.directory).broadcast(heartbeat, is_current, registry, now);
             local.outputs.extend(inputs.into_iter().map(Output::Engine));
+        }
+    }
+
+    /// Whether another shard may be without this shard's heartbeats, and guess its leader.
+    pub(super) fn may_be_cut_off(&self, topology: &Topology, now: Duration) -> bool {
+        self.directory.unreached(now).next().is_some()
+            || topology
+                .others
+                .values()
+                .any(|other| other.elected.is_none())
+    }
+
+    pub(super) fn report_silences(&mut self, local: &mut Local) {
+        let others = &local.nodes.follower.state().config.topology.others;
+        let missed = others.iter().filter(|(_, other)| other.elected.is_none());
+        let missed = missed.map(|(shard, _)| *shard);
+        if let Some(shards) = self.silences.update(missed, local.clock.elapsed) {
+            (local.membership).broadcast(&PeerMessage::Misses(shards), local.outputs);
         }
     }
 

@@ -80,7 +80,11 @@ fn owner(frame: &Bytes, state: &State) -> Option<(ShardId, Otherwise)> {
         }
         _ if topology.is_in_controller() => None,
         _ => match route(frame, &state.replicas.topics) {
-            Route::Unrestricted | Route::Local | Route::Discovery | Route::Quorum => None,
+            Route::Unrestricted
+            | Route::Local
+            | Route::Query
+            | Route::Discovery
+            | Route::Quorum => None,
             Route::Leader if !only_reads(key) => Some((CONTROLLER, Otherwise::Wait)),
             Route::Leader | Route::PreferLeader => Some((CONTROLLER, Otherwise::Serve)),
         },

@@ -495,7 +495,7 @@ impl Node {
                 self.state.jobs.push(Job(task));
                 None
             }
-            Err(frame) => Some(Request::new(frame, request.session)),
+            Err(frame) => Some(Request { frame, ..request }),
         }
     }
 

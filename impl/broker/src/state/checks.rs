@@ -15,6 +15,7 @@ use kafka_protocol::messages::{ApiKey, ProduceRequest};
 use kafka_protocol::protocol::Decodable;
 use uuid::Uuid;
 
+use super::lookups::Lookup;
 use crate::clock::Shift;
 use crate::protocol::apis::Api;
 use crate::protocol::compression::CompressionConfig;
@@ -42,6 +43,8 @@ pub struct Request {
     /// Present for a Produce request whose records have been validated.
     pub(crate) writes: Option<ValidatedProduce>,
     pub(crate) session: Arc<Session>,
+    /// Set only in a cluster.
+    pub(crate) lookup: Lookup,
 }
 
 impl Request {
@@ -50,6 +53,7 @@ impl Request {
             frame,
             writes: None,
             session,
+            lookup: Lookup::default(),
         }
     }
 }
@@ -193,6 +197,7 @@ impl Checks {
             writes: Some(self.writes(unchecked.request, &access, validator)),
             frame: unchecked.frame,
             session: unchecked.session,
+            lookup: Lookup::default(),
         }
     }
 

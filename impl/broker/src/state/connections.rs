@@ -2,14 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
-use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost_storage::Position;
-use kafka_protocol::messages::ApiKey;
 
 use super::checks::Request;
-use super::lookups::Lookups;
 use crate::protocol::ResponseFrame;
 use crate::protocol::rejection::RequestError;
 
@@ -86,16 +83,8 @@ impl From<Output> for Outgoing {
 }
 
 #[derive(Debug, Default)]
-struct ClientLookups {
-    leaders: Lookups,
-    coordinators: Lookups,
-}
-
-#[derive(Debug, Default)]
 struct Connection {
-    /// `None` if the client is connected to another broker, which has forwarded its request.
     host: Option<IpAddr>,
-    lookups: ClientLookups,
     is_busy: bool,
     /// Requests that still arrive are discarded.
     is_closing: bool,
@@ -110,8 +99,6 @@ pub(crate) struct Connections {
     /// Connections whose next request may start.
     ready: VecDeque<ConnectionId>,
     outputs: Vec<Output>,
-    /// Each forwarded request has a connection of its own, on which no retry would show. So they all count as one client's.
-    forwarded_lookups: ClientLookups,
 }
 
 impl Connections {
@@ -125,21 +112,6 @@ impl Connections {
 
     pub(crate) fn host(&self, id: ConnectionId) -> Option<IpAddr> {
         self.open.get(&id)?.host
-    }
-
-    /// Notes a request, and returns its client's lookups of that kind, including this one.
-    pub(crate) fn track(&mut self, id: ConnectionId, key: ApiKey, now: Duration) -> Lookups {
-        let client = match self.open.get_mut(&id) {
-            Some(connection) if connection.host.is_some() => &mut connection.lookups,
-            Some(_) | None => &mut self.forwarded_lookups,
-        };
-        let lookups = match key {
-            ApiKey::Metadata => &mut client.leaders,
-            ApiKey::FindCoordinator => &mut client.coordinators,
-            _ => return Lookups::default(),
-        };
-        lookups.track(now);
-        *lookups
     }
 
     pub(crate) fn enqueue(&mut self, id: ConnectionId, request: Request) {

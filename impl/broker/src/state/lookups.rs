@@ -6,7 +6,9 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use bytes::Buf;
 use fencepost_cluster::ShardId;
+use kafka_protocol::messages::ApiKey;
 
 use super::topology::Topology;
 
@@ -17,19 +19,53 @@ const RETRIES_PER_TURN: usize = 4;
 /// A lookup after such a pause may follow a timeout: 10 s ± 20% for a connection, or up to a minute for a request. A healthy client
 /// refreshes its metadata only every five minutes.
 const TIMEOUTS: Range<Duration> = Duration::from_secs(8)..Duration::from_secs(120);
+/// The first version of ApiVersions that names the client's software (KIP-511).
+const SOFTWARE_NAME_VERSION: i16 = 3;
+
+/// The recent lookups of one connection.
+#[derive(Debug, Default)]
+pub(crate) struct ClientLookups {
+    leaders: Lookups,
+    /// `None` unless the client has named its software. kafkajs does not, and it needs no turns, because it queries random
+    /// brokers. It also looks its coordinator up before every request, and fails the transaction if that is a follower.
+    coordinators: Option<Lookups>,
+}
+
+impl ClientLookups {
+    /// Notes a request. One that is not a tracked lookup counts as a first attempt.
+    pub(crate) fn track(&mut self, mut frame: &[u8], now: Duration) -> Lookup {
+        let key = frame.try_get_i16().map(ApiKey::try_from);
+        let lookups = match (key, frame.try_get_i16()) {
+            (Ok(Ok(ApiKey::Metadata)), _) => Some(&mut self.leaders),
+            (Ok(Ok(ApiKey::FindCoordinator)), _) => self.coordinators.as_mut(),
+            (Ok(Ok(ApiKey::ApiVersions)), Ok(SOFTWARE_NAME_VERSION..)) => {
+                self.coordinators.get_or_insert_default();
+                None
+            }
+            _ => None,
+        };
+        lookups.map_or_else(Lookup::default, |lookups| {
+            lookups.track(now);
+            Lookup {
+                turn: lookups.turn,
+                is_repeated: lookups.turn > 0 || lookups.retries > 0,
+            }
+        })
+    }
+}
 
 /// The recent Metadata requests of one connection, or its FindCoordinator requests. Each *turn* of them names the same member.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Lookups {
+#[derive(Debug, Default)]
+struct Lookups {
     last: Option<Duration>,
-    turn: usize,
+    turn: u32,
     turn_began: Duration,
     /// In this turn.
     retries: usize,
 }
 
 impl Lookups {
-    pub(super) fn track(&mut self, now: Duration) {
+    fn track(&mut self, now: Duration) {
         let pause = self.last.replace(now).map(|last| now.saturating_sub(last));
         self.retries += 1;
         let is_exhausted = self.retries >= RETRIES_PER_TURN && now >= self.turn_began + MIN_TURN;
@@ -40,12 +76,16 @@ impl Lookups {
         };
         (self.turn_began, self.retries) = (now, 0);
     }
+}
 
-    /// Whether the client has made another lookup recently.
-    pub(crate) fn is_repeated(&self) -> bool {
-        self.turn > 0 || self.retries > 0
-    }
+/// A request's position among its client's recent lookups.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Lookup {
+    turn: u32,
+    pub(crate) is_repeated: bool,
+}
 
+impl Lookup {
     /// The shard's leader, or else its last known one. Retries get each member in turn, because any of them knows the leader.
     pub(crate) fn presumed_leader(&self, topology: &Topology, shard: ShardId) -> Option<i32> {
         if let Some(leader) = topology.leader_of(shard) {
@@ -59,7 +99,7 @@ impl Lookups {
         let members = other.members.iter().map(|member| member.node);
         let rest = members.filter(|node| *node != last && unreachable.contains_key(node));
         let candidates = Vec::from_iter([last].into_iter().chain(rest));
-        Some(candidates[self.turn % candidates.len()])
+        Some(candidates[self.turn as usize % candidates.len()])
     }
 }
 
@@ -67,7 +107,7 @@ impl Lookups {
 mod tests {
     use super::*;
 
-    fn turn(interval_ms: u64, count: u64) -> usize {
+    fn turn(interval_ms: u64, count: u64) -> u32 {
         let mut lookups = Lookups::default();
         for number in 0..count {
             lookups.track(Duration::from_millis(10_000 + number * interval_ms));

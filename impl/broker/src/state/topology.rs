@@ -101,6 +101,8 @@ pub(crate) struct Brokers {
     pub(crate) former_leaders: BTreeMap<i32, Vec<Endpoint>>,
     /// The brokers that were live in each shard whose heartbeats have stopped. Clients may still reach them.
     pub(crate) unreachable: BTreeMap<i32, Vec<Endpoint>>,
+    /// The other members of this shard that miss heartbeats, each with the shard that sends them.
+    pub(crate) cut_off: Vec<(i32, ShardId)>,
 }
 
 impl Default for Topology {
@@ -336,7 +338,16 @@ impl Topology {
         });
         let awaited = self.recovery_awaits.iter();
         let awaited = awaited.map(|shard| format!("a recovery waits for shard {shard}"));
-        unavailable.chain(awaited).collect()
+        let cut_off = self
+            .cluster
+            .iter()
+            .flat_map(|cluster| &cluster.brokers.cut_off);
+        let cut_off = cut_off
+            .filter(|(node, shard)| {
+                self.is_online(BrokerId(*node)) && self.leader_of(*shard).is_some()
+            })
+            .map(|(node, shard)| format!("node {node} receives no heartbeats from shard {shard}"));
+        unavailable.chain(cut_off).chain(awaited).collect()
     }
 
     pub(crate) fn knows_other_brokers(&self) -> bool {

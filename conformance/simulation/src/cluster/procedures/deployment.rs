@@ -190,6 +190,12 @@ impl Deployment {
 
     /// The leader's host, if it responds and has no warning, as `cluster status` requires.
     pub(super) fn healthy_leader(&mut self, shard: usize) -> Option<i32> {
+        let (leader, warnings) = self.status(shard)?;
+        warnings.is_empty().then_some(leader)
+    }
+
+    /// The host of a shard's leader, and its warnings.
+    pub(super) fn status(&mut self, shard: usize) -> Option<(i32, Vec<String>)> {
         let partition =
             describe_quorum_request::PartitionData::default().with_partition_index(shard as i32);
         let topic = message!(describe_quorum_request::TopicData {
@@ -203,11 +209,11 @@ impl Deployment {
             &DescribeQuorumRequest::default().with_topics(vec![topic]),
         )?;
         let quorum = &response.topics[0].partitions[0];
-        let has_warning = quorum
-            .error_message
-            .as_ref()
-            .is_some_and(|text| !text.is_empty());
-        self.host_of(quorum.leader_id).filter(|_| !has_warning)
+        let warnings = quorum.error_message.iter().flat_map(|text| text.lines());
+        Some((
+            self.host_of(quorum.leader_id)?,
+            warnings.map(str::to_owned).collect(),
+        ))
     }
 
     /// `cluster status --wait`.

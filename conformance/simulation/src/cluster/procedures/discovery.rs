@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencepost_broker::node::ConnectionId;
-use fencepost_broker::test_support::{ErrorCodes, first_error};
+use fencepost_broker::test_support::first_error;
+use kafka_protocol::ResponseError::UnknownMemberId;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::Request;
 
@@ -16,7 +17,6 @@ use crate::requests::*;
 use crate::swarm::pick;
 
 const CLIENTS: usize = 6;
-const LATEST: i64 = -1;
 const NO_EPOCH: i32 = -1;
 
 #[derive(Clone, Copy, Debug)]
@@ -193,9 +193,10 @@ impl Client {
             leader.take_if(|host| !self.brokers.contains(host));
         }
         for (topic, (leader, epoch)) in &leaders {
-            let mut request = list_offsets(topic, LATEST);
+            let mut request = fetch(topic, 0..1, 0);
             request.topics[0].partitions[0].current_leader_epoch = *epoch;
-            succeeds &= leader.is_some_and(|host| self.succeeds(cluster, host, 6, &request));
+            let response = leader.and_then(|host| self.call(cluster, host, 12, &request));
+            succeeds &= response.is_some_and(|response| first_error(&response).is_none());
         }
         // The backoff for a connection is shorter than that for metadata.
         for host in leaders.values().filter_map(|(leader, _)| *leader) {
@@ -207,8 +208,9 @@ impl Client {
     fn use_coordinators(&mut self, cluster: &mut Deployment) -> bool {
         let mut succeeds = true;
         for (group, coordinator) in self.coordinators.clone() {
-            let request = fetch_offset(&group, "none");
-            if !coordinator.is_some_and(|host| self.succeeds(cluster, host, 7, &request)) {
+            let request = classic_heartbeat(&group, "unknown", 0);
+            let response = coordinator.and_then(|host| self.call(cluster, host, 4, &request));
+            if response.and_then(|response| first_error(&response)) != Some(UnknownMemberId) {
                 let mut found = self.find_coordinator(cluster, &group);
                 // librdkafka drops its connection when the coordinator changes, and takes that for a failure.
                 if found != coordinator && found != self.find_coordinator(cluster, &group) {
@@ -284,16 +286,5 @@ impl Client {
             self.connections.remove(&host);
         }
         response
-    }
-
-    fn succeeds<R: Request<Response: ErrorCodes>>(
-        &mut self,
-        cluster: &mut Deployment,
-        host: i32,
-        version: i16,
-        request: &R,
-    ) -> bool {
-        let response = self.call(cluster, host, version, request);
-        response.is_some_and(|response| first_error(&response).is_none())
     }
 }

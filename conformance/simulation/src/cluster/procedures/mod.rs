@@ -3,6 +3,7 @@
 //! A recovery loses acknowledged writes by design, so the reference model of the other runs does not apply. Here the [`clients`]
 //! know what each backup holds, and require everything else. In most seeds, the workload of the first cluster adds [`load`].
 
+mod bystanders;
 mod calls;
 mod clients;
 mod copies;
@@ -34,7 +35,7 @@ type Procedure = fn(&mut Operator) -> Option<()>;
 const RESTORES: usize = 5;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 19] = [
+const PROCEDURES: [(&str, usize, Procedure); 20] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
     ("restores in a row", 2, restores::restore_twice),
@@ -74,6 +75,7 @@ const PROCEDURES: [(&str, usize, Procedure); 19] = [
         1,
         restores::restore_missed_deletion,
     ),
+    ("cut between shards", 1, bystanders::cut_shard_off),
     ("restart during a cut", 1, outages::restart_during_cut),
     ("network partition", 4, discovery::partition_network),
     ("restore drill", 2, copies::drill),

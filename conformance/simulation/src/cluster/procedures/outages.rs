@@ -1,5 +1,7 @@
 //! Shards and leaders that are down, paused or cut off, and return with all their data.
 
+use kafka_protocol::messages::DescribeClusterRequest;
+
 use super::calls;
 use super::clients::USER;
 use super::operator::{LONG, Operator};
@@ -153,9 +155,25 @@ pub(super) fn isolate_leader(operator: &mut Operator) -> Option<()> {
             .extend(outbound.then_some((leader, other)));
     }
     calls::await_incomplete_lists(&mut operator.cluster, leader);
-    operator.cluster.bed.run_for(LONG);
-    operator.cluster.await_health();
-    operator.cluster.bed.cut.clear();
+    let cluster = &mut operator.cluster;
+    cluster.bed.run_for(LONG);
+    let node = cluster.bed.processes[&leader].id.node;
+    let shards = 0..cluster.shards.len();
+    for reporter in shards.clone() {
+        let missed =
+            (shards.clone()).filter(|other| inbound && reporter == shard && *other != shard);
+        let warning = |other| format!("node {node} receives no heartbeats from shard {other}");
+        let expected = Vec::from_iter(missed.map(warning));
+        cluster.retry("a status that names just the broken links", |cluster| {
+            (cluster.status(reporter)?.1 == expected).then_some(())
+        });
+    }
+    // Admin clients query the listed brokers, and would take their groups for all.
+    cluster.retry("listing all brokers through the former leader", |cluster| {
+        let response = cluster.succeed(leader, 1, &DescribeClusterRequest::default())?;
+        (response.brokers.len() == cluster.all_hosts().len()).then_some(())
+    });
+    cluster.bed.cut.clear();
     Some(())
 }
 

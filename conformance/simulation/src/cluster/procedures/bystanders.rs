@@ -1,0 +1,82 @@
+//! A cut between shards without any other fault, under clients that do not retry.
+
+use fencepost_broker::test_support::first_error;
+use kafka_protocol::ResponseError::{LeaderNotAvailable, UnknownTopicOrPartition};
+use kafka_protocol::messages::FindCoordinatorRequest;
+
+use super::calls;
+use super::deployment::Deployment;
+use super::operator::{LONG, Operator};
+use crate::requests::*;
+use crate::swarm::pick;
+use crate::topology::CONTROLLER;
+
+const LATEST: i64 = -1;
+
+pub(super) fn cut_shard_off(operator: &mut Operator) -> Option<()> {
+    // An idle cluster has no reason for an election.
+    operator.load.check(&mut operator.cluster);
+    operator.cluster.bed.run_for(LONG);
+    let (shard, inbound) = (operator.cluster.any_shard(), operator.chance(60));
+    let topic = operator.topic_on(shard)?;
+    operator.note(format!("cut shard {shard} off; inbound too: {inbound}"));
+    let cluster = &mut operator.cluster;
+    let (members, others) = (cluster.hosts(shard), cluster.other_hosts(shard));
+    let mut groups = Vec::new();
+    for group in operator.clients.groups() {
+        let coordinator = calls::coordinator(cluster, &group, false);
+        groups.extend(
+            members
+                .contains(&coordinator)
+                .then_some((group, coordinator)),
+        );
+    }
+    for (member, other) in itertools::iproduct!(&members, &others) {
+        cluster.bed.cut.insert((*member, *other));
+        cluster.bed.cut.extend(inbound.then_some((*other, *member)));
+    }
+    cluster.bed.run_for(LONG);
+    // The other side may name any member to librdkafka's admin client.
+    let member = pick(&mut cluster.random, &members);
+    cluster.retry("reading offsets through any member", |cluster| {
+        for (group, _) in &groups {
+            cluster.succeed(member, 7, &fetch_offset(group, &topic))?;
+            cluster.succeed(member, 5, &describe_classic(group))?;
+        }
+        cluster.succeed(member, 6, &list_offsets(&topic, LATEST))
+    });
+    if let Some((group, coordinator)) = groups.first() {
+        let host = pick(&mut cluster.random, &others);
+        look_up_as_kafkajs(cluster, host, group, *coordinator);
+    }
+    if inbound && shard != CONTROLLER {
+        // librdkafka's consumer waits while a topic has no leader, and its producer drops the records of an unknown one.
+        for (is_producer, error) in [(false, UnknownTopicOrPartition), (true, LeaderNotAvailable)] {
+            let request = metadata("unknown").with_allow_auto_topic_creation(is_producer);
+            cluster.retry(&format!("{error:?} for an unknown topic"), |cluster| {
+                let response = cluster.bed.request(member, 12, &request)?;
+                (first_error(&response) == Some(error)).then_some(())
+            });
+        }
+    }
+    cluster.bed.cut.clear();
+    cluster.await_health();
+    Some(())
+}
+
+/// It repeats FindCoordinator before every request, and does not name its software.
+fn look_up_as_kafkajs(cluster: &mut Deployment, host: i32, group: &str, coordinator: i32) {
+    let connection = cluster.bed.connect(host);
+    let request = FindCoordinatorRequest::default().with_key(name(group));
+    for _ in 0..LONG {
+        let Some(response) = cluster.bed.call(connection, 2, &request) else {
+            return;
+        };
+        let found = cluster.host_of(response.node_id);
+        assert!(
+            found.is_none_or(|found| found == coordinator),
+            "host {host} sends a healthy client to a follower"
+        );
+        cluster.bed.run_for(1);
+    }
+}
