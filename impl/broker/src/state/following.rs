@@ -32,8 +32,13 @@ pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
             state.config.transaction_version =
                 TransactionVersion::from_level(level).unwrap_or(state.config.transaction_version);
         }
-        Metadata::TopicCreated { id, name, .. }
-            if id == METADATA_PARTITION.topic || name == DATA_LOSS_MARKER => {}
+        // A checkpoint or a snapshot has each topic's latest config in its creation.
+        Metadata::TopicCreated { id, config, .. } | Metadata::TopicConfigured { id, config }
+            if id == METADATA_PARTITION.topic =>
+        {
+            state.controller.notes = notes(&config);
+        }
+        Metadata::TopicCreated { name, .. } if name == DATA_LOSS_MARKER => {}
         Metadata::TopicCreated {
             id,
             name,
@@ -50,9 +55,6 @@ pub(crate) fn apply(state: &mut State, entry: Entry) -> io::Result<()> {
                 let current = topics.topic(&name).map_or(0, |it| it.partition_count());
                 topics.add_empty_partitions(&name, partitions - current);
             }
-        }
-        Metadata::TopicConfigured { id, config } if id == METADATA_PARTITION.topic => {
-            state.controller.notes = notes(&config);
         }
         Metadata::TopicConfigured { id, config } => {
             if let Some(name) = name_of(id) {

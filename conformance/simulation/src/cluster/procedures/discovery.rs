@@ -88,6 +88,10 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
                     for client in &mut clients {
                         client.connections.remove(&host);
                     }
+                    // A clean stop leaves a checkpoint instead of a journal.
+                    if cluster.random.chance(50) {
+                        cluster.bed.stop(host);
+                    }
                     cluster.bed.start(host);
                     cluster.bed.run_for(LONG / 4);
                 }
