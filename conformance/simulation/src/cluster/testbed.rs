@@ -40,6 +40,8 @@ pub(crate) struct Testbed {
     pub(super) traffic: Traffic,
     /// The host that was elected last.
     pub leader: i32,
+    /// Whether each process has applied what its leader had committed four election timeouts ago.
+    pub is_in_sync: BTreeMap<i32, bool>,
     pub now: Duration,
     /// The hosts whose process may exit, with the error of its last exit. Any other exit is a panic.
     pub exits: BTreeMap<i32, Option<String>>,
@@ -70,6 +72,7 @@ impl Testbed {
             cut: BTreeSet::new(),
             latency: Duration::ZERO,
             leader: 0,
+            is_in_sync: BTreeMap::new(),
             now: Duration::ZERO,
             exits: BTreeMap::new(),
             paused: BTreeMap::new(),
@@ -122,6 +125,7 @@ impl Testbed {
     pub(crate) fn kill(&mut self, host: i32) {
         self.disks.get(&host).inspect(|disk| disk.kill());
         self.take_process(host);
+        self.is_in_sync.insert(host, false);
         self.turns.retain(|_, (owner, _)| *owner != host);
     }
 
@@ -209,11 +213,12 @@ impl Testbed {
         if let Some(waiting) = self.paused.get_mut(&host) {
             return waiting.push(turn);
         }
-        if matches!(
-            turn,
-            Turn::Member(Input::Engine(engine::Event::Elected(..)))
-        ) {
-            self.leader = host;
+        match &turn {
+            Turn::Member(Input::Engine(engine::Event::Elected(..))) => self.leader = host,
+            Turn::Member(Input::Engine(engine::Event::Status(status))) => {
+                self.is_in_sync.insert(host, status.is_in_sync);
+            }
+            _ => {}
         }
         let clock = self.clock();
         let effects = match self

@@ -182,11 +182,16 @@ impl Operator {
 
     pub(super) fn stop_and_copy_member(&mut self, shard: usize) -> Backup {
         let received = load::received(&self.cluster);
-        // Every member gets time to receive all entries, also by a snapshot.
+        // After this, a member that is in sync has all that the clients expect.
         self.cluster.bed.run_for(4);
         self.load.apply_until(&mut self.cluster, Kind::Fail);
         let members = Vec::from_iter(self.cluster.shards[shard].clone());
         let (node, host) = pick(&mut self.cluster.random, &members);
+        // One that has just returned from an outage may need a snapshot first.
+        self.cluster
+            .retry("catching up before a backup", |cluster| {
+                cluster.bed.is_in_sync[&host].then_some(())
+            });
         self.note(format!("back up node {node} of shard {shard}"));
         self.cluster.bed.stop(host);
         let backup = Backup {
