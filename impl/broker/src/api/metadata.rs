@@ -62,12 +62,8 @@ pub(super) fn handle(
         lookup: may_presume.then_some(cx.lookup),
         notes: &controller.notes,
     };
-    let limit = if admin.config.auto_create_topics {
-        MAX_AUTO_CREATED
-    } else {
-        0
-    };
-    let mut creations_left = request.allow_auto_topic_creation.then_some(limit);
+    let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
+    let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
     let mut topics = match selection {
         None => admin
             .topics
@@ -122,12 +118,11 @@ pub(super) fn handle(
     cx.respond(&response)
 }
 
-/// `creations_left` is `None` if the request allows no creation.
 fn find_or_create(
     access: &Access,
     admin: &mut TopicAdmin<'_>,
     requested: &MetadataRequestTopic,
-    creations_left: &mut Option<usize>,
+    creations_left: &mut usize,
     leaders: &Leaders<'_>,
 ) -> Result<MetadataResponseTopic, ResponseError> {
     let Some(name) = requested
@@ -143,24 +138,19 @@ fn find_or_create(
     };
     access.require(Resource::Topic(name))?;
     if admin.topics.topic(name).is_none() {
-        if matches!(creations_left, Some(1..))
-            && !access.allows_to(Operation::Create, Resource::Cluster)
-        {
+        if *creations_left > 0 && !access.allows_to(Operation::Create, Resource::Cluster) {
             access.require_to(Operation::Create, Resource::Topic(name))?;
         }
         if !is_valid_name(name) {
             return Err(ResponseError::InvalidTopicException);
         }
-        // These brokers forward the request whenever they reach the controller, which may have created the topic. So a producer
-        // must keep its records. But librdkafka's consumer would not join its group, and it gets the local view, as from Kafka.
-        let needs_controller = creations_left.is_some();
-        if !admin.topics.is_leader
-            || (needs_controller && !admin.config.topology.is_in_controller())
-        {
+        if !admin.topics.is_leader || !admin.config.topology.is_in_controller() {
+            // Such a broker forwards this request whenever it reaches the controller, which may have created the topic. If this one
+            // denied that, librdkafka's producers would fail their records, and its consumers would wait for their next refresh.
             return Err(ResponseError::LeaderNotAvailable);
         }
-        if let Some(left @ 1..) = creations_left {
-            *left -= 1;
+        if *creations_left > 0 {
+            *creations_left -= 1;
             admin
                 .create(name, admin.config.default_partitions, Config::new())
                 .map_err(|it| it.error)?;

@@ -1,7 +1,7 @@
 //! A cut between shards without any other fault, under clients that do not retry.
 
 use fencepost_broker::test_support::first_error;
-use kafka_protocol::ResponseError::{LeaderNotAvailable, UnknownTopicOrPartition};
+use kafka_protocol::ResponseError::LeaderNotAvailable;
 use kafka_protocol::messages::FindCoordinatorRequest;
 
 use super::calls;
@@ -50,14 +50,15 @@ pub(super) fn cut_shard_off(operator: &mut Operator) -> Option<()> {
         look_up_as_kafkajs(cluster, host, group, *coordinator);
     }
     if inbound && shard != CONTROLLER {
-        // librdkafka's consumer waits while a topic has no leader, and its producer drops the records of an unknown one.
-        for (is_producer, error) in [(false, UnknownTopicOrPartition), (true, LeaderNotAvailable)] {
-            let request = metadata("unknown").with_allow_auto_topic_creation(is_producer);
-            cluster.retry(&format!("{error:?} for an unknown topic"), |cluster| {
-                let response = cluster.bed.request(member, 12, &request)?;
-                (first_error(&response) == Some(error)).then_some(())
-            });
-        }
+        let request = metadata("newer").with_allow_auto_topic_creation(false);
+        let response = cluster.retry("Metadata", |cluster| {
+            cluster.bed.request(member, 12, &request)
+        });
+        assert_eq!(
+            first_error(&response),
+            Some(LeaderNotAvailable),
+            "a topic that the controller may have created"
+        );
     }
     cluster.bed.cut.clear();
     cluster.await_health();
