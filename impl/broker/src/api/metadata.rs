@@ -64,6 +64,14 @@ pub(super) fn handle(
     };
     let may_create = request.allow_auto_topic_creation && admin.config.auto_create_topics;
     let mut creations_left = if may_create { MAX_AUTO_CREATED } else { 0 };
+    // A request for an unknown topic stays here only while the controller is unreachable, and that may have created the topic. So
+    // clients must keep retrying. But librdkafka's consumer would not join its group for its other topics, so it gets this shard's view.
+    let names = || requested().filter_map(|topic| topic.name.as_ref());
+    let blocks_others = || {
+        !request.allow_auto_topic_creation && names().any(|name| admin.topics.topic(name).is_some())
+    };
+    let may_deny =
+        admin.topics.is_leader && (admin.config.topology.is_in_controller() || blocks_others());
     let mut topics = match selection {
         None => admin
             .topics
@@ -81,8 +89,15 @@ pub(super) fn handle(
                 )
             })
             .map(|it| {
-                find_or_create(&cx.access, &mut admin, it, &mut creations_left, &leaders)
-                    .unwrap_or_else(|error| rejected(it, error))
+                find_or_create(
+                    &cx.access,
+                    &mut admin,
+                    it,
+                    &mut creations_left,
+                    may_deny,
+                    &leaders,
+                )
+                .unwrap_or_else(|error| rejected(it, error))
             })
             .collect(),
     };
@@ -123,6 +138,7 @@ fn find_or_create(
     admin: &mut TopicAdmin<'_>,
     requested: &MetadataRequestTopic,
     creations_left: &mut usize,
+    may_deny: bool,
     leaders: &Leaders<'_>,
 ) -> Result<MetadataResponseTopic, ResponseError> {
     let Some(name) = requested
@@ -144,9 +160,7 @@ fn find_or_create(
         if !is_valid_name(name) {
             return Err(ResponseError::InvalidTopicException);
         }
-        if !admin.topics.is_leader || !admin.config.topology.is_in_controller() {
-            // Such a broker forwards this request whenever it reaches the controller, which may have created the topic. If this one
-            // denied that, librdkafka's producers would fail their records, and its consumers would wait for their next refresh.
+        if !may_deny {
             return Err(ResponseError::LeaderNotAvailable);
         }
         if *creations_left > 0 {

@@ -1,7 +1,7 @@
 //! A cut between shards without any other fault, under clients that do not retry.
 
 use fencepost_broker::test_support::first_error;
-use kafka_protocol::ResponseError::LeaderNotAvailable;
+use kafka_protocol::ResponseError::{LeaderNotAvailable, UnknownTopicOrPartition};
 use kafka_protocol::messages::FindCoordinatorRequest;
 
 use super::calls;
@@ -50,19 +50,29 @@ pub(super) fn cut_shard_off(operator: &mut Operator) -> Option<()> {
         look_up_as_kafkajs(cluster, host, group, *coordinator);
     }
     if inbound && shard != CONTROLLER {
-        let request = metadata("newer").with_allow_auto_topic_creation(false);
-        let response = cluster.retry("Metadata", |cluster| {
-            cluster.bed.request(member, 12, &request)
-        });
-        assert_eq!(
-            first_error(&response),
-            Some(LeaderNotAvailable),
-            "a topic that the controller may have created"
-        );
+        look_up_unknown_topic(cluster, member, &topic);
     }
     cluster.bed.cut.clear();
     cluster.await_health();
     Some(())
+}
+
+/// The controller may have created it, so it is denied only to a consumer that would not read `known` otherwise.
+fn look_up_unknown_topic(cluster: &mut Deployment, host: i32, known: &str) {
+    for (topics, is_producer, error) in [
+        (&["unknown"][..], false, LeaderNotAvailable),
+        (&["unknown", known], true, LeaderNotAvailable),
+        (&["unknown", known], false, UnknownTopicOrPartition),
+    ] {
+        let named = topics.iter().flat_map(|topic| metadata(topic).topics);
+        let request = all_metadata()
+            .with_topics(Some(named.flatten().collect()))
+            .with_allow_auto_topic_creation(is_producer);
+        cluster.retry(&format!("{error:?} for {topics:?}"), |cluster| {
+            let response = cluster.bed.request(host, 12, &request)?;
+            (first_error(&response) == Some(error)).then_some(())
+        });
+    }
 }
 
 /// It repeats FindCoordinator before every request, and does not name its software.
