@@ -219,6 +219,12 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
     }
     if !recreates {
         let host = cluster.any_host(restarted);
+        // Any of them may be elected during the cut.
+        cluster.retry("listing the members beyond the cut", |cluster| {
+            let brokers = cluster.bed.request(host, 12, &metadata(&topic))?.brokers;
+            let is_listed = |node: &i32| brokers.iter().any(|broker| broker.node_id == *node);
+            cluster.shards[other].keys().all(is_listed).then_some(())
+        });
         calls::check_coordinators_are_listed(cluster, host);
     }
     cluster.bed.cut.clear();
