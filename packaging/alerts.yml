@@ -26,6 +26,14 @@ groups:
           summary: "{{ $labels.instance }} reaches no leader of shard {{ $labels.shard }}."
           description: Transactions that involve both shards cannot complete. Without shard 0, ACLs and topics may be out of date.
 
+      - alert: FencepostShardLinkBroken
+        expr: max by (job, node, shard) (fencepost_cluster_broken_link) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node }} has a broken link to shard {{ $labels.shard }}."
+          description: Transactions that involve both shards stop whenever that node leads, until it has handed over.
+
       - alert: FencepostRecoveryBlocked
         expr: fencepost_cluster_recovery_awaits == 1
         for: 1m

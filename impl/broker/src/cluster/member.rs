@@ -429,7 +429,7 @@ impl Member {
         self.config.credentials.set_may_be_stale(!self.is_in_sync());
         (self.config.credentials).set_isolated(self.membership.is_isolated(now));
         let mut brokers = self.membership.brokers(now);
-        brokers.cut_off.extend(self.shards.silences.of_others());
+        brokers.cut_off = Vec::from_iter(self.shards.silences.all(self.config.topology.node));
         let others = (self.shards.directory).describe(self.nodes.registry(), &mut brokers, now);
         let leads =
             |id: LeaderId| (others.get(&id.shard)).is_some_and(|shard| shard.elected == Some(id));

@@ -22,7 +22,7 @@ pub(super) enum PeerMessage {
     Leave,
     /// The other shards that the sender reaches: from a leader that misses one, and in response from a follower that reaches more.
     Reaches(Vec<ShardId>),
-    /// The other shards from which the sender has had no heartbeats for a while.
+    /// The other shards from which the sender has had no heartbeats or no replies for a while.
     Misses(Vec<ShardId>),
 }
 

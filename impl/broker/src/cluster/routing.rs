@@ -65,7 +65,7 @@ pub(super) struct Situation {
     pub(super) knows_brokers: bool,
     /// Another shard may take this node for the leader.
     pub(super) may_be_cut_off: bool,
-    /// The leader receives heartbeats from a shard that this node misses.
+    /// The leader reaches a shard that this node misses.
     pub(super) leader_knows_more: bool,
 }
 

@@ -182,7 +182,10 @@ impl ShardLinks {
                     false => Effect::Reject(recipient),
                 });
             }
-            ShardPeerMessage::Reply(id, reply) => return Some(Effect::Relay(id, reply)),
+            ShardPeerMessage::Reply(id, reply) => {
+                self.silences.note_reply(from.shard, now);
+                return Some(Effect::Relay(id, reply));
+            }
             ShardPeerMessage::Rejected(reason) => {
                 self.contact(from.shard, now);
                 self.directory.log_rejection(self.shard, &reason);
@@ -261,11 +264,24 @@ impl ShardLinks {
                 .any(|other| other.elected.is_none())
     }
 
+    /// Tests this member's links to the other shards, and reports the broken ones.
     pub(super) fn report_silences(&mut self, local: &mut Local) {
+        let now = local.clock.elapsed;
         let others = &local.nodes.follower.state().config.topology.others;
-        let missed = others.iter().filter(|(_, other)| other.elected.is_none());
-        let missed = missed.map(|(shard, _)| *shard);
-        if let Some(shards) = self.silences.update(missed, local.clock.elapsed) {
+        // A sole member leads, so its own heartbeats test its links.
+        let has_peers = local.membership.status().replicas.len() > 1;
+        let mut missed = Vec::new();
+        for (shard, other) in others.iter().filter(|_| has_peers) {
+            let reply_age = self.silences.reply_age(*shard, now);
+            if let Some(leader) = other.elected.filter(|_| reply_age >= self.timeout / 2) {
+                let ping = self.directory.send(*shard, &ShardPeerMessage::ping(leader));
+                local.outputs.extend(ping.map(Output::Engine));
+            }
+            if other.elected.is_none() || reply_age >= self.timeout {
+                missed.push(*shard);
+            }
+        }
+        if let Some(shards) = self.silences.update(missed.into_iter(), now) {
             (local.membership).broadcast(&PeerMessage::Misses(shards), local.outputs);
         }
     }

@@ -6,7 +6,7 @@ use uuid::Uuid;
 use super::peer::Envelope;
 use super::shard_progress::Progress;
 use crate::metadata_log::shard_record::ShardMember;
-use crate::node::Reply;
+use crate::node::{Reply, Request};
 use crate::security::session::Endpoint;
 use crate::shards::registration::Candidate;
 use crate::state::shard_message::ShardMessage;
@@ -101,6 +101,13 @@ wire!(enum ShardPeerMessage {
 });
 
 impl ShardPeerMessage {
+    /// An empty request for a term without a leader. Every release rejects it with a reply, whereas a new kind of message would make
+    /// the links look broken during a rolling upgrade.
+    pub(super) fn ping(leader: LeaderId) -> Self {
+        let request = Request::from(bytes::Bytes::new());
+        Self::Forward(LeaderId { term: 0, ..leader }, 0, request.into())
+    }
+
     /// The engine's input that sends this message to a peer address.
     pub(super) fn to(&self, address: &str) -> Input {
         let lane = match self {

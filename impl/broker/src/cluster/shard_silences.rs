@@ -1,4 +1,4 @@
-//! The shards whose heartbeats each member of this shard misses. The members exchange them, because a cut may affect only some.
+//! The shards whose heartbeats or replies each member of this shard misses. The members exchange them, because a cut may affect only some.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,6 +10,8 @@ pub(super) struct Silences {
     timeout: Duration,
     /// Since when this member misses each shard.
     since: BTreeMap<ShardId, Duration>,
+    /// When each shard last replied to a request of this member. Its heartbeats test only the other direction.
+    replied: BTreeMap<ShardId, Duration>,
     own: Report,
     others: BTreeMap<i32, Report>,
 }
@@ -25,9 +27,19 @@ impl Silences {
         Self {
             timeout,
             since: BTreeMap::new(),
+            replied: BTreeMap::new(),
             own: Report::default(),
             others: BTreeMap::new(),
         }
+    }
+
+    pub(super) fn note_reply(&mut self, shard: ShardId, now: Duration) {
+        self.replied.insert(shard, now);
+    }
+
+    /// The time since a shard's last reply.
+    pub(super) fn reply_age(&self, shard: ShardId, now: Duration) -> Duration {
+        (self.replied.get(&shard)).map_or(Duration::MAX, |at| now.saturating_sub(*at))
     }
 
     /// Notes the shards that this member misses now. Returns a report for the other members, if one is due.
@@ -54,13 +66,14 @@ impl Silences {
         self.others.insert(member, Report { shards, at: now });
     }
 
-    /// Each other member with each shard that it misses.
-    pub(super) fn of_others(&self) -> impl Iterator<Item = (i32, ShardId)> {
-        let reports = self.others.iter();
-        reports.flat_map(|(member, report)| report.shards.iter().map(|shard| (*member, *shard)))
+    /// Each member with each shard that it misses. `node` is this one.
+    pub(super) fn all(&self, node: i32) -> impl Iterator<Item = (i32, ShardId)> {
+        let others = self.others.iter().map(|(member, report)| (*member, report));
+        let reports = others.chain([(node, &self.own)]);
+        reports.flat_map(|(member, report)| report.shards.iter().map(move |shard| (member, *shard)))
     }
 
-    /// Whether another member receives heartbeats that this one misses.
+    /// Whether another member reaches a shard that this one misses.
     pub(super) fn is_better_informed(&self, member: i32) -> bool {
         let theirs = self.others.get(&member);
         let mut own = self.own.shards.iter();
@@ -92,7 +105,7 @@ mod tests {
         for (second, has_expired) in [(6, false), (7, true)] {
             silences.update([1].into_iter(), Duration::from_secs(second));
             assert_eq!(silences.is_better_informed(5), has_expired);
-            assert_eq!(silences.of_others().next().is_none(), has_expired);
+            assert_eq!(silences.all(4).eq([(4, 1)]), has_expired);
         }
     }
 }

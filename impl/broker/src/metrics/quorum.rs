@@ -15,6 +15,7 @@ pub(super) struct QuorumMetrics {
     shard: Gauge,
     shard_leaders: ById<Gauge>,
     shard_requests: Gauge,
+    broken_links: Family<[(&'static str, i32); 2], Gauge>,
     recovery_awaits: ById<Gauge>,
     leader: Gauge,
     term: Gauge,
@@ -73,6 +74,11 @@ impl QuorumMetrics {
             this.shard_requests.clone(),
         );
         registry.register(
+            "fencepost_cluster_broken_link",
+            "1 for each node of this shard that cannot exchange messages with a shard that has a leader",
+            this.broken_links.clone(),
+        );
+        registry.register(
             "fencepost_cluster_recovery_awaits",
             "1 for each shard without which this leader cannot complete a recovery",
             this.recovery_awaits.clone(),
@@ -91,6 +97,12 @@ impl QuorumMetrics {
             self.recovery_awaits
                 .get_or_create(&[("shard", shard.into())])
                 .set(topology.recovery_awaits.contains(&shard).into());
+        }
+        self.broken_links.clear();
+        for (node, shard) in topology.broken_links() {
+            self.broken_links
+                .get_or_create(&[("node", node), ("shard", shard.into())])
+                .set(1);
         }
         self.leader.set(topology.leader_id().0.into());
         let Some(status) = topology.cluster.as_ref().map(|it| &it.status) else {

@@ -101,7 +101,7 @@ pub(crate) struct Brokers {
     pub(crate) former_leaders: BTreeMap<i32, Vec<Endpoint>>,
     /// The brokers that were live in each shard whose heartbeats have stopped. Clients may still reach them.
     pub(crate) unreachable: BTreeMap<i32, Vec<Endpoint>>,
-    /// The other members of this shard that miss heartbeats, each with the shard that sends them.
+    /// The members of this shard that have a broken link, each with the shard at its other end.
     pub(crate) cut_off: Vec<(i32, ShardId)>,
 }
 
@@ -338,16 +338,17 @@ impl Topology {
         });
         let awaited = self.recovery_awaits.iter();
         let awaited = awaited.map(|shard| format!("a recovery waits for shard {shard}"));
-        let cut_off = self
-            .cluster
-            .iter()
-            .flat_map(|cluster| &cluster.brokers.cut_off);
-        let cut_off = cut_off
-            .filter(|(node, shard)| {
-                self.is_online(BrokerId(*node)) && self.leader_of(*shard).is_some()
-            })
-            .map(|(node, shard)| format!("node {node} receives no heartbeats from shard {shard}"));
-        unavailable.chain(cut_off).chain(awaited).collect()
+        let broken = (self.broken_links())
+            .map(|(node, shard)| format!("node {node} has a broken link to shard {shard}"));
+        unavailable.chain(broken).chain(awaited).collect()
+    }
+
+    /// Each running member of this shard with each shard that it misses. A shard without a known leader may be down instead.
+    pub(crate) fn broken_links(&self) -> impl Iterator<Item = (i32, ShardId)> {
+        let reported = (self.cluster.iter()).flat_map(|cluster| &cluster.brokers.cut_off);
+        reported.copied().filter(|(node, shard)| {
+            self.is_online(BrokerId(*node)) && self.leader_of(*shard).is_some()
+        })
     }
 
     pub(crate) fn knows_other_brokers(&self) -> bool {

@@ -178,6 +178,30 @@ fn during_a_cut_one_broker_leads_clients_and_status_to_the_other_shard() {
 }
 
 #[test]
+fn the_leader_reports_a_follower_that_cannot_send_to_another_shard() {
+    let cluster = start(&[&[1], &[2, 3, 4]], &[SLOW_ELECTIONS]);
+    let leader = cluster.leader_of(1);
+    let follower = if leader == 2 { 3 } else { 2 };
+    let broken_links = || {
+        let page = http_get(&cluster, leader, "/metrics").unwrap();
+        let lines = page.lines();
+        let series = lines.filter_map(|line| line.strip_prefix("fencepost_cluster_broken_link"));
+        Vec::from_iter(series.map(str::to_owned))
+    };
+    cluster.network.cut(follower, 1);
+    let series = format!("{{node=\"{follower}\",shard=\"0\"}} 1");
+    eventually(|| expect(broken_links(), vec![series.clone()]));
+    let warning = format!("node {follower} has a broken link to shard 0");
+    assert_fails(&cluster, &["status"], 1, &warning);
+    let probe = http_get(&cluster, leader, "/readyz").unwrap();
+    assert!(probe.contains(&warning), "{probe}");
+
+    cluster.network.heal();
+    eventually(|| expect(broken_links(), Vec::new()));
+    eventually(|| cluster.admin(&["status"]));
+}
+
+#[test]
 #[ignore = "nightly"]
 fn a_shard_that_was_down_learns_that_a_topic_was_recreated_elsewhere() {
     let mut cluster = start(&[&[1], &[2]], &[]);

@@ -160,9 +160,8 @@ pub(super) fn isolate_leader(operator: &mut Operator) -> Option<()> {
     let node = cluster.bed.processes[&leader].id.node;
     let shards = 0..cluster.shards.len();
     for reporter in shards.clone() {
-        let missed =
-            (shards.clone()).filter(|other| inbound && reporter == shard && *other != shard);
-        let warning = |other| format!("node {node} receives no heartbeats from shard {other}");
+        let missed = (shards.clone()).filter(|other| reporter == shard && *other != shard);
+        let warning = |other| format!("node {node} has a broken link to shard {other}");
         let expected = Vec::from_iter(missed.map(warning));
         cluster.retry("a status that names just the broken links", |cluster| {
             (cluster.status(reporter)?.1 == expected).then_some(())
