@@ -56,7 +56,7 @@ fn log_transition(transactional_id: &str, then: &Then) {
     match then {
         Then::AbortTimedOut => info!(
             transactional_id,
-            "transaction timed out: it is aborted, and its producer fenced"
+            "transaction timed out, or a recovery ended it: it is aborted, and its producer fenced"
         ),
         Then::AnswerFencedInitProducerId(..) => info!(
             transactional_id,
