@@ -63,7 +63,15 @@ impl KnownLeaders {
         let members = cluster.status.replicas.iter().map(|member| member.id.node);
         nodes.insert(topology.shard(), members.collect());
         let notes = nodes.into_iter().map(|(shard, nodes)| {
-            let listeners = |node| Some((node, cluster.last_seen.get(&node)?.clone()));
+            // A member that has been away since this process started would otherwise take itself for a copy when it returns.
+            let noted = |node| {
+                let note = state.controller.notes.get(&Note::Listeners(shard))?;
+                BTreeMap::from_iter(from_text(lineage, note)?).remove(&node)
+            };
+            let listeners = |node| {
+                let seen = cluster.last_seen.get(&node).cloned();
+                Some((node, seen.or_else(|| noted(node))?))
+            };
             (
                 shard,
                 to_text(lineage, &nodes.into_iter().filter_map(listeners).collect()),

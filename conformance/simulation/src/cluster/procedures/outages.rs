@@ -192,6 +192,16 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
             (CONTROLLER, shard, true),
         ],
     );
+    let hosts = operator.cluster.hosts(restarted);
+    if hosts.len() > 2 && operator.chance(50) {
+        operator.note(format!(
+            "shard {restarted} restarts without host {}",
+            hosts[0]
+        ));
+        operator.stop_shard(restarted);
+        (hosts[1..].iter()).for_each(|host| operator.cluster.bed.start(*host));
+        operator.cluster.bed.run_for(LONG);
+    }
     operator.note(format!(
         "shard {restarted} restarts while it is cut off from shard {other}"
     ));
@@ -217,7 +227,11 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
         }
     }
     if !recreates {
+        // Without another election, a follower has only the notes in its checkpoint.
         let host = cluster.any_host(restarted);
+        cluster.bed.stop(host);
+        cluster.bed.start(host);
+        cluster.bed.run_for(LONG / 2);
         // Any of them may be elected during the cut.
         cluster.retry("listing the members beyond the cut", |cluster| {
             let brokers = cluster.bed.request(host, 12, &metadata(&topic))?.brokers;
