@@ -117,6 +117,7 @@ impl Dispatcher<'_> {
                 None => shard_routing::decide(
                     &request.frame,
                     serving.state(),
+                    |leader| !self.shards.pings.have_failed(*leader, now),
                     role.is_holding,
                     client.in_progress == 0,
                     has_timed_out,

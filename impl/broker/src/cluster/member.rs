@@ -356,8 +356,6 @@ impl Member {
     fn compare_links(&mut self, from: i32, theirs: &BTreeSet<ShardId>) {
         let now = self.clock.elapsed;
         if self.membership.other_leader() == Some(from) {
-            let probes = self.shards.directory.probe_unreached(now);
-            self.outputs.extend(probes.map(Output::Engine));
             let offer = self.shards.offer_links(theirs, now);
             self.outputs
                 .extend(offer.map(|offer| Output::Engine(offer.to(from))));
@@ -436,6 +434,17 @@ impl Member {
         self.dispatcher().close_where(
             |client| client.forwarded_to.is_some_and(|id| !leads(id)),
             LEADER_CHANGED,
+        );
+        let leaders = others.values().filter_map(|shard| shard.elected);
+        let unreached =
+            Vec::from_iter(leaders.filter(|id| self.shards.pings.have_failed(*id, now)));
+        self.dispatcher().close_where(
+            |client| {
+                client
+                    .forwarded_to
+                    .is_some_and(|id| unreached.contains(&id))
+            },
+            "the link to the shard that handles the request is broken",
         );
         let is_fresh = self.shards.is_fresh(&self.nodes, now);
         let status = self.membership.status();

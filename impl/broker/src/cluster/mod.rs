@@ -21,6 +21,7 @@ mod shard_directory;
 mod shard_freshness;
 mod shard_links;
 mod shard_peer;
+mod shard_pings;
 mod shard_progress;
 mod shard_routing;
 mod shard_silences;

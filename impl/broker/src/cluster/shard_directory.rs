@@ -56,8 +56,6 @@ pub(super) struct ShardDirectory {
     heartbeats_sent: u64,
     /// When each shard last reported that it receives no heartbeats from this one.
     unheard: BTreeMap<ShardId, Duration>,
-    /// When each shard last responded to a probe of this member.
-    responded: BTreeMap<ShardId, Duration>,
     /// The last reason for which each shard was rejected.
     rejections: BTreeMap<ShardId, String>,
 }
@@ -73,7 +71,6 @@ impl ShardDirectory {
             owns_address: false,
             heartbeats_sent: 0,
             unheard: BTreeMap::new(),
-            responded: BTreeMap::new(),
             rejections: BTreeMap::new(),
         }
     }
@@ -183,10 +180,6 @@ impl ShardDirectory {
         self.unheard.insert(by, now);
     }
 
-    pub(super) fn note_response(&mut self, from: ShardId, now: Duration) {
-        self.responded.insert(from, now);
-    }
-
     /// The shards that this shard's leader does not reach. The reports end with the first heartbeat of a new leader.
     pub(super) fn unreached(&self, now: Duration) -> impl Iterator<Item = ShardId> {
         let recent = self
@@ -196,28 +189,17 @@ impl ShardDirectory {
         recent.map(|(shard, _)| *shard)
     }
 
-    /// The engine's inputs that test whether this member reaches the shards that its leader does not.
-    pub(super) fn probe_unreached(&self, now: Duration) -> impl Iterator<Item = Input> {
-        self.unreached(now)
-            .filter_map(|shard| self.send(shard, &ShardPeerMessage::Probe))
-    }
-
-    /// The shards whose heartbeats have been arriving for at least `duration`, unless this member's messages do not reach them.
-    pub(super) fn reachable(&self, duration: Duration, now: Duration) -> BTreeSet<ShardId> {
+    /// The shards whose heartbeats have been arriving for at least `duration`.
+    pub(super) fn heard(&self, duration: Duration, now: Duration) -> BTreeSet<ShardId> {
         let lasts =
             |received: &Received| (received.since + duration..received.expires).contains(&now);
-        let reachable = self.last.iter().filter(|(_, received)| lasts(received));
-        let mut reachable = BTreeSet::from_iter(reachable.map(|(shard, _)| *shard));
-        // A follower probes once per timeout, when its leader asks.
-        let has_responded = |shard: &ShardId| {
-            self.responded
-                .get(shard)
-                .is_some_and(|at| now < *at + self.timeout * 2)
-        };
-        for shard in self.unreached(now).filter(|shard| !has_responded(shard)) {
-            reachable.remove(&shard);
-        }
-        reachable
+        let heard = self.last.iter().filter(|(_, received)| lasts(received));
+        heard.map(|(shard, _)| *shard).collect()
+    }
+
+    /// The shards with which this member, as the leader, exchanges heartbeats in both directions.
+    pub(super) fn reachable(&self, now: Duration) -> BTreeSet<ShardId> {
+        &self.heard(Duration::ZERO, now) - &self.unreached(now).collect()
     }
 
     fn of(&self, from: &ShardSender) -> Option<&Received> {

@@ -13,6 +13,7 @@ use super::peer::{Envelope, PeerMessage};
 use super::shard_directory::{Admission, ShardDirectory};
 use super::shard_freshness::Freshness;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
+use super::shard_pings::Pings;
 use super::shard_progress::Progress;
 use super::shard_silences::Silences;
 use crate::node::{Clock, Reply};
@@ -52,7 +53,10 @@ pub(super) struct ShardLinks {
     timeout: Duration,
     pub(super) directory: ShardDirectory,
     pub(super) freshness: Freshness,
+    pub(super) pings: Pings,
     pub(super) silences: Silences,
+    /// The shards that this member last reached as the leader.
+    reachable: BTreeSet<ShardId>,
     /// When a leader that misses a shard next asks its followers.
     next_link_check: Duration,
 }
@@ -64,7 +68,9 @@ impl ShardLinks {
             timeout: timeouts.unreachable_after(),
             directory: ShardDirectory::new(sharding.clone(), timeouts.unreachable_after()),
             freshness: Freshness::new(timeouts),
+            pings: Pings::new(timeouts.unreachable_after()),
             silences: Silences::new(timeouts.unreachable_after()),
+            reachable: BTreeSet::new(),
             next_link_check: Duration::ZERO,
         }
     }
@@ -125,7 +131,6 @@ impl ShardLinks {
                 self.send_heartbeats(local);
             }
             ShardPeerMessage::ProbeResponse(is_leading) => {
-                self.directory.note_response(from.shard, now);
                 // Only a leader can confirm metadata, so a follower is not worth waiting for.
                 if is_leading {
                     self.contact(from.shard, now);
@@ -183,7 +188,7 @@ impl ShardLinks {
                 });
             }
             ShardPeerMessage::Reply(id, reply) => {
-                self.silences.note_reply(from.shard, now);
+                self.pings.note_reply(from.shard, now);
                 return Some(Effect::Relay(id, reply));
             }
             ShardPeerMessage::Rejected(reason) => {
@@ -268,16 +273,15 @@ impl ShardLinks {
     pub(super) fn report_silences(&mut self, local: &mut Local) {
         let now = local.clock.elapsed;
         let others = &local.nodes.follower.state().config.topology.others;
-        // A sole member leads, so its own heartbeats test its links.
-        let has_peers = local.membership.status().replicas.len() > 1;
         let mut missed = Vec::new();
-        for (shard, other) in others.iter().filter(|_| has_peers) {
-            let reply_age = self.silences.reply_age(*shard, now);
-            if let Some(leader) = other.elected.filter(|_| reply_age >= self.timeout / 2) {
+        for (shard, other) in others {
+            if let Some(leader) = other.elected
+                && self.pings.take_due(leader, now)
+            {
                 let ping = self.directory.send(*shard, &ShardPeerMessage::ping(leader));
                 local.outputs.extend(ping.map(Output::Engine));
             }
-            if other.elected.is_none() || reply_age >= self.timeout {
+            if (other.elected).is_none_or(|leader| self.pings.have_failed(leader, now)) {
                 missed.push(*shard);
             }
         }
@@ -289,13 +293,21 @@ impl ShardLinks {
     /// A leader that misses a shard asks its followers whether the fault is in its own links.
     pub(super) fn check_links(&mut self, local: &mut Local) {
         let now = local.clock.elapsed;
-        if local.nodes.is_leading() && now >= self.next_link_check {
+        if !local.nodes.is_leading() {
+            return;
+        }
+        let reachable = self.directory.reachable(now);
+        // The links of a cut fail at slightly different times. A follower that has not noticed yet would take over, and the other
+        // side could not learn of that election.
+        if reachable != self.reachable {
+            self.next_link_check = self.next_link_check.max(now + self.timeout / 2);
+            self.reachable = reachable;
+        }
+        let others = &local.nodes.serving().state().config.topology.others;
+        if self.reachable.len() < others.len() && now >= self.next_link_check {
             self.next_link_check = now + self.timeout;
-            let reachable = self.directory.reachable(Duration::ZERO, now);
-            if reachable.len() < local.nodes.serving().state().config.topology.others.len() {
-                let message = PeerMessage::Reaches(reachable.into_iter().collect());
-                local.membership.broadcast(&message, local.outputs);
-            }
+            let message = PeerMessage::Reaches(Vec::from_iter(self.reachable.clone()));
+            local.membership.broadcast(&message, local.outputs);
         }
     }
 
@@ -306,13 +318,14 @@ impl ShardLinks {
         now: Duration,
     ) -> Option<PeerMessage> {
         // The first heartbeats of a new leader do not reach all members at the same moment.
-        let own = self.directory.reachable(self.timeout, now);
+        let mut own = self.directory.heard(self.timeout, now);
+        own.retain(|shard| self.pings.is_steady(*shard, now));
         exceeds(&own, leaders).then(|| PeerMessage::Reaches(own.into_iter().collect()))
     }
 
     /// Whether a follower that reaches these shards should lead instead.
     pub(super) fn is_outreached(&self, followers: &BTreeSet<ShardId>, now: Duration) -> bool {
-        exceeds(followers, &self.directory.reachable(Duration::ZERO, now))
+        exceeds(followers, &self.directory.reachable(now))
     }
 }
 

@@ -13,8 +13,9 @@ use crate::api::quorum::shard_to_join;
 use crate::protocol::apis::Api;
 use crate::protocol::split;
 use crate::state::State;
+use crate::state::topology::LeaderId;
 
-/// What happens to a request while its shard has no leader.
+/// What happens to a request while its shard has no leader that this member reaches.
 #[derive(Clone, Copy, Debug)]
 enum Otherwise {
     /// This shard responds from its copy of the metadata.
@@ -26,6 +27,7 @@ enum Otherwise {
 pub(super) fn decide(
     frame: &Bytes,
     state: &State,
+    is_reachable: impl Fn(&LeaderId) -> bool,
     is_holding: bool,
     is_next: bool,
     has_timed_out: bool,
@@ -46,7 +48,7 @@ pub(super) fn decide(
     if shard == topology.shard() || !state.metadata.registry().shards().contains_key(&shard) {
         return None;
     }
-    match (topology.serving(shard), otherwise) {
+    match (topology.serving(shard).filter(is_reachable), otherwise) {
         (None, Otherwise::Serve) => None,
         _ if !is_next => Some(Action::Wait),
         (None, Otherwise::Wait) => Some(wait),

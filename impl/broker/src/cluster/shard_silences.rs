@@ -10,8 +10,6 @@ pub(super) struct Silences {
     timeout: Duration,
     /// Since when this member misses each shard.
     since: BTreeMap<ShardId, Duration>,
-    /// When each shard last replied to a request of this member. Its heartbeats test only the other direction.
-    replied: BTreeMap<ShardId, Duration>,
     own: Report,
     others: BTreeMap<i32, Report>,
 }
@@ -27,19 +25,9 @@ impl Silences {
         Self {
             timeout,
             since: BTreeMap::new(),
-            replied: BTreeMap::new(),
             own: Report::default(),
             others: BTreeMap::new(),
         }
-    }
-
-    pub(super) fn note_reply(&mut self, shard: ShardId, now: Duration) {
-        self.replied.insert(shard, now);
-    }
-
-    /// The time since a shard's last reply.
-    pub(super) fn reply_age(&self, shard: ShardId, now: Duration) -> Duration {
-        (self.replied.get(&shard)).map_or(Duration::MAX, |at| now.saturating_sub(*at))
     }
 
     /// Notes the shards that this member misses now. Returns a report for the other members, if one is due.

@@ -7,6 +7,7 @@ use kafka_protocol::messages::FindCoordinatorRequest;
 use super::calls;
 use super::deployment::Deployment;
 use super::operator::{LONG, Operator};
+use crate::cluster::testbed::ELECTION_TIMEOUT;
 use crate::requests::*;
 use crate::swarm::pick;
 use crate::topology::CONTROLLER;
@@ -31,13 +32,24 @@ pub(super) fn cut_shard_off(operator: &mut Operator) -> Option<()> {
                 .then_some((group, coordinator)),
         );
     }
-    for (member, other) in itertools::iproduct!(&members, &others) {
-        cluster.bed.cut.insert((*member, *other));
-        cluster.bed.cut.extend(inbound.then_some((*other, *member)));
+    let leaders = find_leaders(cluster);
+    // A real cut is not atomic.
+    for only_leaders in [true, false] {
+        cluster.bed.run_for(1);
+        for (member, other) in itertools::iproduct!(&members, &others) {
+            if !only_leaders || leaders.contains(member) || leaders.contains(other) {
+                cluster.bed.cut.insert((*member, *other));
+                cluster.bed.cut.extend(inbound.then_some((*other, *member)));
+            }
+        }
     }
-    cluster.bed.run_for(LONG);
     // The other side may name any member to librdkafka's admin client.
     let member = pick(&mut cluster.random, &members);
+    if shard != CONTROLLER {
+        look_up_unknown_topic(cluster, member, &topic);
+    }
+    cluster.bed.run_for(LONG);
+    assert_eq!(find_leaders(cluster), leaders, "a cut causes an election");
     cluster.retry("reading offsets through any member", |cluster| {
         for (group, _) in &groups {
             cluster.succeed(member, 7, &fetch_offset(group, &topic))?;
@@ -49,16 +61,33 @@ pub(super) fn cut_shard_off(operator: &mut Operator) -> Option<()> {
         let host = pick(&mut cluster.random, &others);
         look_up_as_kafkajs(cluster, host, group, *coordinator);
     }
-    if inbound && shard != CONTROLLER {
-        look_up_unknown_topic(cluster, member, &topic);
-    }
+    // Nor is its end.
+    (cluster.bed.cut).retain(|(from, to)| [from, to].contains(&&leaders[shard]));
+    cluster.bed.run_for(4);
     cluster.bed.cut.clear();
+    cluster.bed.run_for(LONG / 2);
+    assert_eq!(
+        find_leaders(cluster),
+        leaders,
+        "the end of a cut causes an election"
+    );
     cluster.await_health();
     Some(())
 }
 
+fn find_leaders(cluster: &mut Deployment) -> Vec<i32> {
+    let shards = 0..cluster.shards.len();
+    let leader = |shard| {
+        cluster
+            .retry("finding a leader", |cluster| cluster.status(shard))
+            .0
+    };
+    Vec::from_iter(shards.map(leader))
+}
+
 /// The controller may have created it, so it is denied only to a consumer that would not read `known` otherwise.
-fn look_up_unknown_topic(cluster: &mut Deployment, host: i32, known: &str) {
+pub(super) fn look_up_unknown_topic(cluster: &mut Deployment, host: i32, known: &str) {
+    let deadline = cluster.bed.now + ELECTION_TIMEOUT * LONG;
     for (topics, is_producer, error) in [
         (&["unknown"][..], false, LeaderNotAvailable),
         (&["unknown", known], true, LeaderNotAvailable),
@@ -73,6 +102,10 @@ fn look_up_unknown_topic(cluster: &mut Deployment, host: i32, known: &str) {
             (first_error(&response) == Some(error)).then_some(())
         });
     }
+    assert!(
+        cluster.bed.now < deadline,
+        "host {host} holds a lookup that it has forwarded over a broken link"
+    );
 }
 
 /// It repeats FindCoordinator before every request, and does not name its software.

@@ -2,9 +2,9 @@
 
 use kafka_protocol::messages::DescribeClusterRequest;
 
-use super::calls;
 use super::clients::USER;
 use super::operator::{LONG, Operator};
+use super::{bystanders, calls};
 use crate::cluster::testbed::Testbed;
 use crate::requests::metadata;
 use crate::swarm::pick;
@@ -157,6 +157,11 @@ pub(super) fn isolate_leader(operator: &mut Operator) -> Option<()> {
     calls::await_incomplete_lists(&mut operator.cluster, leader);
     let cluster = &mut operator.cluster;
     cluster.bed.run_for(LONG);
+    if let Some(topic) = operator.clients.topics().first()
+        && shard != CONTROLLER
+    {
+        bystanders::look_up_unknown_topic(cluster, leader, topic);
+    }
     let node = cluster.bed.processes[&leader].id.node;
     let shards = 0..cluster.shards.len();
     for reporter in shards.clone() {
