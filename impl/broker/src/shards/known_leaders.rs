@@ -60,8 +60,9 @@ impl KnownLeaders {
         if nodes.is_empty() || state.timers.clock().elapsed < self.paused_until {
             return;
         }
+        // A replaced node is a member twice for a while. Its listeners would double each time that they are read back.
         let members = cluster.status.replicas.iter().map(|member| member.id.node);
-        nodes.insert(topology.shard(), members.collect());
+        nodes.insert(topology.shard(), members.unique().collect());
         let notes = nodes.into_iter().map(|(shard, nodes)| {
             // A member that has been away since this process started would otherwise take itself for a copy when it returns.
             let noted = |node| {
