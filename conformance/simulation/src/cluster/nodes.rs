@@ -409,9 +409,10 @@ impl Nodes {
         let Some(process) = &mut machine.process else {
             return;
         };
+        let is_engine = matches!(turn, Turn::Engine(_));
         let result = process.turn(turn, clock);
         let (number, has_stopped) = (process.number, process.member.has_stopped());
-        let is_flushed = !process.engine.needs_flush();
+        let has_saved_vote = is_engine && process.has_saved_vote();
         let Some(effects) = self.survive(node, result) else {
             return;
         };
@@ -435,7 +436,7 @@ impl Nodes {
             }
         }
         let machine = self.machine(node);
-        if is_flushed {
+        if has_saved_vote {
             machine.durable_term = machine.durable_term.max(machine.reported_term);
         }
         if has_stopped {

@@ -78,6 +78,8 @@ pub(crate) struct Process {
     member_thread: Thread,
     maintenance_thread: Thread,
     is_flushing: bool,
+    /// The engine's tasks that the maintenance thread has not run yet.
+    tasks: usize,
     batches_inputs: bool,
     flush_micros: u64,
     clock_rate: u32,
@@ -128,6 +130,7 @@ impl Process {
             member_thread: Thread::default(),
             maintenance_thread: Thread::default(),
             is_flushing: false,
+            tasks: 0,
             batches_inputs: plan.swarm.batches_inputs,
             flush_micros: plan.workload.flush.as_micros() as u64,
             clock_rate,
@@ -145,6 +148,7 @@ impl Process {
             }
             Turn::Task(task) => {
                 task.run(&mut self.store);
+                self.tasks -= 1;
                 vec![self.post(now, Turn::Engine(engine::Input::Wake))]
             }
             Turn::Maintenance => {
@@ -160,6 +164,12 @@ impl Process {
                     .collect()
             }
         })
+    }
+
+    /// After a turn of the engine, whether it has fsynced every term that it has reported. While it installs a snapshot, openraft
+    /// reports a new term at once, but saves the vote, and responds to the candidate, only afterwards.
+    pub(super) fn has_saved_vote(&self) -> bool {
+        self.tasks == 0 && !self.engine.needs_flush()
     }
 
     /// Writes the last checkpoint of an orderly stop.
@@ -199,7 +209,10 @@ impl Process {
                 lane,
                 message,
             } => Effect::Send(node_at(&address), lane, message),
-            engine::Output::Task(task) => self.post(now, Turn::Task(task)),
+            engine::Output::Task(task) => {
+                self.tasks += 1;
+                self.post(now, Turn::Task(task))
+            }
             engine::Output::Event(event) => {
                 self.post(now, Turn::Member(member::Input::Engine(event)))
             }
