@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use fencepost::batch::RecordBatch;
-use fencepost::types::{LeaderEpoch, Offset};
+use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use super::applier::Applier;
 use super::snapshot::{Export, Import};
 use super::subdirectory::Subdirectory;
+use crate::background::Scope;
 use crate::checkpoint::{self, Checkpoint};
 use crate::disk::replace_file;
 use crate::journal::{Chunk, FileName, Location, Position, Start};
@@ -162,7 +163,15 @@ impl ReplicaStore {
     }
 
     /// Starts to send the last checkpoint. Its files stay until the result is dropped.
-    pub fn export(&self) -> io::Result<Export> {
+    pub fn export(&mut self) -> io::Result<Export> {
+        // After a checkpoint step, the logs end at different positions. A receiver that is recovered before it has caught up would
+        // keep parts of transactions, and offsets beyond the end of a log.
+        if !self.current.lagging.deferred.is_empty() {
+            // There is no clock here, and producers must not expire.
+            let now = Timestamp::from_millis(i64::MIN);
+            // A full disk must not prevent a new replica. The next checkpoint reports the error.
+            let _ = self.current.store_or_free_space(now, Scope::All);
+        }
         Export::new(
             self.current.logs.disk.clone(),
             self.current.pin.clone(),

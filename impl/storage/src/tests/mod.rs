@@ -22,6 +22,7 @@ mod reference_log;
 mod retention;
 mod scale;
 mod simulation;
+mod snapshots;
 mod support;
 mod topic;
 mod topic_configs;

@@ -1,19 +1,16 @@
 //! No corruption of a derived file changes which transactions count as aborted.
 
-use std::sync::Arc;
-
-use bytes::Bytes;
 use fencepost::batch::{BatchProducer, EndTxnMarker, NewBatch, NewRecord, RecordBatch};
 use fencepost::types::{
     CoordinatorEpoch, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TransactionResult,
 };
 
 use super::missing::{NOW, files, finding_texts};
+use super::snapshots::{into_replica, receive_snapshot};
 use super::support::{at, create_topic, open, small, write};
 use crate::checkpoint::Checkpoint;
 use crate::disk::read_file;
-use crate::replica::{self, Directory, ReplicaStore};
-use crate::{Config, Disk, Entry, Fsync, Random, Recovered, SimDisk};
+use crate::{Disk, Entry, Fsync, Random, Recovered, SimDisk};
 
 /// The producer ID, first offset and marker offset of each aborted transaction.
 type Aborted = Vec<(i64, i64, i64)>;
@@ -197,29 +194,14 @@ fn a_repair_survives_power_loss_at_any_point() {
     }
 }
 
-fn into_replica(disk: &SimDisk) -> ReplicaStore {
-    let (disk, options): (Arc<dyn Disk>, _) = (Arc::new(disk.clone()), small(Fsync::Group));
-    replica::convert(&disk, options, "", |_| Ok(Bytes::from_static(b"-"))).unwrap();
-    let directory = Directory::open(disk, options).unwrap();
-    directory.store(0, Config::new()).unwrap()
-}
-
 #[test]
 fn a_snapshot_does_not_spread_a_corrupt_index() {
     let disk = SimDisk::new(1);
     let expected = store(&disk, 1);
-    let sender = into_replica(&disk);
+    let mut sender = into_replica(&disk);
     for (path, byte) in every_byte(&disk, ".txnindex").into_iter().step_by(5) {
         disk.corrupt(&path, byte);
-        let mut receiver = into_replica(&SimDisk::new(2));
-        let mut export = sender.export().unwrap();
-        receiver.begin_import().unwrap();
-        while receiver
-            .import(export.next_chunk(1 << 16).unwrap())
-            .unwrap()
-            .is_none()
-        {}
-        receiver.install().unwrap();
+        let mut receiver = receive_snapshot(&mut sender);
         let state = receiver.lead(LeaderEpoch::new(2)).unwrap();
         assert_eq!(aborted(&state.recovered), expected, "{path} at {byte}");
         disk.corrupt(&path, byte);

@@ -77,13 +77,13 @@ pub(in crate::component) fn check(random: &mut Random) {
         log.check_recovered(&state.recovered);
         log.check_reads(&state.reader, random);
     }
-    check_corrupt_sender(&sender, &source, &mut target, random);
+    check_corrupt_sender(&sender, &mut source, &mut target, random);
 }
 
 /// Corruption must not spread: an index is rebuilt, and a corrupt batch fails the transfer.
 fn check_corrupt_sender(
     sender: &Fixture,
-    source: &ReplicaStore,
+    source: &mut ReplicaStore,
     target: &mut ReplicaStore,
     random: &mut Random,
 ) {
