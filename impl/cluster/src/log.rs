@@ -280,6 +280,11 @@ impl Log {
         }
     }
 
+    /// Whether this entry has been appended since the last flush.
+    pub(crate) fn is_unwritten(&mut self, index: u64) -> bool {
+        (self.index.get(index)).is_some_and(|slot| slot.address.is_none())
+    }
+
     pub(crate) fn needs_flush(&self) -> bool {
         !self.unwritten.is_empty()
     }

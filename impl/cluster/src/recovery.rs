@@ -132,11 +132,12 @@ pub fn recover(
         vec![[id].into()],
         BTreeMap::from([(id, BasicNode::new(&identity.address))]),
     );
+    let last_term = last.term.max(adopt_checkpoint(&mut log, &directory)?);
     let marker = Metadata::TopicCreated {
         id: Uuid::from_u64_pair(disk.random(), disk.random()),
         name: DATA_LOSS_MARKER.to_owned(),
         partitions: 1,
-        config: [(DATA_LOSS_TERM, term), (DATA_LOSS_LAST_TERM, last.term)]
+        config: [(DATA_LOSS_TERM, term), (DATA_LOSS_LAST_TERM, last_term)]
             .map(|(key, term)| (key.to_owned(), term.to_string()))
             .into(),
     };
@@ -179,9 +180,25 @@ pub fn differ_by_recovery(a: Uuid, b: Uuid) -> bool {
     a != b && a.as_u64_pair().0 == b.as_u64_pair().0
 }
 
+/// A snapshot can hold entries that its receiver's log lacks, and storage would ignore new entries at their positions. Such a
+/// checkpoint replaces the whole log. Returns the term of its last record, or 0 if the log is kept.
+fn adopt_checkpoint(log: &mut Log, directory: &Directory) -> io::Result<u64> {
+    let generation = log.state().base.generation;
+    let stored = directory.contents(generation).map_err(describe)?;
+    if stored.checkpointed <= last_position(log)? {
+        return Ok(0);
+    }
+    let last = log.last();
+    log.update(|state| (state.base.last, state.base.position) = (last, stored.checkpointed));
+    let epochs = stored.epochs.values().flatten();
+    // Raft counts terms from 1, and Kafka counts epochs from 0.
+    let terms = epochs.map(|(epoch, _)| epoch.get() as u64 + 1);
+    Ok(terms.max().unwrap_or(0))
+}
+
 /// The journal position after the log's last entry.
 fn last_position(log: &mut Log) -> io::Result<Position> {
-    for index in (log.purged().next_index()..log.last().next_index()).rev() {
+    for index in (log.state().base.last.next_index()..log.last().next_index()).rev() {
         if let Some(EntryPayload::Normal(group)) = log.read(index)?.map(|it| it.payload) {
             return Ok(group.last);
         }

@@ -190,6 +190,11 @@ impl RaftStateMachine<Types> for StateMachine {
     ) -> io::Result<()> {
         let mut bytes = 0;
         while let Some((entry, responder)) = entries.try_next().await? {
+            // Other members can commit an entry before this one has fsynced it. A checkpoint must not overtake the log, because a
+            // recovery continues from there.
+            if self.store.log().is_unwritten(entry.log_id.index) {
+                self.store.durable().await?;
+            }
             // A leader limits its backlog by rejecting Produce, and must still commit deletions.
             while responder.is_none() && self.applied.borrow().applier.is_full() {
                 // The wait would never end. If this node were then elected, it would hold the leadership and serve nothing.

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 use fencepost_storage::replica::{LeaderState, ReplicaStore};
-use fencepost_storage::{Disk, Entry, Metadata, Options, PartitionId, SimDisk};
+use fencepost_storage::{Disk, Entry, Metadata, MetadataImage, Options, PartitionId, SimDisk};
 use uuid::Uuid;
 
 use crate::{Config, Engine, Event, Input, Output, Status};
@@ -37,6 +37,8 @@ pub(super) struct Member {
     pub(super) failure: Option<io::Error>,
     /// Without checkpoints, it purges nothing.
     pub(super) checkpoints: bool,
+    /// Whether the fsyncs of its log complete.
+    pub(super) flushes: bool,
 }
 
 pub(super) struct Cluster {
@@ -64,6 +66,7 @@ impl Cluster {
                 process: None,
                 failure: None,
                 checkpoints: true,
+                flushes: true,
             }
         });
         let mut cluster = Self {
@@ -184,14 +187,25 @@ impl Cluster {
             .background()
             .checkpoint(Timestamp::from_millis(0))
             .unwrap();
-        store.reader().stored(PARTITION).1 == Offset::new(self.written)
+        self.has_stored_everything(node)
+    }
+
+    pub(super) fn has_stored_everything(&self, node: usize) -> bool {
+        self.process(node).store.reader().stored(PARTITION).1 == Offset::new(self.written)
+    }
+
+    /// The metadata with which the leader began its term.
+    pub(super) fn metadata_at_election(&mut self) -> &MetadataImage {
+        let leader = self.wait_for_leader();
+        let (_, state) = self.process(leader).leads.as_ref().unwrap();
+        &state.recovered.metadata
     }
 
     /// Waits until the member's segments have as many records as were written, and compares them.
     pub(super) fn assert_catches_up(&mut self, node: usize) {
         let end = Offset::new(self.written);
         self.run_until("all records", |it| {
-            it.status(node).is_in_sync && it.process(node).store.reader().stored(PARTITION).1 == end
+            it.status(node).is_in_sync && it.has_stored_everything(node)
         });
         let reader = self.process(node).store.reader();
         for offset in 0..self.written {
@@ -226,10 +240,12 @@ impl Cluster {
             return;
         };
         let checkpoints = member.checkpoints && self.steps.is_multiple_of(STEPS_PER_CHECKPOINT);
-        let sent = process.run(self.now, checkpoints).unwrap_or_else(|error| {
-            (member.process, member.failure) = (None, Some(error));
-            Vec::new()
-        });
+        let sent = process
+            .run(self.now, checkpoints, member.flushes)
+            .unwrap_or_else(|error| {
+                (member.process, member.failure) = (None, Some(error));
+                Vec::new()
+            });
         self.messages += sent.len();
         for (address, message) in sent {
             let to: usize = address["node".len()..][..1].parse().unwrap();
@@ -242,7 +258,12 @@ impl Cluster {
 
 impl Process {
     /// Handles all inputs, and returns the messages to send.
-    fn run(&mut self, now: Duration, checkpoints: bool) -> io::Result<Vec<(String, Bytes)>> {
+    fn run(
+        &mut self,
+        now: Duration,
+        checkpoints: bool,
+        flushes: bool,
+    ) -> io::Result<Vec<(String, Bytes)>> {
         if checkpoints {
             // A checkpoint that fails is repeated later, as by the broker's scheduler.
             let _ = self
@@ -257,7 +278,7 @@ impl Process {
         while let Some(input) = self
             .inputs
             .pop_front()
-            .or_else(|| self.engine.needs_flush().then_some(Input::Flush))
+            .or_else(|| (flushes && self.engine.needs_flush()).then_some(Input::Flush))
         {
             for output in self.engine.step(input, now)? {
                 match output {

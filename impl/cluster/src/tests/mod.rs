@@ -2,4 +2,5 @@
 
 mod cluster;
 mod discard;
+mod recovery;
 mod rounds;

@@ -24,7 +24,8 @@ pub struct Contents {
     /// The first offset of each leader epoch.
     pub epochs: BTreeMap<PartitionId, Vec<(LeaderEpoch, Offset)>>,
     pub metadata_log: Vec<RecordBatch>,
-    applied: Position,
+    /// The journal position of the checkpoint.
+    pub checkpointed: Position,
 }
 
 impl Contents {
@@ -46,13 +47,13 @@ impl Contents {
             ends,
             epochs,
             metadata_log,
-            applied: checkpoint.journal.applied,
+            checkpointed: checkpoint.journal.applied,
         })
     }
 
     /// Applies the entries of the journal's next group that the checkpoint lacks.
     pub fn apply(&mut self, group: &EncodedGroup) -> Result<(), FormatError> {
-        let known = self.applied.0.saturating_sub(group.previous.0);
+        let known = self.checkpointed.0.saturating_sub(group.previous.0);
         for entry in group.decode()?.into_iter().skip(known as usize) {
             match entry {
                 Entry::Batch { at, batch } => {

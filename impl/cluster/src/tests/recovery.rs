@@ -1,0 +1,68 @@
+//! A recovery continues from everything that the member has stored.
+
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use fencepost_storage::Disk;
+
+use super::cluster::Cluster;
+use crate::DATA_LOSS_MARKER;
+
+const SETTLE: Duration = Duration::from_secs(5);
+
+fn disk(cluster: &Cluster, node: usize) -> Arc<dyn Disk> {
+    Arc::new(cluster.members[node].disk.clone())
+}
+
+/// Stops all members just as a follower has installed a snapshot. `None` unless that is `ahead` entries ahead of its log.
+fn stop_after_snapshot(seed: u64, ahead: u64) -> Option<(Cluster, usize)> {
+    let mut cluster = Cluster::start(seed);
+    let leader = cluster.wait_for_leader();
+    let follower = (leader + 1) % 3;
+    cluster.stop(follower);
+    cluster.write(3);
+    cluster.run_for(SETTLE + Duration::from_millis(70 * seed));
+    cluster.write(ahead);
+    assert!(cluster.has_applied_everything(leader));
+    cluster.restart(follower);
+    cluster.run_until("the snapshot", |it| it.has_stored_everything(follower));
+    (0..3).for_each(|node| cluster.stop(node));
+    let last_index = |node| crate::inspect(&disk(&cluster, node)).unwrap().1.index;
+    (last_index(follower) + ahead == last_index(leader)).then_some((cluster, follower))
+}
+
+#[test]
+fn a_member_is_recovered_with_a_snapshot_that_is_ahead_of_its_log() {
+    for ahead in 0..4 {
+        let stopped = (0..20).find_map(|seed| stop_after_snapshot(seed, ahead));
+        let (mut cluster, node) = stopped.expect("a seed has such a snapshot");
+        let voters = [(node as i32, format!("node{node}:9191"))].into();
+        let now = UNIX_EPOCH + Duration::from_secs(1_800_000_000);
+        crate::recover(&disk(&cluster, node), &voters, now).unwrap();
+        for _ in 0..2 {
+            cluster.restart(node);
+            let metadata = cluster.metadata_at_election();
+            assert!(metadata.next_producer_id > 0, "{ahead} ahead");
+            let mut topics = metadata.topics.values();
+            assert!(
+                topics.any(|topic| topic.name == DATA_LOSS_MARKER),
+                "{ahead} ahead"
+            );
+            cluster.write(2);
+            cluster.assert_catches_up(node);
+        }
+    }
+}
+
+#[test]
+fn a_checkpoint_holds_no_entry_that_the_member_has_not_fsynced() {
+    let mut cluster = Cluster::start(1);
+    let follower = (cluster.wait_for_leader() + 1) % 3;
+    cluster.run_for(SETTLE);
+    cluster.members[follower].flushes = false;
+    cluster.write(1);
+    cluster.run_for(SETTLE);
+    assert!(!cluster.has_applied_everything(follower));
+    cluster.members[follower].flushes = true;
+    cluster.assert_catches_up(follower);
+}
