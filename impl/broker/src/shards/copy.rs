@@ -53,6 +53,7 @@ pub(super) fn apply(
     }
     let larger = larger_topics(state, &topics);
     let records = copied_records(records, &larger);
+    let (registrations, records): (Vec<_>, Vec<_>) = records.into_iter().partition(is_registration);
     let moved = moved_partitions(state, &records);
     // The offsets precede the placement in the journal, so an election cannot keep it and lose them.
     offset_limits::rewind(router, &moved);
@@ -70,6 +71,8 @@ pub(super) fn apply(
     for (id, image) in topics {
         image.into_iter().for_each(|it| put_topic(state, id, it));
     }
+    // A leader that finds a recovery registered reports its truncations and ends the loss, so it must find the topics too.
+    state.append_metadata(registrations);
     state.controller.copied_features_epoch = Some(update.features_epoch);
     if state.awaits_metadata() || version != state.config.transaction_version {
         state.controller.finalize(version, &mut state.store);
@@ -153,6 +156,10 @@ fn copied_records(mut records: Vec<Record>, larger: &BTreeMap<Uuid, Vec<ShardId>
         _ => true,
     });
     records
+}
+
+fn is_registration(record: &Record) -> bool {
+    matches!(record, Record::Shard(ShardRecord::Registration(..)))
 }
 
 /// The partitions that a recovered controller had lost, and has placed elsewhere before this shard could report them.
