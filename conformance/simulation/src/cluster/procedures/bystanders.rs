@@ -34,10 +34,10 @@ pub(super) fn cut_shard_off(operator: &mut Operator) -> Option<()> {
     }
     let leaders = find_leaders(cluster);
     // A real cut is not atomic.
-    for only_leaders in [true, false] {
-        cluster.bed.run_for(1);
+    for only_leader in [true, false] {
+        cluster.bed.run_at_most(ELECTION_TIMEOUT * 7 / 4, |_| false);
         for (member, other) in itertools::iproduct!(&members, &others) {
-            if !only_leaders || leaders.contains(member) || leaders.contains(other) {
+            if !only_leader || *member == leaders[shard] {
                 cluster.bed.cut.insert((*member, *other));
                 cluster.bed.cut.extend(inbound.then_some((*other, *member)));
             }
