@@ -1,4 +1,5 @@
-//! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME,NAME` selects faults.
+//! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME,NAME` selects faults,
+//! and prints their whole violations.
 //! `SEEDS=N` limits the search for a cross-shard fault, whose heading in `shards.txt` selects the part of each seed that runs.
 
 use std::env;
@@ -68,9 +69,11 @@ fn find_all(faults: &[Fault], seeds: u64, run: Run) {
     let seek = || {
         while let Some(fault) = next() {
             match seeds_until_found(fault, seeds, run) {
-                Some((seeds, says)) => {
-                    let says: String = says.replace('\n', " ").chars().take(150).collect();
-                    println!("{seeds:>6} seeds  {fault:?}: {says}");
+                Some((seeds, mut violation)) => {
+                    if only.is_none() {
+                        violation = violation.replace('\n', " ").chars().take(200).collect();
+                    }
+                    println!("{seeds:>6} seeds  {fault:?}: {violation}");
                 }
                 None => missed.lock().expect("nobody panics with it").push(fault),
             }

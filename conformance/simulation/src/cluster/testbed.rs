@@ -33,6 +33,8 @@ pub(crate) struct Testbed {
     pub cut: BTreeSet<(i32, i32)>,
     /// The longest delay of a peer message.
     pub latency: Duration,
+    /// What the transfer of a large metadata update adds to that.
+    pub(super) update_delay: Duration,
     /// Whether every peer message arrives twice, and the response to the first copy of a request is lost. The script expects the same results.
     repeats_messages: bool,
     /// The connections whose last response was lost.
@@ -42,6 +44,8 @@ pub(crate) struct Testbed {
     pub leader: i32,
     /// Whether each process has applied what its leader had committed four election timeouts ago.
     pub is_in_sync: BTreeMap<i32, bool>,
+    /// How often each host has applied metadata or installed a snapshot.
+    changes: BTreeMap<i32, u64>,
     pub now: Duration,
     /// The hosts whose process may exit, with the error of its last exit. Any other exit is a panic.
     pub exits: BTreeMap<i32, Option<String>>,
@@ -71,8 +75,10 @@ impl Testbed {
             processes: BTreeMap::new(),
             cut: BTreeSet::new(),
             latency: Duration::ZERO,
+            update_delay: Duration::ZERO,
             leader: 0,
             is_in_sync: BTreeMap::new(),
+            changes: BTreeMap::new(),
             now: Duration::ZERO,
             exits: BTreeMap::new(),
             paused: BTreeMap::new(),
@@ -127,6 +133,15 @@ impl Testbed {
         self.take_process(host);
         self.is_in_sync.insert(host, false);
         self.turns.retain(|_, (owner, _)| *owner != host);
+    }
+
+    /// Cuts a host's power just after this many more changes of its metadata, or after 12 election timeouts. A random time would
+    /// rarely fall between two of them.
+    pub(super) fn lose_power_after(&mut self, host: i32, changes: u64) {
+        let last = *self.changes.entry(host).or_default() + changes;
+        self.run_until(12, |bed| bed.changes[&host] >= last);
+        self.kill(host);
+        self.disks[&host].lose_power();
     }
 
     fn take_process(&mut self, host: i32) -> Option<Process> {
@@ -218,6 +233,11 @@ impl Testbed {
             Turn::Member(Input::Engine(engine::Event::Status(status))) => {
                 self.is_in_sync.insert(host, status.is_in_sync);
             }
+            Turn::Member(Input::Engine(
+                engine::Event::Applied(_) | engine::Event::Installed(_),
+            )) => {
+                *self.changes.entry(host).or_default() += 1;
+            }
             _ => {}
         }
         let clock = self.clock();
@@ -237,7 +257,10 @@ impl Testbed {
                 Effect::Send(to, lane, message)
                     if self.loses_response((host, to, lane), &message) => {}
                 Effect::Send(to, lane, message) => {
-                    let delay = soon(&mut self.random, self.latency.as_micros() as u64 + 1);
+                    let mut delay = soon(&mut self.random, self.latency.as_micros() as u64 + 1);
+                    if lane == engine::Lane::ShardBulk {
+                        delay += self.update_delay;
+                    }
                     let last = self.arrivals.entry((host, to, lane)).or_default();
                     *last = (self.now + delay).max(*last);
                     let at = *last;

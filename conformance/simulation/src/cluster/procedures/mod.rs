@@ -32,14 +32,24 @@ const PROCEDURES_PER_RUN: usize = 5;
 type Procedure = fn(&mut Operator) -> Option<()>;
 
 /// This many of the first procedures only take and restore backups.
-const RESTORES: usize = 5;
+const RESTORES: usize = 7;
 
 /// Each with its weight.
-const PROCEDURES: [(&str, usize, Procedure); 20] = [
+const PROCEDURES: [(&str, usize, Procedure); 22] = [
     ("backup", 2, Operator::back_up),
     ("restore", 4, Operator::restore),
     ("restores in a row", 2, restores::restore_twice),
     ("restore of several shards", 1, restores::restore_several),
+    (
+        "crash during a recovered shard's first update",
+        2,
+        restores::crash_during_first_update,
+    ),
+    (
+        "recovery of a lagging member",
+        2,
+        restores::recover_lagging_member,
+    ),
     (
         "restore with a commit in flight",
         1,

@@ -22,7 +22,7 @@ pub(super) const LONG: u32 = 20;
 #[derive(Clone)]
 pub(super) struct Backup {
     pub node: i32,
-    host: i32,
+    pub host: i32,
     pub files: Files,
     pub contents: Expected,
     received: Records,
@@ -51,6 +51,10 @@ impl Operator {
         // That administrator's random ACLs would lock the clients out.
         own.enforces_acls = !plan.swarm.has(Role::SecurityAdministrator);
         own.has_default_schedule = random.chance(50);
+        // Each journal entry is then a Raft entry, so a crash can keep any part of a step.
+        if plan.topology.replicas == 1 && random.chance(30) {
+            own.engine.message_bytes = 1;
+        }
         let mut bed = Testbed::new(own, &mut random);
         bed.latency = Duration::from_millis(pick(&mut random, &[0, 2, 40]));
         Self {
@@ -278,6 +282,11 @@ impl Operator {
         for (shard, backup) in backups {
             self.start_recovered(*shard, backup);
         }
+        self.finish_recovery(backups);
+    }
+
+    /// The rest of [`Self::recover`], once the recovered members have started.
+    pub(super) fn finish_recovery(&mut self, backups: &[(usize, Backup)]) {
         // The controller's backup decides which topics exist, and those of other shards what is in them.
         let (controller, others): (Vec<_>, Vec<_>) =
             backups.iter().partition(|(shard, _)| *shard == CONTROLLER);
@@ -290,6 +299,8 @@ impl Operator {
         let shard = backups[0].0;
         if backups.len() == 1 && self.chance(40) {
             self.interrupt_recovery(shard);
+        } else if self.chance(40) {
+            self.crash_during_recovery(backups);
         }
         if let [(1.., backup)] = backups
             && let Some(topic) = self.topic_on(shard)
@@ -311,6 +322,34 @@ impl Operator {
             .map(|(shard, backup)| (*shard, &backup.received));
         self.load.restart(&mut self.cluster, &restored.collect());
         calls::await_no_open_transaction(&mut self.cluster);
+    }
+
+    /// The leader of any shard crashes between two of the entries that a recovery makes it write.
+    fn crash_during_recovery(&mut self, backups: &[(usize, Backup)]) {
+        let cluster = &mut self.cluster;
+        let shard = cluster.any_shard();
+        let host = match backups.iter().find(|(recovered, _)| *recovered == shard) {
+            Some((_, backup)) => cluster.shards[shard][&backup.node],
+            None => {
+                cluster
+                    .retry("finding a leader", |cluster| cluster.status(shard))
+                    .0
+            }
+        };
+        self.crash_between_changes(host);
+    }
+
+    pub(super) fn crash_between_changes(&mut self, host: i32) {
+        let cluster = &mut self.cluster;
+        // A recovered member first replays its log.
+        cluster
+            .bed
+            .run_at_most(Duration::from_millis(50), |_| false);
+        cluster
+            .bed
+            .lose_power_after(host, 1 + cluster.random.below(10));
+        cluster.bed.start(host);
+        self.note(format!("host {host} loses power and restarts"));
     }
 
     /// Another shard is down for a while, at any moment of a recovery.

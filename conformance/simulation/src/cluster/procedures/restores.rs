@@ -1,7 +1,10 @@
-//! Recoveries of several shards, or several in a row.
+//! Recoveries of several shards, several in a row, and recoveries from a particular state.
+
+use std::time::Duration;
 
 use super::calls;
 use super::operator::{LONG, Operator};
+use crate::cluster::testbed::ELECTION_TIMEOUT;
 use crate::topology::CONTROLLER;
 
 pub(super) fn restore_several(operator: &mut Operator) -> Option<()> {
@@ -9,6 +12,64 @@ pub(super) fn restore_several(operator: &mut Operator) -> Option<()> {
     (shards[0] != shards[1]).then_some(())?;
     let backups = shards.map(|shard| (shard, operator.outdated_backup(shard)));
     operator.lose_and_recover(&backups, false);
+    Some(())
+}
+
+/// The only member that survives was catching up, perhaps from a snapshot.
+pub(super) fn recover_lagging_member(operator: &mut Operator) -> Option<()> {
+    let shard = operator.cluster.any_shard();
+    (operator.cluster.hosts(shard).len() > 1).then_some(())?;
+    let topic = operator.topic_on(shard)?;
+    // It must keep at least what it has now.
+    let mut survivor = operator.stop_and_copy_member(shard);
+    let Operator {
+        cluster,
+        clients,
+        load,
+        ..
+    } = operator;
+    for step in 0..2 * LONG {
+        if step == LONG {
+            load.apply(cluster);
+        }
+        clients.write(cluster, &topic, &cluster.hosts(shard));
+        cluster.bed.run_at_most(ELECTION_TIMEOUT / 4, |_| false);
+    }
+    cluster.bed.start(survivor.host);
+    cluster.bed.lose_power_after(survivor.host, 1);
+    survivor.files = cluster.read_files(survivor.host);
+    operator.note(format!(
+        "node {} crashes while it catches up",
+        survivor.node
+    ));
+    operator.lose_and_recover(&[(shard, survivor)], false);
+    Some(())
+}
+
+/// A recovered shard crashes while it copies a large update, which has a topic that is newer than its backup.
+pub(super) fn crash_during_first_update(operator: &mut Operator) -> Option<()> {
+    let shard = Some(operator.cluster.any_shard()).filter(|shard| *shard != CONTROLLER)?;
+    let topic = operator.topic_on(shard)?;
+    let backup = operator.back_up_shard(shard);
+    operator.note(format!("recreate {topic} on shard {shard}"));
+    let Operator {
+        cluster, clients, ..
+    } = operator;
+    clients.delete_topic(cluster, &topic);
+    clients.create_topic(cluster, &topic, Some(shard));
+    clients.write(cluster, &topic, &cluster.hosts(CONTROLLER));
+    clients.consume(cluster, &topic, 100);
+    operator.lose_shards(&[shard]);
+    // Like a large update, this one takes several Raft entries, and other messages overtake it.
+    let bed = &mut operator.cluster.bed;
+    let message_bytes = std::mem::replace(&mut bed.plan.engine.message_bytes, 1);
+    bed.update_delay = ELECTION_TIMEOUT;
+    let host = operator.start_recovered(shard, &backup);
+    operator.cluster.bed.plan.engine.message_bytes = message_bytes;
+    operator.crash_between_changes(host);
+    operator.cluster.bed.run_for(4);
+    operator.cluster.bed.update_delay = Duration::ZERO;
+    operator.finish_recovery(&[(shard, backup)]);
     Some(())
 }
 
