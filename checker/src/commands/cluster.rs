@@ -154,6 +154,8 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         if let Some(cluster) = &args.cluster_id {
             fencepost_cluster::set_cluster_id(&disk, cluster).map_err(usage)?;
         }
+        // The term and the producer IDs come from the clock's second, which no earlier recovery may share.
+        std::thread::sleep(Duration::from_secs(1));
         identity = fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(usage)?;
         text += "It is now the only voter, and fences all transactional producers. Stop all clients before you start it with `fencepost serve`, and add the other nodes on empty directories.";
     } else {

@@ -64,6 +64,21 @@ pub(crate) fn lose_writes(cluster: &mut Cluster, meanwhile: impl FnOnce()) {
     cluster.process(survivor).restart().unwrap();
 }
 
+#[test]
+fn recoveries_in_quick_succession_have_different_terms() {
+    let mut cluster = Cluster::start(3, &[SLOW_ELECTIONS]);
+    commit(&cluster, "before");
+    cluster.await_replicas();
+    let mut terms = Vec::new();
+    for node in followers(&cluster, cluster.leader()) {
+        cluster.process(node).kill().unwrap();
+        let directory = cluster.process(node).data().to_owned();
+        assert!(recover(&directory, &cluster.member(node)).status.success());
+        terms.push(last_entry(&directory)[0]);
+    }
+    assert!(terms[0] < terms[1], "{terms:?}");
+}
+
 /// Each producer is in another state in the recovered log, and has gone on since. None may commit what the log has of it.
 #[test]
 fn recovery_fences_every_producer() {
