@@ -194,7 +194,12 @@ pub(crate) fn read_identity(directory: &Directory, disk: &dyn Disk) -> io::Resul
 }
 
 /// Replaces the advice for a single node. A member that is truncated or restored from a backup forgets what it has acknowledged.
-pub(crate) fn describe(error: OpenError) -> io::Error {
+fn describe(error: OpenError) -> io::Error {
+    describe_with(error, corrupt)
+}
+
+/// `corrupt` adds advice to the description of a corrupt or missing file.
+pub(crate) fn describe_with(error: OpenError, corrupt: fn(&str) -> io::Error) -> io::Error {
     use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
     match error {
         OpenError::Damaged { path, offset } => {

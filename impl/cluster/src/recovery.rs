@@ -10,7 +10,7 @@ use fencepost_storage::{Disk, METADATA_TOPIC_ID, Metadata, OpenError, Options, P
 use openraft::{BasicNode, EntryPayload, LogIdOptionExt};
 use uuid::Uuid;
 
-use crate::directory::{check_cluster_id, describe, read_identity};
+use crate::directory::{check_cluster_id, describe_with, read_identity};
 use crate::identity::Identity;
 use crate::log::Log;
 use crate::sharding::producer_id_after_recovery;
@@ -70,6 +70,14 @@ pub fn set_cluster_id(disk: &Arc<dyn Disk>, cluster: &str) -> io::Result<()> {
     let (mut identity, _, _, directory) = open(disk, Directory::open)?;
     identity.cluster = cluster.to_owned();
     directory.set_identity(&identity.text())
+}
+
+/// No cluster is left in which the member could be replaced.
+fn describe(error: OpenError) -> io::Error {
+    describe_with(error, |problem| {
+        let message = format!("{problem}. Recover another member's directory, or another backup");
+        io::Error::new(io::ErrorKind::InvalidData, message)
+    })
 }
 
 /// The directory is locked until it is dropped.

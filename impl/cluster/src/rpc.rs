@@ -73,6 +73,12 @@ impl Rpc {
         self.last_id.get()
     }
 
+    /// Whether no other member could lead.
+    pub(crate) fn is_only_voter(&self) -> bool {
+        let membership = self.store.log().membership();
+        membership.is_ok_and(|membership| membership.voter_ids().eq([self.host.identity.id]))
+    }
+
     /// This node, as its messages describe it.
     pub(crate) fn sender(&self) -> Sender {
         let identity = &self.host.identity;

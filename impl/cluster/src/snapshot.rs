@@ -17,6 +17,8 @@ use crate::types::{Base, Vote};
 
 /// A transfer holds back compaction and deletion, so it is abandoned when the receiver is silent for this many election timeouts.
 const MAX_SILENCE: u32 = 60;
+/// The election timeouts between two transfers that fail at the sender. Each starts from the beginning.
+const RETRY_DELAY: u32 = 60;
 
 /// Returns the receiver's vote, or `None` if the transfer must start again.
 pub(crate) async fn send(rpc: &Rpc, peer: &Peer, vote: Vote, base: Base) -> Option<Vote> {
@@ -29,16 +31,18 @@ pub(crate) async fn send(rpc: &Rpc, peer: &Peer, vote: Vote, base: Base) -> Opti
         to = peer.id.node,
         "sending a snapshot"
     );
-    // A leader that cannot read its data stops, so that an intact replica takes over.
-    let failed = |error| {
-        rpc.host.fail(io::Error::other(format!(
-            "cannot read this replica for a snapshot: {error}"
-        )))
+    let problem = match send_chunks(rpc, peer, vote, base).await {
+        Ok(vote) => return vote,
+        Err(error) => format!("cannot read this replica for a snapshot: {error}"),
     };
-    send_chunks(rpc, peer, vote, base)
-        .await
-        .map_err(failed)
-        .ok()?
+    if rpc.is_only_voter() {
+        rpc.host.warn(format!("{problem}. No member can be added until that segment is repaired, or its records are deleted"));
+        sleep(rpc.host.config.election_timeout * RETRY_DELAY).await;
+    } else {
+        // It stops, so that an intact replica takes over.
+        rpc.host.fail(io::Error::other(problem));
+    }
+    None
 }
 
 async fn send_chunks(rpc: &Rpc, peer: &Peer, vote: Vote, base: Base) -> io::Result<Option<Vote>> {

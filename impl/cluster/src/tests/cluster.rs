@@ -12,7 +12,7 @@ use fencepost_storage::replica::{LeaderState, ReplicaStore};
 use fencepost_storage::{Disk, Entry, Metadata, MetadataImage, Options, PartitionId, SimDisk};
 use uuid::Uuid;
 
-use crate::{Config, Engine, Event, Input, Output, Status};
+use crate::{Command, Config, Engine, Event, Input, Output, Status};
 
 const STEPS_PER_CHECKPOINT: u32 = 50;
 const PARTITION: PartitionId = PartitionId {
@@ -123,6 +123,26 @@ impl Cluster {
             is_proposing: false,
         });
         Ok(())
+    }
+
+    /// Starts a member on an empty disk, and makes the leader add it.
+    pub(super) fn replace(&mut self, node: usize) {
+        self.members[node].disk = SimDisk::new(self.steps.into());
+        let disk: Arc<dyn Disk> = Arc::new(self.members[node].disk.clone());
+        let address = format!("node{node}:9191");
+        let voters = [(node as i32, address.clone())].into();
+        crate::init(&disk, "test", node as i32, &voters, true).unwrap();
+        self.restart(node);
+        let add = Command::Add {
+            node: node as i32,
+            directory: None,
+            address,
+            timeout: Duration::from_secs(100),
+            needs_shards: false,
+        };
+        let leader = self.wait_for_leader();
+        let process = self.members[leader].process.as_mut().unwrap();
+        process.inputs.push_back(Input::Command(1, add));
     }
 
     pub(super) fn leader(&self) -> Option<usize> {

@@ -30,6 +30,9 @@ pub struct Contents {
 
 impl Contents {
     pub(super) fn new(disk: &dyn Disk, checkpoint: Checkpoint) -> io::Result<Self> {
+        for (at, log) in &checkpoint.partitions {
+            segments::check_unopened(disk, *at, log)?;
+        }
         let metadata_log = match checkpoint
             .partitions
             .iter()

@@ -171,7 +171,11 @@ impl Source {
             if bytes.is_empty() {
                 return Err(io::Error::new(
                     io::ErrorKind::InvalidData,
-                    format!("corrupt batch at byte {}", self.offset),
+                    format!(
+                        "corrupt batch at byte {} of a segment that ends at offset {}",
+                        self.offset,
+                        self.offsets.end.get()
+                    ),
                 ));
             }
         }

@@ -35,4 +35,4 @@ pub(crate) use layout::{DIR, Kind, dir, partitions, remove_others, remove_topics
 pub(crate) use limits::{CompactionLimits, SegmentLimits};
 pub(crate) use segment::Segment;
 pub(crate) use stored_log::StoredLog;
-pub(crate) use unopened::read_unopened;
+pub(crate) use unopened::{check_unopened, read_unopened};
