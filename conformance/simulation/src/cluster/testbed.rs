@@ -42,6 +42,8 @@ pub(crate) struct Testbed {
     pub(super) traffic: Traffic,
     /// The host that was elected last.
     pub leader: i32,
+    /// The highest term in which any host was elected.
+    pub(super) highest_term: u64,
     /// Whether each process has applied what its leader had committed four election timeouts ago.
     pub is_in_sync: BTreeMap<i32, bool>,
     /// How often each host has applied metadata or installed a snapshot.
@@ -77,6 +79,7 @@ impl Testbed {
             latency: Duration::ZERO,
             update_delay: Duration::ZERO,
             leader: 0,
+            highest_term: 0,
             is_in_sync: BTreeMap::new(),
             changes: BTreeMap::new(),
             now: Duration::ZERO,
@@ -229,7 +232,10 @@ impl Testbed {
             return waiting.push(turn);
         }
         match &turn {
-            Turn::Member(Input::Engine(engine::Event::Elected(..))) => self.leader = host,
+            Turn::Member(Input::Engine(engine::Event::Elected(term, _))) => {
+                self.leader = host;
+                self.highest_term = self.highest_term.max(*term);
+            }
             Turn::Member(Input::Engine(engine::Event::Status(status))) => {
                 self.is_in_sync.insert(host, status.is_in_sync);
             }

@@ -182,6 +182,13 @@ impl Deployment {
             self.read_files(host) == before,
             "a dry run changes the directory"
         );
+        // As the guide requires, the terms since an earlier recovery have not outrun the clock.
+        let seconds = self.bed.clock().now.as_millis() as u64 / 1000;
+        let lead = (self.bed.highest_term).saturating_sub(engine::term_after_recovery(0, seconds));
+        // A larger lead is a jump of the term, for which no operator would wait.
+        if (1..10).contains(&lead) {
+            self.bed.run_at_most(Duration::from_secs(lead), |_| false);
+        }
         let now = UNIX_EPOCH + Duration::from_millis(self.bed.clock().now.as_millis() as u64);
         engine::recover(&disk, &[(node, address(host))].into(), now)
             .expect("a backup can be recovered");
