@@ -136,6 +136,10 @@ pub(crate) struct ClusterRecover {
     /// Change no file, and print the member's last entry, topics and log end offsets.
     #[arg(long)]
     pub dry_run: bool,
+    /// With --dry-run: also read every batch, and list the corrupt segments. Exits with 1 if there is one, and with 2 if the
+    /// member could not start.
+    #[arg(long, requires = "dry_run")]
+    pub verify: bool,
     /// With --dry-run: also print the topics, topic configs and offsets that this running cluster would lose. Exits with 3 if a
     /// partition could not be compared.
     #[arg(long, value_name = "HOST:PORT,...", requires = "dry_run")]

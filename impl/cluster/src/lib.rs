@@ -55,8 +55,8 @@ pub use identity::{Identity, ReplicaId, parse_member, parse_members};
 #[doc(hidden)]
 pub use message::message_kind;
 pub use recovery::{
-    DATA_LOSS_LAST_TERM, DATA_LOSS_MARKER, DATA_LOSS_TERM, LastEntry, contents, differ_by_recovery,
-    inspect, recover, set_cluster_id, term_after_recovery,
+    DATA_LOSS_LAST_TERM, DATA_LOSS_MARKER, DATA_LOSS_TERM, LastEntry, contents, corrupt_segments,
+    differ_by_recovery, inspect, recover, set_cluster_id, term_after_recovery,
 };
 pub use sharding::{
     CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, shard_of_producer,

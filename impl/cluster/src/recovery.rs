@@ -1,11 +1,11 @@
 //! Makes a stopped member the only voter of a new cluster, after a majority of the old one is lost or has moved.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use fencepost_storage::replica::{self, Contents, Directory, EncodedGroup};
+use fencepost_storage::replica::{self, Contents, CorruptSegment, Directory, EncodedGroup};
 use fencepost_storage::{Disk, METADATA_TOPIC_ID, Metadata, OpenError, Options, Position};
 use openraft::{BasicNode, EntryPayload, LogIdOptionExt};
 use uuid::Uuid;
@@ -62,6 +62,17 @@ pub fn contents(disk: &Arc<dyn Disk>) -> io::Result<Contents> {
     let topics = &mut contents.metadata.topics;
     topics.retain(|id, topic| *id != METADATA_TOPIC_ID && topic.name != DATA_LOSS_MARKER);
     Ok(contents)
+}
+
+/// Verifies every batch of these topics, and fails if a start could not load one of their partitions. It changes no file.
+pub fn corrupt_segments(
+    disk: &Arc<dyn Disk>,
+    topics: &BTreeSet<Uuid>,
+) -> io::Result<Vec<CorruptSegment>> {
+    let (_, log, _, directory) = open(disk, Directory::open_dry_run)?;
+    directory
+        .corrupt_segments(log.state().base.generation, topics)
+        .map_err(describe)
 }
 
 /// Gives a stopped member another cluster ID, so that the members of its former cluster ignore it.

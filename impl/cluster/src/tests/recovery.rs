@@ -121,3 +121,21 @@ fn the_only_voter_keeps_serving_if_its_snapshot_has_a_corrupt_batch() {
     cluster.members[0].disk.corrupt(&segment, 100);
     cluster.assert_catches_up(1);
 }
+
+#[test]
+fn verification_finds_corrupt_headers_and_records() {
+    let (cluster, segment) = stop_with_segment();
+    let disk = disk(&cluster, 0);
+    let partitions = crate::contents(&disk).unwrap().ends.into_keys();
+    let topics = partitions.map(|at| at.topic).collect();
+    let corrupt = || crate::corrupt_segments(&disk, &topics).unwrap();
+    assert!(corrupt().is_empty());
+    let length = disk.open(&segment).unwrap().len().unwrap();
+    // The three batches have one size. A read restores a corrupt leader epoch from the checkpoint.
+    let is_header = |byte| matches!(byte % (length / 3), 0..12 | 16..61);
+    for byte in (0..length).filter(|byte| is_header(*byte) || byte % 1000 == 0) {
+        cluster.members[0].disk.corrupt(&segment, byte);
+        assert_eq!(corrupt().len(), 1, "byte {byte}");
+        cluster.members[0].disk.corrupt(&segment, byte);
+    }
+}

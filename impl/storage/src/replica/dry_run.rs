@@ -1,6 +1,6 @@
 //! A disk that ignores every change, so that the code which opens and repairs a directory can also just read it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, RwLock};
 
@@ -10,8 +10,8 @@ use crate::logs::{read, write};
 #[derive(Debug)]
 pub(super) struct DryRun {
     disk: Arc<dyn Disk>,
-    /// The paths that would exist by now.
-    created: RwLock<BTreeSet<String>>,
+    /// The paths that would exist by now, each with the existing file that was renamed to it.
+    created: RwLock<BTreeMap<String, Option<String>>>,
 }
 
 impl DryRun {
@@ -20,6 +20,12 @@ impl DryRun {
             disk,
             created: RwLock::default(),
         }
+    }
+
+    /// Where the contents of a path really are. `None` for a new file.
+    fn source(&self, path: &str) -> Option<String> {
+        let created = read(&self.created).get(path).cloned();
+        created.unwrap_or_else(|| Some(path.to_owned()))
     }
 }
 
@@ -37,18 +43,19 @@ impl Disk for DryRun {
     }
 
     fn open(&self, path: &str) -> io::Result<Arc<dyn DiskFile>> {
-        let is_new = read(&self.created).contains(path);
-        let existing = (!is_new).then(|| self.disk.open(path)).transpose()?;
-        Ok(Arc::new(UnchangedFile(existing)))
+        let existing = self.source(path).map(|source| self.disk.open(&source));
+        Ok(Arc::new(UnchangedFile(existing.transpose()?)))
     }
 
     fn create(&self, path: &str) -> io::Result<Arc<dyn DiskFile>> {
-        write(&self.created).insert(path.to_owned());
+        write(&self.created).insert(path.to_owned(), None);
         self.open(path)
     }
 
-    fn rename(&self, _: &str, to: &str) -> io::Result<()> {
-        self.create(to).map(drop)
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        let source = self.source(from);
+        write(&self.created).insert(to.to_owned(), source);
+        Ok(())
     }
 
     fn remove(&self, _: &str) -> io::Result<()> {

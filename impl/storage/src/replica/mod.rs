@@ -13,13 +13,16 @@ mod dry_run;
 mod snapshot;
 mod store;
 mod subdirectory;
+pub(crate) mod verification;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use fencepost::types::Timestamp;
+use uuid::Uuid;
 
 use crate::checkpoint::Checkpoint;
 use crate::directory::{self, UNFINISHED_MEMBER};
@@ -35,6 +38,7 @@ pub use applier::{Applier, EncodedGroup};
 pub use contents::Contents;
 pub use snapshot::Export;
 pub use store::{FollowerState, LeaderState, ReplicaStore};
+pub use verification::CorruptSegment;
 
 const RAFT: &str = "raft";
 
@@ -161,6 +165,17 @@ impl Directory {
         let checkpoint = Checkpoint::read_existing(disk.as_ref())?;
         Contents::new(disk.as_ref(), checkpoint)
             .map_err(|error| OpenError::io(disk.as_ref(), crate::segments::DIR, error))
+    }
+
+    /// Verifies the logs of these topics in a generation's checkpoint.
+    #[doc(hidden)]
+    pub fn corrupt_segments(
+        &self,
+        generation: u64,
+        topics: &BTreeSet<Uuid>,
+    ) -> Result<Vec<CorruptSegment>, OpenError> {
+        let disk = store::disk_of(&self.disk, generation);
+        verification::corrupt_segments(disk, &self.options, topics)
     }
 
     /// Fsyncs every file and directory. A copy that was just made may exist only in the page cache.

@@ -69,7 +69,7 @@ impl<'a> LogFiles<'a> {
     }
 
     /// The full path, for messages.
-    pub(super) fn display(&self, name: &str) -> String {
+    pub(crate) fn display(&self, name: &str) -> String {
         self.disk.display(&self.path(name))
     }
 

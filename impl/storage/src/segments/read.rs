@@ -141,7 +141,7 @@ impl LogFiles<'_> {
     }
 
     /// Reads every batch of a segment, in pieces.
-    pub(super) fn scan(
+    pub(crate) fn scan(
         &self,
         segment: &Segment,
         mut visit: impl FnMut(RecordBatch) -> io::Result<()>,

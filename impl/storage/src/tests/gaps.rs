@@ -11,7 +11,7 @@ const SEGMENT: &str = "00000000000000000000";
 /// The offsets that compaction retains: after a gap, between two gaps, before a gap, and next to no gap.
 const RETAINED: [i64; 7] = [0, 8, 16, 17, 18, 24, 31];
 
-fn compacted() -> (Topic, Vec<RecordBatch>) {
+pub(super) fn compacted() -> (Topic, Vec<RecordBatch>) {
     let config = [("cleanup.policy", "compact"), ("segment.ms", "1000")];
     let mut topic = Topic::new(Fsync::Group, &config);
     for offset in 0..32 {

@@ -27,3 +27,4 @@ mod support;
 mod topic;
 mod topic_configs;
 mod txn_index;
+mod verification;

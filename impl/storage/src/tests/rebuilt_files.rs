@@ -128,7 +128,7 @@ fn indexes_are_rebuilt_and_then_appended_to() {
 }
 
 /// A transaction of one batch, and the marker that aborts it.
-fn aborted(storage: &mut Storage, base: i64) {
+pub(super) fn aborted(storage: &mut Storage, base: i64) {
     let marker = EndTxnMarker {
         result: TransactionResult::Abort,
         coordinator_epoch: CoordinatorEpoch::new(1),

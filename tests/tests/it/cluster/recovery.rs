@@ -41,11 +41,16 @@ pub(crate) fn recover(directory: &Path, voters: &str) -> Output {
     command.output().unwrap()
 }
 
-fn last_entry(directory: &Path) -> [u64; 2] {
+fn dry_run(directory: &Path, flags: &[&str]) -> (Option<i32>, serde_json::Value) {
     let mut command = Command::new(program());
     command.args(["cluster", "recover", "--dry-run", "--json", "--data-dir"]);
-    let output = command.arg(directory).output().unwrap();
-    let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let output = command.arg(directory).args(flags).output().unwrap();
+    let report = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    (output.status.code(), report)
+}
+
+fn last_entry(directory: &Path) -> [u64; 2] {
+    let (_, report) = dry_run(directory, &[]);
     ["last_term", "last_index"].map(|it| report[it].as_u64().unwrap())
 }
 
@@ -77,6 +82,44 @@ fn recoveries_in_quick_succession_have_different_terms() {
         terms.push(last_entry(&directory)[0]);
     }
     assert!(terms[0] < terms[1], "{terms:?}");
+}
+
+#[test]
+fn a_corrupt_batch_is_reported_before_a_recovery() {
+    let mut cluster = Cluster::start(1, &[]);
+    commit(&cluster, "before");
+    let node = cluster.leader();
+    cluster.process(node).stop().unwrap();
+    let directory = cluster.process(node).data().to_owned();
+    let (code, intact) = dry_run(&directory, &["--verify"]);
+    assert_eq!(code, Some(0), "{intact}");
+    let corrupt_last_batch = |name: &str| {
+        let mut topics = intact["topics"].as_array().unwrap().iter();
+        let topic = topics.find(|topic| topic["name"] == name).unwrap();
+        let mut ends = topic["end_offsets"].as_object().unwrap().iter();
+        let (partition, _) = ends.find(|(_, end)| **end != 0).unwrap();
+        let id = topic["topic_id"].as_str().unwrap();
+        let path = directory.join(format!("topics/{id}-{partition}/{:020}.log", 0));
+        let mut bytes = std::fs::read(&path).unwrap();
+        *bytes.last_mut().unwrap() ^= 1;
+        std::fs::write(&path, bytes).unwrap();
+        path
+    };
+
+    let path = corrupt_last_batch(TOPIC);
+    assert_eq!(dry_run(&directory, &[]).0, Some(0));
+    let (code, report) = dry_run(&directory, &["--verify"]);
+    let expected = serde_json::json!([
+        { "topic": TOPIC, "partition": 0, "path": path, "intact_below": 1, "end_offset": 2 }
+    ]);
+    assert_eq!((code, &report["corrupt_segments"]), (Some(1), &expected));
+
+    corrupt_last_batch("__transaction_state");
+    assert_eq!(dry_run(&directory, &[]).0, Some(2));
+    let output = recover(&directory, &cluster.member(node));
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{error}");
+    assert!(error.contains("__transaction_state-"), "{error}");
 }
 
 /// Each producer is in another state in the recovered log, and has gone on since. None may commit what the log has of it.

@@ -1,5 +1,7 @@
 //! `fencepost cluster`: founds a replicated cluster, and shows or changes its members.
 
+mod corruption;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -148,6 +150,8 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     let mut text = format!("Its last entry has term {term} and index {index}. ");
     let mut fields = json!({ "last_term": term, "last_index": index });
     let mut exit = Exit::AsExpected;
+    let contents = fencepost_cluster::contents(&unchanged).map_err(usage)?;
+    corruption::check_internal_topics(&unchanged, &contents).map_err(usage)?;
     if let Some(voters) = args.voters.as_ref().filter(|_| !args.dry_run) {
         let disk = open(&args.data_dir)?;
         // An interruption must not leave a recovered copy with the original's ID.
@@ -159,7 +163,11 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         identity = fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(usage)?;
         text += "It is now the only voter, and fences all transactional producers. Stop all clients before you start it with `fencepost serve`, and add the other nodes on empty directories.";
     } else {
-        let topics = stored_topics(fencepost_cluster::contents(&unchanged).map_err(usage)?);
+        let corrupt = args
+            .verify
+            .then(|| corruption::find(&unchanged, &contents, |_| true));
+        let corrupt = corrupt.transpose().map_err(usage)?;
+        let topics = stored_topics(contents);
         text += "Recover the directory with the highest term, and among those the highest index.\n";
         text += &describe_topics(&topics);
         fields["topics"] = json!(topics);
@@ -175,6 +183,13 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
                 exit = Exit::Unreachable;
             }
             fields["preview"] = json!(preview);
+        }
+        if let Some(segments) = corrupt {
+            text = format!("{}\n\n{}", text.trim_end(), corruption::describe(&segments));
+            if !segments.is_empty() {
+                exit = Exit::Finding;
+            }
+            fields["corrupt_segments"] = json!(segments);
         }
     }
     report_identity(

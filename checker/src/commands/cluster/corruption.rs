@@ -1,0 +1,72 @@
+//! Reports the corrupt segments of a directory before it is recovered.
+
+use std::sync::Arc;
+use std::{fmt, io};
+
+use fencepost_storage::Disk;
+use fencepost_storage::replica::Contents;
+use itertools::Itertools;
+use serde::Serialize;
+
+/// A leader loads these whole, and exits at a corrupt batch.
+const INTERNAL_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+
+#[derive(Serialize)]
+pub(super) struct Segment {
+    topic: String,
+    partition: i32,
+    path: String,
+    intact_below: i64,
+    end_offset: i64,
+}
+
+impl fmt::Display for Segment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{}-{} has a corrupt batch at offset {} of a segment that ends at offset {} ({})",
+            self.topic, self.partition, self.intact_below, self.end_offset, self.path
+        )
+    }
+}
+
+/// `is_selected` receives the name of each topic.
+pub(super) fn find(
+    disk: &Arc<dyn Disk>,
+    contents: &Contents,
+    is_selected: fn(&str) -> bool,
+) -> io::Result<Vec<Segment>> {
+    let topics = &contents.metadata.topics;
+    let selected = topics.iter().filter(|(_, topic)| is_selected(&topic.name));
+    let corrupt =
+        fencepost_cluster::corrupt_segments(disk, &selected.map(|(id, _)| *id).collect())?;
+    let segments = corrupt.into_iter().map(|segment| Segment {
+        topic: topics[&segment.at.topic].name.clone(),
+        partition: segment.at.partition,
+        path: segment.path,
+        intact_below: segment.offsets.start.get(),
+        end_offset: segment.offsets.end.get(),
+    });
+    Ok(segments.sorted_by(|a, b| a.topic.cmp(&b.topic)).collect())
+}
+
+pub(super) fn check_internal_topics(disk: &Arc<dyn Disk>, contents: &Contents) -> io::Result<()> {
+    let segments = find(disk, contents, |name| INTERNAL_TOPICS.contains(&name))?;
+    if segments.is_empty() {
+        return Ok(());
+    }
+    Err(io::Error::other(format!(
+        "{}, so this member could not lead. Recover another member's directory, or another backup",
+        segments.iter().join(", and ")
+    )))
+}
+
+pub(super) fn describe(segments: &[Segment]) -> String {
+    if segments.is_empty() {
+        return "Every batch is intact.".to_owned();
+    }
+    format!(
+        "{}\nPrefer another directory. After a recovery of this one, delete the records of these segments before you add a member.",
+        segments.iter().join("\n")
+    )
+}
