@@ -199,7 +199,7 @@ impl Image {
 fn unusable(cause: impl std::fmt::Display) -> io::Error {
     let message = format!(
         "{METADATA_TOPIC}-0 cannot be loaded: {cause}. It holds the ACLs and credentials, so the broker does not run without it. \
-         Restore the data directory from a backup"
+         Replace a cluster member, or restore a single broker from a backup"
     );
     io::Error::new(io::ErrorKind::InvalidData, message)
 }

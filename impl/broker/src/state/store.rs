@@ -84,7 +84,7 @@ impl Store {
     }
 
     pub(crate) fn report_unreadable_log(&mut self, problem: String) {
-        self.report(format!("{problem}. Restore the data directory from a backup or repair the disk, then restart the broker"));
+        self.report(format!("{problem}. Replace a cluster member. For a single broker, restore a backup or repair the disk, then restart it"));
         self.unreadable_log = Some(problem);
     }
 
