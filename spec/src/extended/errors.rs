@@ -48,13 +48,16 @@ impl ExtendedWorld {
         take_message(&mut state.world, &message);
         if error == AppendError::RequestTimedOut {
             state.world.log.appended.push(record);
-            if self.rules.errors_are_retried {
+            if self.rules.retries_internal_errors() {
                 return Step::Handled;
             }
             state.timed_out |= 1 << (state.world.log.appended.len() - 1);
         }
         let error = match error {
             _ if self.rules.errors_are_retried => ErrorCode::CoordinatorNotAvailable,
+            _ if then == Then::Complete && self.rules.retries_internal_errors() => {
+                ErrorCode::CoordinatorNotAvailable
+            }
             AppendError::RequestTimedOut => ErrorCode::CoordinatorNotAvailable,
             AppendError::KafkaStorageError => ErrorCode::NotCoordinator,
             AppendError::MessageTooLarge => ErrorCode::UnknownServerError,
@@ -91,6 +94,9 @@ impl ExtendedWorld {
             MarkerError::InvalidProducerEpoch => {
                 out.send(marker_response(&marker, ErrorCode::InvalidProducerEpoch))
             }
+            MarkerError::UnknownTopicId if self.rules.retries_internal_errors() => {
+                out.send(retriable)
+            }
             // `NetworkClient` logs the exception, and nothing sends the marker again.
             MarkerError::UnknownTopicId => {
                 state.ghost_has_thrown |= state
@@ -122,7 +128,7 @@ impl ExtendedWorld {
             return Step::NotEnabled;
         }
         // The coordinator serves nothing until a later load succeeds.
-        if self.rules.errors_are_retried {
+        if self.rules.retries_internal_errors() {
             return Step::Handled;
         }
         let ctx = self.world.context(state.world.version);

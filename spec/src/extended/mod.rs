@@ -9,6 +9,7 @@ mod action;
 mod environment;
 mod errors;
 mod group;
+mod inspect;
 mod properties;
 mod state;
 mod step;
@@ -23,6 +24,8 @@ pub use crate::property_id::extended::{NAMES, PROPERTIES, Row};
 #[doc(hidden)]
 pub use crate::trace::expect::Expect;
 pub use action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
+#[doc(hidden)]
+pub use inspect::Callback;
 #[doc(hidden)]
 pub use properties::{ON_CYCLES, WITH_LASSOS, Witness, witness};
 pub use state::State;

@@ -33,6 +33,8 @@ switches! {
     repair.callbacks_check_epoch = "KAFKA-16352",
     /// Every error of a marker, an append or a load is retriable, and an append that times out stays pending until it is replicated.
     repair.errors_are_retried = "KAFKA-9749",
+    /// As `repair.errors_are_retried`, except that a request fails with the error of its own append, and that a marker is not retried after a fencing error.
+    repair.internal_errors_are_retried = "KAFKA-9749",
     /// A group coordinator confirms its leadership before it responds to OffsetFetch.
     repair.group_confirms_leadership = "KIP-447",
     /// A new coordinator loads only once the high watermark has reached the end of its log.
@@ -52,6 +54,11 @@ switches! {
 }
 
 impl ExtendedRules {
+    /// Whether the coordinator retries an error that it can report to no client.
+    pub(crate) fn retries_internal_errors(self) -> bool {
+        self.errors_are_retried || self.internal_errors_are_retried
+    }
+
     /// Whether they have an effect without an extended fault.
     pub(crate) fn changes_environment(self) -> bool {
         self.no_late_coordinator_request
