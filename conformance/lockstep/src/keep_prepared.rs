@@ -3,11 +3,11 @@
 //! KIP-939 does not say what TV1 does with it. The model accepts it. Fencepost rejects such an InitProducerId with
 //! UNSUPPORTED_VERSION, as Kafka 4.4.0 does, and a TV1 EndTxn of a kept transaction with INVALID_TXN_STATE.
 
-use crate::Exclusion;
 use crate::actors::Excluded;
-use fencepost_spec::coordinator::{EndTxnCell, EndTxnRow, Freshness, TransactionState};
-use fencepost_spec::error_code::ErrorCode;
+use crate::{Exclusion, protocol_fixes};
+use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::message::{InitProducerId, Message};
+use fencepost_spec::rules::Rules;
 use fencepost_spec::types::{
     Identity, ProducerEpoch, ProducerId, TransactionResult, TransactionVersion,
 };
@@ -80,15 +80,33 @@ pub(crate) fn take(world: &World, state: &State, action: &Action) -> Option<Stat
             world.take(&state, &action)
         }
         Some(Rejection::EndTxn(result)) => {
-            let cell = EndTxnCell {
-                version: TransactionVersion::Tv1,
-                state: TransactionState::Ongoing,
-                result,
-                freshness: Freshness::Current,
-            };
-            let mut rules = world.rules.clone();
-            rules.end_txn.cell = Some((cell, EndTxnRow::Refuse(ErrorCode::InvalidTxnState)));
+            let rules = rejecting_end_txn(&world.rules, result);
             World::new(world.scenario.clone(), rules).take(state, action)
         }
+    }
+}
+
+/// A setting adds to `end_txn.cell`. Assigning the field would discard the repairs, whose key it holds.
+fn rejecting_end_txn(rules: &Rules, result: TransactionResult) -> Rules {
+    let cell = match result {
+        TransactionResult::Abort => "end_txn.cell=tv1:ongoing:abort:current:INVALID_TXN_STATE",
+        TransactionResult::Commit => "end_txn.cell=tv1:ongoing:commit:current:INVALID_TXN_STATE",
+    };
+    let mut rules = rules.clone();
+    protocol_fixes::setting(cell).apply(&mut rules);
+    rules
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rejecting_an_end_txn_keeps_the_repairs_and_the_other_overrides() {
+        let mut rules = Rules::kafka(TransactionVersion::Tv1);
+        protocol_fixes::enable_protocol_fixes(&mut rules);
+        let rejecting = rejecting_end_txn(&rules, TransactionResult::Commit);
+        assert_ne!(rejecting, rules);
+        assert_eq!(protocol_fixes::of(&rejecting), protocol_fixes::of(&rules));
     }
 }
