@@ -9,7 +9,7 @@ use std::path::PathBuf;
 /// Which scenarios `conform` takes where none is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ConformProfile {
-    /// The default scenarios.
+    /// The default scenarios of `check`: every transition in lockstep, and a sample of the larger replays on the broker.
     Default,
     /// A few small scenarios that cover every action, random walks through large ones, and the wire-level cases against
     /// an in-process broker.

@@ -1,6 +1,7 @@
 //! `fencepost conform`: runs the production state machines in lockstep with the model.
 
 use super::conform_plan::{Comparison, Outcome, of_one_producer, selected};
+use super::conform_summary::{self, Coverage, Row};
 use super::{conform_broker, conform_journal, conform_scenarios};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
@@ -9,6 +10,7 @@ use fencepost_junit as junit;
 use fencepost_lockstep::{self as lockstep, Deviation, Report, Run};
 use fencepost_model::args::Shard;
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::model::Kind;
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::parallel::in_order;
 use fencepost_model::select;
@@ -39,13 +41,42 @@ struct Compared {
     #[serde(flatten)]
     run: Run,
     reachable_states: u64,
+    coverage: Coverage,
     /// The rules under which the model ran instead of Kafka's.
     deviations: Vec<Deviation>,
 }
 
 impl Compared {
-    fn is_whole(&self) -> bool {
-        self.run.model_states == self.reachable_states
+    fn new(run: Run, reachable_states: u64, mut deviations: Vec<Deviation>) -> Self {
+        deviations.extend(Deviation::met_in(&run));
+        let coverage = if run.complete && deviations.iter().any(Deviation::excludes_steps) {
+            Coverage::Excluded
+        } else if run.complete && run.model_states == reachable_states {
+            Coverage::Complete
+        } else {
+            Coverage::Partial
+        };
+        Self {
+            run,
+            reachable_states,
+            coverage,
+            deviations,
+        }
+    }
+
+    fn row(&self, kind: Kind) -> Row<'_> {
+        let run = &self.run;
+        Row {
+            kind,
+            scenario: &run.scenario,
+            coverage: self.coverage,
+            states: run.model_states,
+            reachable_states: self.reachable_states,
+            transitions: run.edges,
+            crashes: run.crash_points.iter().map(|row| row.count).sum(),
+            deviations: &self.deviations,
+            exclusions: run.exclusions.iter().map(|row| row.what.as_str()).collect(),
+        }
     }
 }
 
@@ -95,22 +126,49 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
         let message = "--level, --parallel, --known-failures and --report require --bootstrap HOST:PORT, --serve or --kafka";
         return Err(Failure::Usage(message.to_owned()));
     }
+    run_in_process(args, json)
+}
+
+fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let (args, warnings) = &conform_scenarios::resolve(args)?;
     let comparisons = selected(args)?;
+    // A profile has hundreds of runs, so only those that fail are printed.
+    let is_profile = args.names.is_empty();
+    let must_be_whole = is_profile && args.profile != ConformProfile::Pairs;
+    let is_cut = |it: &Compared| must_be_whole && it.coverage == Coverage::Partial;
     let print = |outcome: &Outcome<Compared>| {
-        let text = match outcome {
+        let (text, passed) = match outcome {
             Outcome::Lockstep(compared) => {
                 save(args.traces.as_deref(), &compared.run)?;
-                text(compared)
+                (text(compared), compared.run.is_ok() && !is_cut(compared))
             }
-            Outcome::Replayed(replay) => conform_journal::text(replay),
+            Outcome::Replayed(replay) => {
+                (conform_journal::text(replay), replay.divergence.is_none())
+            }
         };
-        if json { Ok(()) } else { print_text(&text) }
+        if json || is_profile && passed {
+            Ok(())
+        } else {
+            print_text(&text)
+        }
     };
     let threads = available_parallelism().map_or(1, usize::from);
     let work = |at: usize| Ok(compare(comparisons[at]));
+    let outcomes = in_order(threads, comparisons.len(), work, print)?;
+    let rows = outcomes
+        .iter()
+        .zip(&comparisons)
+        .map(|(outcome, comparison)| match outcome {
+            Outcome::Lockstep(compared) => compared.row(comparison.scenario.kind),
+            Outcome::Replayed(replay) => conform_journal::row(comparison.scenario.kind, replay),
+        });
+    let rows = Vec::from_iter(rows);
+    if is_profile && !json {
+        print_text(&conform_summary::text(&rows))?;
+    }
+    let covered = conform_summary::share(&rows);
     let (mut compared, mut journal) = (Vec::new(), Vec::new());
-    for outcome in in_order(threads, comparisons.len(), work, print)? {
+    for outcome in outcomes {
         match outcome {
             Outcome::Lockstep(run) => compared.push(run),
             Outcome::Replayed(replay) => journal.push(replay),
@@ -140,8 +198,6 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let strayed = walks.as_ref().and_then(|it| it.divergence.as_ref());
     let claim = strayed.map_or(claim, |_| "A random walk diverged.".to_owned());
     let passed = cases.as_ref().is_none_or(|it| it.bad.is_empty());
-    let must_be_whole = args.names.is_empty() && args.profile != ConformProfile::Pairs;
-    let is_cut = |it: &Compared| must_be_whole && !it.is_whole();
     let ok = report.ok && !compared.iter().any(is_cut) && strayed.is_none() && passed && replayed;
     if let Some(path) = &args.junit {
         let mut cases: Vec<_> = compared
@@ -182,6 +238,11 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
                 cases.passed, cases.skipped, cases.exchanges
             ))?;
         }
+        let claim = match (is_profile, ok) {
+            (true, true) => format!("{covered}\nOK: the implementation agrees with the model."),
+            (true, false) => format!("FAILED: see above. {claim}"),
+            (false, _) => claim,
+        };
         print_text(&format!(
             "{}{claim}\n",
             fencepost_model::warnings::text(warnings)
@@ -191,16 +252,10 @@ pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
 }
 
 fn compare(comparison: Comparison) -> Outcome<Compared> {
-    match comparison.run() {
+    match comparison.run_counted() {
         Outcome::Replayed(replay) => Outcome::Replayed(replay),
-        Outcome::Lockstep(run) => {
-            let (reachable_states, mut deviations) = comparison.implemented_model();
-            deviations.extend(Deviation::met_in(&run));
-            Outcome::Lockstep(Compared {
-                run,
-                reachable_states,
-                deviations,
-            })
+        Outcome::Lockstep((run, reachable_states, deviations)) => {
+            Outcome::Lockstep(Compared::new(run, reachable_states, deviations))
         }
     }
 }
@@ -209,9 +264,13 @@ fn share(runs: &[Compared]) -> String {
     let compared: u64 = runs.iter().map(|it| it.run.model_states).sum();
     let reachable: u64 = runs.iter().map(|it| it.reachable_states).sum();
     let rules = runs.iter().flat_map(|it| &it.deviations).map(|it| it.rule);
-    let (faults, rules): (BTreeSet<_>, BTreeSet<_>) = rules.partition(|rule| rule.ends_with("=0"));
+    let rules = BTreeSet::from_iter(rules);
     let differing: u64 = runs.iter().map(|it| it.run.differing_responses()).sum();
-    let share = match runs.iter().filter(|it| !it.is_whole()).count() {
+    let share = match runs
+        .iter()
+        .filter(|it| it.coverage != Coverage::Complete)
+        .count()
+    {
         0 if differing == 0 => {
             format!("All {reachable} reachable states were compared, so the two are bisimilar.")
         }
@@ -221,13 +280,6 @@ fn share(runs: &[Compared]) -> String {
         cut => format!(
             "Only {compared} of {reachable} reachable states were compared, because exclusions end paths in {cut} of {} runs.",
             runs.len()
-        ),
-    };
-    let faults = Vec::from_iter(faults.iter().map(|fault| fault.trim_end_matches("=0"))).join(", ");
-    let share = match faults.is_empty() {
-        true => share,
-        false => format!(
-            "{share} That is without the faults {faults}; each run says what stands in for them."
         ),
     };
     if rules.is_empty() {
@@ -284,6 +336,7 @@ fn text(
     Compared {
         run,
         reachable_states,
+        coverage,
         deviations,
     }: &Compared,
 ) -> String {
@@ -294,6 +347,8 @@ fn text(
         run.rules,
         match (&run.divergence, run.complete) {
             (Some(_), _) => "DIVERGED",
+            (None, true) if *coverage == Coverage::Excluded =>
+                "excluded by design, and agrees up to the fault",
             (None, true) => "agrees",
             (None, false) => "incomplete",
         },
@@ -380,6 +435,7 @@ fn list(names: &[&str]) -> String {
 fn case(run: &Run, is_cut: bool) -> junit::Case {
     let failure = match (&run.divergence, run.complete) {
         (Some(divergence), _) => Some(divergence.to_string()),
+        (None, true) if !run.is_ok() => Some("an unexpected verdict or hidden state".to_owned()),
         (None, true) => is_cut.then(|| "an exclusion ends a path".to_owned()),
         (None, false) => Some("not every state pair was explored".to_owned()),
     };
@@ -399,18 +455,20 @@ mod tests {
             ("sequence-wrap", None, "bisimilar"),
             ("sequence-wrap", Some(3), "Only"),
             ("two-phase-rotation", None, "responses differed"),
+            (
+                "P: send p0;faults: paused-handler",
+                None,
+                "paused-handler=0",
+            ),
         ] {
-            let entry = select::scenario(scenario).expect("a scenario");
+            let entry = select::entry(scenario).expect("a scenario");
             let reachable_states = lockstep::reachable_states(entry, RuleSet::Tv2);
             let options = Options {
                 max_pairs,
                 ..Options::default()
             };
-            let claim = share(&[Compared {
-                run: lockstep::run_case(entry, RuleSet::Tv2, options),
-                reachable_states,
-                deviations: Vec::new(),
-            }]);
+            let run = lockstep::run_case(entry, RuleSet::Tv2, options);
+            let claim = share(&[Compared::new(run, reachable_states, Vec::new())]);
             assert!(claim.contains(expected), "{claim}");
             assert_eq!(
                 claim.contains("bisimilar"),

@@ -1,8 +1,10 @@
 //! Reports the replays of the journal, cluster and shards models on the broker, for `fencepost conform`.
 
+use super::conform_summary::{Coverage, Row};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_junit as junit;
 use fencepost_lockstep::Deviation;
+use fencepost_model::model::Kind;
 use fencepost_model::output::bold;
 
 /// What these runs establish if none has diverged. Empty if there is no run.
@@ -47,6 +49,28 @@ pub(super) fn text(run: &Replay) -> String {
         run.crashes,
         run.seconds
     )
+}
+
+pub(super) fn row(kind: Kind, run: &Replay) -> Row<'_> {
+    Row {
+        kind,
+        scenario: run.scenario,
+        coverage: if run.is_complete() {
+            Coverage::Complete
+        } else {
+            Coverage::Partial
+        },
+        states: run.model_states as u64,
+        reachable_states: run.reachable_states as u64,
+        transitions: run.transitions as u64,
+        crashes: run.crashes,
+        deviations: &run.deviations,
+        exclusions: run
+            .exclusions
+            .iter()
+            .map(|exclusion| exclusion.name)
+            .collect(),
+    }
 }
 
 pub(super) fn case(run: &Replay) -> junit::Case {

@@ -9,14 +9,12 @@ use fencepost_model::exit::Failure;
 use fencepost_model::model::{self, Kind, SCENARIOS, Scenario, Source};
 use fencepost_model::select;
 use fencepost_spec::fault::Fault;
+use fencepost_spec::properties::fair::FAIR_SCENARIOS;
 use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
-use fencepost_spec::scenario::{Profile, RuleSet};
+use fencepost_spec::scenario::{Entry, Profile, RuleSet};
 
 /// No limit on the number of replayed paths.
 const EXHAUSTIVE: u64 = u64::MAX;
-
-/// The replicas scenarios that would take the default profile past a minute.
-const NIGHTLY_REPLICAS: [&str; 2] = ["replicas-log", "replicas-tombstone"];
 
 /// The replayed scenarios whose every transition fits in the default profile.
 const SMALL: [&str; 7] = [
@@ -83,30 +81,28 @@ impl Comparison {
         }
     }
 
-    /// For a run in lockstep: the number of reachable states under Fencepost's rules, and those rules.
-    pub(super) fn implemented_model(self) -> (u64, Vec<Deviation>) {
+    /// The same. A run in lockstep comes with the number of reachable states under Fencepost's rules, and those rules.
+    pub(super) fn run_counted(self) -> Outcome<(Run, u64, Vec<Deviation>)> {
         let rules = self.rules;
-        match self.scenario.source {
-            Source::Protocol(entry) | Source::Extended(entry) => (
-                lockstep::reachable_states(entry, rules),
-                [
-                    lockstep::deviations(entry, rules),
-                    Deviation::of_extended_faults(entry, rules),
-                ]
-                .concat(),
-            ),
+        if let Some(entry) = self.scenario.entry() {
+            let (run, reachable) = lockstep::run_case_counted(entry, rules, Options::default());
+            return Outcome::Lockstep((run, reachable, lockstep::deviations(entry, rules)));
+        }
+        let run = match self.run() {
+            Outcome::Lockstep(run) => run,
+            Outcome::Replayed(replay) => return Outcome::Replayed(replay),
+        };
+        let (reachable, deviations) = match self.scenario.source {
             Source::Replicas(entry) => (
                 lockstep::reachable_replicas_states(entry, rules),
                 lockstep::replicas_deviations(entry, rules),
             ),
-            Source::Offsets(_) | Source::ConsumerGroup(_) => {
+            _ => {
                 let case = self.group_case();
                 (case.reachable_states(rules), case.deviations())
             }
-            Source::Journal(_) | Source::Cluster(_) | Source::Shards(_) => {
-                unreachable!("a replay reports both itself")
-            }
-        }
+        };
+        Outcome::Lockstep((run, reachable, deviations))
     }
 
     fn group_case(self) -> GroupCase {
@@ -141,9 +137,8 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
     }
     for name in &args.names {
         let Some(scenario) = model::built_in(name).filter(|it| it.kind != Kind::Protocol) else {
-            let runs =
-                select::runs_for(select::of_lockstep, std::slice::from_ref(name), args.rules)
-                    .map_err(of_a_broker)?;
+            let runs = select::runs_for(Ok, std::slice::from_ref(name), args.rules)
+                .map_err(of_a_broker)?;
             all.extend(runs.into_iter().map(Comparison::of_protocol));
             continue;
         };
@@ -186,12 +181,12 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
     };
     let runs_of = |entry| select::runs_of(entry, rules);
     let of_protocol = match profile {
-        ConformProfile::Default => named(lockstep::DEFAULT)?,
         ConformProfile::Mutation => named(lockstep::MUTATION)?,
-        ConformProfile::Nightly => {
+        ConformProfile::Default | ConformProfile::Nightly => {
             let defaults = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
             let entries = defaults.filter_map(|scenario| scenario.entry());
-            entries.flat_map(runs_of).collect()
+            let retrying = entries.clone().filter_map(with_retriable_errors);
+            entries.chain(retrying).flat_map(runs_of).collect()
         }
         ConformProfile::Pairs => {
             let pairs = pairs::all().iter();
@@ -210,13 +205,23 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
     Ok(of_protocol.chain(others.flatten()).collect())
 }
 
+/// The variant of a scenario in which `check` searches for fair cycles, if that has other states.
+fn with_retriable_errors(entry: &'static Entry) -> Option<&'static Entry> {
+    let has_variant = FAIR_SCENARIOS.contains(&entry.name) && entry.scenario(RuleSet::Tv2).blocking;
+    has_variant.then(|| {
+        entry.with_line(&format!(
+            "retriable: sent;scenario: {}-retriable",
+            entry.name
+        ))
+    })
+}
+
 /// The most paths that a profile compares, if it has this scenario of a model other than the protocol's.
 fn max_paths(scenario: Scenario, profile: ConformProfile) -> Option<u64> {
     let is_replayed = matches!(scenario.kind, Kind::Journal | Kind::Cluster | Kind::Shards);
     let is_quick = scenario.profile == Profile::Default || SMALL_SHARDS.contains(&scenario.name);
     match (profile, is_quick) {
         _ if scenario.kind == Kind::Protocol || require_replay(scenario).is_err() => None,
-        (ConformProfile::Default, true) if NIGHTLY_REPLICAS.contains(&scenario.name) => None,
         (ConformProfile::Default, true) if is_replayed && !SMALL.contains(&scenario.name) => {
             Some(100)
         }
@@ -258,6 +263,26 @@ pub(super) fn of_one_producer(combination: FaultCombination) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_default_profile_has_every_default_run_of_check_and_all_those_of_the_protocol_whole() {
+        let runs = Comparison::defaults();
+        for scenario in SCENARIOS.iter().filter(|it| it.profile == Profile::Default) {
+            for rules in scenario.rule_sets() {
+                let find = |name: &str| {
+                    runs.iter()
+                        .find(|run| (run.scenario.name, run.rules) == (name, rules))
+                };
+                let run = find(scenario.name).expect(scenario.name);
+                assert!(scenario.kind != Kind::Protocol || run.max_paths == EXHAUSTIVE);
+                if FAIR_SCENARIOS.contains(&scenario.name) {
+                    let fair = find(&format!("{}-retriable", scenario.name)).unwrap_or(run);
+                    let entry = fair.scenario.entry().expect("a protocol scenario");
+                    assert!(!entry.scenario(rules).blocking, "{}", scenario.name);
+                }
+            }
+        }
+    }
 
     #[test]
     fn the_nightly_profile_is_exhaustive_on_every_default_run_of_check() {

@@ -17,16 +17,14 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
         } else if Path::new(name).is_file() {
             files.push(name.into());
         } else if name.contains(':') {
-            entries.push(select::of_lockstep(select::entry(name)?)?);
+            entries.push(select::entry(name)?);
         } else {
             names.push(name.clone());
         }
     }
     files.extend(args.files.iter().cloned());
     let changes = Vec::new();
-    for entry in (UserInputs { files, changes }).entries()? {
-        entries.push(select::of_lockstep(entry)?);
-    }
+    entries.extend(UserInputs { files, changes }.entries()?);
     let targets = entries.iter().map(|it| Target::from((*it, RuleSet::Tv2)));
     let mut warnings = warnings::of_scenarios(targets);
     if args.profile != ConformProfile::Default && !(names.is_empty() && entries.is_empty()) {
@@ -62,6 +60,9 @@ fn rule_change_warning(entry: &Entry) -> Option<String> {
     // Kafka and Fencepost both have these as settings.
     let changes = entry.settings().iter();
     let changes = changes.filter(|it| !matches!(it.rule.key, "verification" | "two_phase"));
+    // Both sides share the environment.
+    let changes =
+        changes.filter(|it| !matches!(it.rule.key.split_once('.'), Some(("assume" | "allow", _))));
     let changes = Vec::from_iter(changes.map(|it| format!("`{it}`"))).join(", ");
     (!changes.is_empty()).then(|| {
         format!(

@@ -9,6 +9,7 @@ pub(crate) mod conform_broker;
 mod conform_journal;
 pub(crate) mod conform_plan;
 mod conform_scenarios;
+mod conform_summary;
 mod man;
 mod record;
 mod replay;

@@ -12,8 +12,8 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         return replay_list::run(json);
     };
     let protocol = |trace: Trace| {
-        let error = "only a trace of the protocol model without extended faults can be replayed on a broker; --on impl also takes one of the shards model";
-        trace.protocol().ok_or(Failure::Usage(error.to_owned()))
+        let error = "only a trace of the protocol model can be replayed on a broker; --on impl also takes one of the shards model";
+        replay_impl::trace_file(&trace).ok_or(Failure::Usage(error.to_owned()))
     };
     if args.bootstrap.is_some() || args.on == On::Impl {
         let trace = Trace::read(path)?;

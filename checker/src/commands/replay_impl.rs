@@ -3,7 +3,9 @@
 use fencepost_lockstep::{self as lockstep, Divergence, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_text};
-use fencepost_spec::trace::TraceFile;
+use fencepost_model::traces::Trace;
+use fencepost_spec::mutants;
+use fencepost_spec::trace::{Expect, Line, TraceFile};
 use serde::Serialize;
 use std::path::Path;
 
@@ -20,6 +22,17 @@ struct Report {
     agreed: usize,
     happened: String,
     divergence: Option<Divergence>,
+    /// The deliberate difference at which the replay stopped.
+    deviation: Option<Difference>,
+}
+
+/// A step that Fencepost deliberately takes differently, or not at all.
+#[derive(Clone, Copy, Serialize)]
+struct Difference {
+    step: usize,
+    /// Fencepost's rule, or else a description of the step.
+    rule: &'static str,
+    reason: &'static str,
 }
 
 /// The outcome of a replay.
@@ -29,9 +42,40 @@ enum Outcome {
     /// The sides diverged.
     Diverged(Box<Divergence>),
     /// A step is excluded from lockstep testing.
-    LeftOut { step: usize, why: String },
+    LeftOut(Difference),
     /// A step is not enabled in the model.
     NotEnabled { step: usize, why: String },
+}
+
+/// The form of a protocol trace that lockstep and the wire suite take; `None` for the other models.
+pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
+    let (scenario, rules) = trace.target.entry()?;
+    // The replay matches each line with an enabled action, so no word needs validation here.
+    let line = |text: &str| {
+        let mut words = text.split_whitespace();
+        let field = |word: &str| {
+            let (key, value) = word.split_once('=').unwrap_or((word, ""));
+            (key.to_owned(), value.to_owned())
+        };
+        Line {
+            actor: words.next().unwrap_or_default().to_owned(),
+            verb: words.next().unwrap_or_default().to_owned(),
+            fields: words.map(field).collect(),
+        }
+    };
+    Some(TraceFile {
+        story: trace.description.clone(),
+        scenario,
+        rules,
+        mutant: trace.target.mutant_id().and_then(mutants::find),
+        // Only a lasso affects a replay, and the released type has every property of those.
+        expect: trace.expect.released().unwrap_or(Expect::Holds),
+        lines: trace
+            .lines
+            .iter()
+            .map(|(at, text)| (*at, line(text)))
+            .collect(),
+    })
 }
 
 /// Runs the command.
@@ -39,10 +83,11 @@ pub(super) fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Fa
     let happened = match lockstep::replay(file) {
         Ok(_) => Outcome::Agreed,
         Err(ReplayError::Differs(divergence)) => Outcome::Diverged(divergence),
-        Err(ReplayError::Excluded { step, what, reason }) => Outcome::LeftOut {
-            step,
-            why: format!("{what} ({reason})"),
-        },
+        Err(ReplayError::Excluded { step, what, reason }) => {
+            let deviation = lockstep::deviation_at(file, step, what);
+            let (rule, reason) = deviation.map_or((what, reason), |it| (it.rule, it.reason));
+            Outcome::LeftOut(Difference { step, rule, reason })
+        }
         Err(ReplayError::NotEnabled(disabled)) => Outcome::NotEnabled {
             step: disabled.step,
             why: disabled.to_string(),
@@ -64,7 +109,7 @@ fn is_expected(file: &TraceFile, happened: &Outcome) -> bool {
         Outcome::Agreed => file.mutant.is_none() || lockstep::out_of_sight(file).is_some(),
         Outcome::Diverged(_) => file.mutant.is_some(),
         // The difference is deliberate, and every step before it agreed.
-        Outcome::LeftOut { .. } => true,
+        Outcome::LeftOut(_) => true,
         Outcome::NotEnabled { .. } => false,
     }
 }
@@ -74,7 +119,7 @@ fn agreed(file: &TraceFile, happened: &Outcome) -> usize {
         Outcome::Agreed => file.lines.len(),
         Outcome::Diverged(divergence) if divergence.waiting.is_some() => divergence.steps,
         Outcome::Diverged(divergence) => divergence.steps.saturating_sub(1),
-        Outcome::LeftOut { step, .. } | Outcome::NotEnabled { step, .. } => step - 1,
+        Outcome::LeftOut(Difference { step, .. }) | Outcome::NotEnabled { step, .. } => step - 1,
     }
 }
 
@@ -97,12 +142,26 @@ fn sentence(file: &TraceFile, happened: &Outcome) -> String {
                 mutant.id
             )
         }
-        (Outcome::LeftOut { step, why }, _) => {
+        (Outcome::LeftOut(Difference { step, rule, reason }), _) => {
             format!(
-                "At step {step} the implementation differs by design, so the rest was not compared: {why}."
+                "At step {step} the implementation differs by design, so the rest was not compared: {rule} ({reason})."
             )
         }
         (Outcome::NotEnabled { why, .. }, _) => format!("The model rejects the trace: {why}."),
+    }
+}
+
+/// A sentence for each step, up to one that the model does not enable.
+fn sentences(file: &TraceFile) -> Vec<String> {
+    match lockstep::trace_actions(file) {
+        Ok(actions) => actions
+            .iter()
+            .map(|action| action.sentence(false))
+            .collect(),
+        Err(disabled) => sentences(&TraceFile {
+            lines: file.lines[..disabled.step - 1].to_vec(),
+            ..file.clone()
+        }),
     }
 }
 
@@ -117,9 +176,13 @@ fn report(trace: &Path, file: &TraceFile, happened: Outcome) -> Report {
         steps: file.lines.len(),
         agreed: agreed(file, &happened),
         happened: sentence(file, &happened),
+        deviation: match happened {
+            Outcome::LeftOut(difference) => Some(difference),
+            Outcome::Agreed | Outcome::Diverged(_) | Outcome::NotEnabled { .. } => None,
+        },
         divergence: match happened {
             Outcome::Diverged(divergence) => Some(*divergence),
-            Outcome::Agreed | Outcome::LeftOut { .. } | Outcome::NotEnabled { .. } => None,
+            Outcome::Agreed | Outcome::LeftOut(_) | Outcome::NotEnabled { .. } => None,
         },
     }
 }
@@ -135,8 +198,9 @@ fn text(file: &TraceFile, happened: &Outcome, ok: bool) -> String {
         file.rules.name(),
     );
     let agreed = agreed(file, happened);
-    for (number, (_, line)) in (1..).zip(&file.lines).take(agreed) {
-        text.push_str(&format!("  {number:>3}. {}\n", line.sentence()));
+    let steps = sentences(file);
+    for (number, step) in (1..).zip(&steps).take(agreed) {
+        text.push_str(&format!("  {number:>3}. {step}\n"));
     }
     text.push_str(&format!(
         "  {agreed} of {} steps agree. {}\n",
@@ -147,13 +211,9 @@ fn text(file: &TraceFile, happened: &Outcome, ok: bool) -> String {
         let comments = divergence.to_string();
         let comments = comments.lines().filter_map(|line| line.strip_prefix("# "));
         text.extend(comments.map(|line| format!("  {line}\n")));
-        if let Some((_, line)) = file.lines.get(agreed) {
-            text.push_str(&format!(
-                "  That is step {}: {}\n",
-                agreed + 1,
-                line.sentence()
-            ));
-        }
+    }
+    if let Some(step) = steps.get(agreed) {
+        text.push_str(&format!("  That is step {}: {step}\n", agreed + 1));
     }
     text.push_str(if ok {
         "  As expected.\n"

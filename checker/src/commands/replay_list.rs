@@ -1,5 +1,6 @@
 //! `fencepost replay --list`: the built-in traces.
 
+use super::replay_impl::trace_file;
 use fencepost_conformance::suite;
 use fencepost_model::builtin_traces;
 use fencepost_model::exit::{Exit, Failure};
@@ -34,7 +35,7 @@ fn row(trace: &'static str) -> Result<Row, Failure> {
     let file = Trace::read(Path::new(trace))?;
     Ok(Row {
         trace,
-        drivable: file.protocol().is_some_and(|it| suite::plan(&it).is_ok()),
+        drivable: trace_file(&file).is_some_and(|it| suite::plan(&it).is_ok()),
         story: file.description,
     })
 }

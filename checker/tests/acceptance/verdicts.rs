@@ -31,6 +31,31 @@ fn the_state_machines_agree_with_the_model_in_every_state_of_small_scenarios() {
     }
 }
 
+#[test]
+fn conform_compares_a_fault_inside_a_broker_or_lists_the_run_as_excluded() {
+    for (scenario, coverage) in [
+        ("late-callback", "complete"),
+        ("paused-timeout", "excluded"),
+    ] {
+        let report = passing_report(&format!("conform {scenario} --rules tv2"));
+        assert_eq!(report["runs"][0]["coverage"], coverage);
+        let claim = report["claim"].as_str().expect("a claim");
+        assert_eq!(
+            claim.contains("bisimilar"),
+            coverage == "complete",
+            "{claim}"
+        );
+    }
+}
+
+#[test]
+fn a_replay_names_the_step_and_the_rule_of_a_deliberate_difference() {
+    let report = passing_report("replay S1_leaderless_tv2.trace --on impl");
+    assert_eq!(report["deviation"]["rule"], "markers.drop_leaderless=off");
+    let next = report["agreed"].as_u64().expect("a count") + 1;
+    assert_eq!(report["deviation"]["step"], next);
+}
+
 /// `.ci/run` continues with the next seeds.
 #[test]
 fn simulated_crashes_and_power_loss_violate_nothing() {

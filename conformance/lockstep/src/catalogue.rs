@@ -15,7 +15,7 @@ const fn case(scenario: &'static str, rules: RuleSet) -> Case {
     Case { scenario, rules }
 }
 
-/// The default cases of `conform`. They cover every kind of step and all rule sets, and each is explored exhaustively.
+/// The smaller default cases of `conform`. They cover every kind of step of `World`, and all rule sets.
 pub const DEFAULT: &[Case] = &[
     case("smoke", Tv1),
     case("smoke", Tv2),

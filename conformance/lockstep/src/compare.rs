@@ -163,6 +163,16 @@ pub(super) fn compare(
     tally: &mut Counters,
 ) -> Result<State, Mismatch> {
     count(frame, after, &mut tally.exclusions);
+    compare_actors(frame, after, production, since)
+}
+
+/// The same without [`count`].
+pub(super) fn compare_actors(
+    frame: &Frame<'_>,
+    after: &State,
+    production: &Production,
+    since: Option<Since<'_>>,
+) -> Result<State, Mismatch> {
     let mut found = normal(frame, after);
     if abstract_into(&mut found, frame, production, since).map_err(rejected)? {
         return Err(Mismatch::States(Box::new((normal(frame, after), found))));
@@ -215,7 +225,7 @@ pub(super) fn rejected(difference: Difference) -> Mismatch {
 }
 
 /// Counts the exclusions that apply to this comparison.
-fn count(frame: &Frame<'_>, after: &State, exclusions: &mut Exclusions) {
+pub(super) fn count(frame: &Frame<'_>, after: &State, exclusions: &mut Exclusions) {
     exclusions.meet(Exclusion::Ghost);
     let decided = after
         .coordinators

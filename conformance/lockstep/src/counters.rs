@@ -3,7 +3,7 @@
 use super::{CrashPoints, Exclusions};
 
 /// Counts of exclusions and crash points.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Counters {
     /// The exclusions that applied.
     pub exclusions: Exclusions,

@@ -68,12 +68,18 @@ impl WriteKind {
 }
 
 /// The number of crash points tested, by kind of write and moment.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CrashPoints(BTreeMap<(WriteKind, Moment), u64>);
 
 impl CrashPoints {
     fn take(&mut self, kind: WriteKind, moment: Moment) {
         *self.0.entry((kind, moment)).or_default() += 1;
+    }
+
+    pub(crate) fn add(&mut self, other: &Self, times: u64) {
+        for (point, count) in other.iter() {
+            *self.0.entry(point).or_default() += count * times;
+        }
     }
 
     /// Iterates over the crash points and their counts.

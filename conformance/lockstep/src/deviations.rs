@@ -1,12 +1,12 @@
 //! The rules in which Fencepost deliberately differs from Kafka. A run compares it with the model under its own rules.
 
+use crate::actors::Excluded;
 use crate::{Run, keep_prepared, protocol_fixes, snapshots};
 use fencepost_spec::extended::{ExtendedFault, ExtendedWorld};
-use fencepost_spec::fault::{Budgets, Fault};
+use fencepost_spec::fault::Fault;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, RuleSet};
 use fencepost_spec::types::TransactionVersion;
-use fencepost_spec::world::World;
 use serde::Serialize;
 
 /// A rule that Fencepost implements instead of Kafka's.
@@ -65,6 +65,38 @@ const SNAPSHOTS: Deviation = Deviation {
     reason: "after a restart Kafka knows only the last batch of each producer in its snapshot, and Fencepost all that the log has",
 };
 
+const COMMITTED_LOAD: Deviation = Deviation {
+    rule: "later.load_waits_for_high_watermark=on",
+    reason: "Kafka's coordinator loads unreplicated records, and Fencepost's only committed ones",
+};
+
+const LATE_CALLBACK: Deviation = Deviation {
+    rule: "repair.callbacks_check_epoch=on",
+    reason: "Kafka runs the callbacks of an earlier coordinator epoch, and Fencepost ignores them",
+};
+
+const INTERNAL_ERRORS: Deviation = Deviation {
+    rule: "repair.internal_errors_are_retried=on",
+    reason: "after a rare error Kafka drops a completion or serves a partial load, and Fencepost does not",
+};
+
+pub(crate) const DEPOSED_GROUP: Deviation = Deviation {
+    rule: "repair.group_confirms_leadership=on",
+    reason: "a deposed Kafka group coordinator serves OffsetFetch, and Fencepost's needs a quorum",
+};
+
+/// Lockstep excludes the steps of this fault.
+pub(crate) const ONE_THREAD: Deviation = Deviation {
+    rule: "paused-handler=0",
+    reason: "one thread runs Fencepost's handlers and timers, so none can pause halfway",
+};
+
+/// Lockstep excludes these errors from a model that has the repair.
+pub(crate) const FINAL_ERRORS: Deviation = Deviation {
+    rule: "repair.errors_are_retried=off",
+    reason: "like Kafka, Fencepost returns an append's error to the client, and gives up on a fenced marker",
+};
+
 impl Deviation {
     /// The journal model's `stepwise` scenarios separate steps that Fencepost's node takes together.
     #[doc(hidden)]
@@ -76,48 +108,34 @@ impl Deviation {
     /// The deviations that have affected this run and that only a search reveals. The model has no rule for them.
     #[doc(hidden)]
     pub fn met_in(run: &Run) -> Vec<Self> {
+        let rows = run.exclusions.iter();
+        rows.filter_map(|row| Self::of_exclusion(&row.what))
+            .collect()
+    }
+
+    /// The deviation behind the exclusion with this description.
+    pub(crate) fn of_exclusion(what: &str) -> Option<Self> {
         let all = [
             (keep_prepared::ADAPTED, KEEP_PREPARED),
             (snapshots::ADAPTED, SNAPSHOTS),
+            (ONE_THREAD.excluded(), ONE_THREAD),
+            (FINAL_ERRORS.excluded(), FINAL_ERRORS),
         ];
-        let met = all
-            .into_iter()
-            .filter(|(step, _)| run.exclusions.iter().any(|it| it.what == step.what));
-        met.map(|(_, deviation)| deviation).collect()
+        let found = all.into_iter().find(|(step, _)| step.what == what);
+        found.map(|(_, deviation)| deviation)
     }
 
-    /// How lockstep treats each of the run's extended faults. It runs the scenario without them.
+    /// Whether it rules out steps of the model, so that a run with it does not reach every state.
     #[doc(hidden)]
-    pub fn of_extended_faults(entry: &Entry, rules: RuleSet) -> Vec<Self> {
-        let of = |fault| {
-            let (rule, reason) = match fault {
-                ExtendedFault::UnreplicatedTail => (
-                    "unreplicated-tail=0",
-                    "a Raft leader loads only once its log is committed, which `conform cluster-elections` compares",
-                ),
-                ExtendedFault::PausedHandler => (
-                    "paused-handler=0",
-                    "Fencepost's handlers and timers have no lock to release, so each is compared with the model's whole step",
-                ),
-                ExtendedFault::LateCallback => (
-                    "late-callback=0",
-                    "after each step, a copy of the coordinator must ignore the load, append results and marker responses of its previous epoch",
-                ),
-                ExtendedFault::OffsetsFailOver => (
-                    "offsets-fail-over=0",
-                    "a deposed leader has no quorum to respond with, which `conform cluster-offsets` compares",
-                ),
-                ExtendedFault::UnexpectedError => (
-                    "unexpected-error=0",
-                    "a failed append and a lost marker stand in, and a copy of the coordinator must treat rare errors alike; \
-                     an append to the journal never times out, and a log with a corrupt record is not served",
-                ),
-                _ => ("an extended fault=0", "lockstep has no counterpart of it"),
-            };
-            Self { rule, reason }
-        };
-        let faults = ExtendedWorld::new(entry, rules).faults();
-        faults.iter().map(|(fault, _)| of(fault)).collect()
+    pub fn excludes_steps(&self) -> bool {
+        [ONE_THREAD, FINAL_ERRORS].contains(self)
+    }
+
+    pub(crate) const fn excluded(self) -> Excluded {
+        Excluded {
+            what: self.rule,
+            reason: self.reason,
+        }
     }
 
     /// The fixes that every broker has.
@@ -144,13 +162,14 @@ impl Deviation {
         groups.map(line).collect()
     }
 
-    fn setting(&self) -> Setting {
+    pub(crate) fn setting(&self) -> Setting {
         protocol_fixes::setting(self.rule)
     }
 }
 
 /// The deviations that can affect this run.
 pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
+    let faults = ExtendedWorld::new(entry, rules).faults();
     let (scenario, rules) = (entry.scenario(rules), entry.rules(rules));
     let has = |fault| scenario.budgets.left(fault) > 0;
     let drops = has(Fault::Leaderless);
@@ -167,6 +186,10 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
         (is_idempotent, EARLY_BUMP),
         (is_tv2, SENDER_RACE),
         (mixes_versions, FALSE_RETRY),
+        (faults.has(ExtendedFault::UnreplicatedTail), COMMITTED_LOAD),
+        (faults.has(ExtendedFault::LateCallback), LATE_CALLBACK),
+        (faults.has(ExtendedFault::UnexpectedError), INTERNAL_ERRORS),
+        (faults.has(ExtendedFault::OffsetsFailOver), DEPOSED_GROUP),
     ];
     let applying = all
         .into_iter()
@@ -186,44 +209,19 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
 /// Whether a deviation may remove one of the run's known violations.
 pub(super) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
     let remedy = entry.cause(rules).and_then(|cause| cause.remedy);
-    entry.is_extended()
-        || deviations(entry, rules).iter().any(|deviation| {
-            let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
-            !is_default_fix || remedy.is_none_or(|remedy| remedy.contains(deviation.rule))
-        })
+    deviations(entry, rules).iter().any(|deviation| {
+        let is_default_fix = Deviation::default_fixes().any(|fix| fix == *deviation);
+        !is_default_fix || remedy.is_none_or(|remedy| remedy.contains(deviation.rule))
+    })
 }
 
 /// The scenario under Fencepost's rules. A trace of it records them.
 pub(super) fn implemented(entry: &'static Entry, rules: RuleSet) -> &'static Entry {
     let settings = Vec::from_iter(deviations(entry, rules).iter().map(Deviation::setting));
-    let entry = match entry.is_extended() {
-        true => entry
-            .with_line("faults: none")
-            .with_faults(budgets(entry, rules)),
-        false => entry,
-    };
     entry.with_settings(&settings)
 }
 
-/// The scenario's faults, with those that stand in for its extended ones.
-fn budgets(entry: &Entry, rules: RuleSet) -> Budgets {
-    let model = ExtendedWorld::new(entry, rules);
-    let own = model.world.scenario.budgets;
-    if !model.faults().has(ExtendedFault::UnexpectedError) {
-        return own;
-    }
-    let at_least_once = |budgets: Budgets, fault| budgets.with(fault, budgets.left(fault).max(1));
-    [Fault::FailedAppend, Fault::LoseMarker]
-        .into_iter()
-        .fold(own, at_least_once)
-}
-
 /// The model under Fencepost's rules.
-pub(super) fn implemented_world(entry: &Entry, rules: RuleSet) -> World {
-    let mut world = World::new(entry.scenario(rules), entry.rules(rules));
-    world.scenario.budgets = budgets(entry, rules);
-    for deviation in deviations(entry, rules) {
-        deviation.setting().apply(&mut world.rules);
-    }
-    world
+pub(super) fn implemented_model(entry: &'static Entry, rules: RuleSet) -> ExtendedWorld {
+    ExtendedWorld::new(implemented(entry, rules), rules)
 }

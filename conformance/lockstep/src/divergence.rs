@@ -1,12 +1,14 @@
 //! A step on which the two sides diverge, and the trace that leads to it.
 
 use super::properties::{names, with_ghosts};
+use fencepost_spec::extended::{self, ExtendedWorld};
 use fencepost_spec::mutants::Mutant;
 use fencepost_spec::properties::{Id, violated};
 use fencepost_spec::scenario::{Entry, RuleSet};
-use fencepost_spec::trace::{Expect, Fact, Line, TraceFile, changes, facts, violated_at_end};
+use fencepost_spec::trace::{Expect, Fact, Line, TraceFile, changes, facts};
 use fencepost_spec::world::{State, World};
 use serde::Serialize;
+use stateright::Model;
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
@@ -155,18 +157,23 @@ pub(super) struct Location<'a> {
     pub(super) lines: Vec<Line>,
     pub(super) waiting: Option<Line>,
     /// The model's state after the last step.
-    pub(super) after: &'a State,
+    pub(super) after: &'a extended::State,
     /// Both sides after that step in normal form, if production's state can be abstracted.
     pub(super) sides: Option<(State, State)>,
 }
 
 impl Divergence {
     /// The divergence of a trace's last step.
-    pub(super) fn new(world: &World, place: Location<'_>, mismatch: &Mismatch) -> Self {
+    pub(super) fn new(model: &ExtendedWorld, place: Location<'_>, mismatch: &Mismatch) -> Self {
         let differences = mismatch.lines();
         let first = differences.first().cloned().unwrap_or_default();
         let steps = place.lines.len();
-        let violated: Vec<Id> = Id::in_mask(violated_at_end(world, place.after)).collect();
+        let mut violated = model.violated(place.after);
+        if model.next_states(place.after).is_empty() {
+            violated |= model.violated_terminally(place.after);
+        }
+        let violated: Vec<Id> = Id::in_mask(violated).collect();
+        let (world, after) = (&model.world, &place.after.world);
         let file = TraceFile {
             story: format!("Model and production differ after the last step: {first}."),
             scenario: place.entry,
@@ -182,9 +189,9 @@ impl Divergence {
         let (states, broken) = match &place.sides {
             Some((model, production)) => (
                 side_by_side(&facts(model), Some(&facts(production))),
-                broken_by_production(world, place.after, production),
+                broken_by_production(world, after, production),
             ),
-            None => (side_by_side(&facts(place.after), None), Vec::new()),
+            None => (side_by_side(&facts(after), None), Vec::new()),
         };
         Self {
             trace: file.to_string(),

@@ -1,6 +1,6 @@
 //! One step, on both sides.
 
-use super::compare::{Since, abstracted, compare, normal, rejected};
+use super::compare::{Since, abstracted, compare, compare_actors, count, normal, rejected};
 use super::crash::{Passed, Taken};
 use super::fail_over;
 use super::keep_prepared::{self, Rejection};
@@ -25,7 +25,7 @@ pub struct Lockstep {
     /// The model.
     pub world: World,
     /// The same model with one delivery per step and no message pruning, which exposes what each state machine sends.
-    single: World,
+    pub(super) single: World,
     /// The same model with retriable errors actually sent, which exposes the response that a waiting request would get.
     pub(super) answering: World,
     tamper: Option<Tamper>,
@@ -123,6 +123,27 @@ impl Lockstep {
         production: &Production,
         tally: &mut Counters,
     ) -> Result<Edge, Mismatch> {
+        let edge = self.compare_step((before, action, after), production, tally)?;
+        if let Edge::Taken(_) = edge {
+            self.count_excluded_fields(after, tally);
+        }
+        Ok(edge)
+    }
+
+    /// Counts the parts of a state that are not compared. Unlike the rest of a step, that depends on all its actors.
+    pub(super) fn count_excluded_fields(&self, state: &State, tally: &mut Counters) {
+        if self.compares {
+            count(&self.frame(state), state, &mut tally.exclusions);
+        }
+    }
+
+    /// [`Self::step`] without [`Self::count_excluded_fields`].
+    pub(super) fn compare_step(
+        &self,
+        (before, action, after): (&State, &Action, &State),
+        production: &Production,
+        tally: &mut Counters,
+    ) -> Result<Edge, Mismatch> {
         let frame = self.frame(before);
         let mut coordinators = before.coordinators.iter().zip(&after.coordinators);
         if coordinators.any(|(old, new)| new.next_producer_id < old.next_producer_id) {
@@ -168,6 +189,23 @@ impl Lockstep {
         if let Some(step) = adaptation(&frame, action) {
             tally.exclusions.adapt(step);
         }
+        let edge = self.conclude((before, after), (began, production), crashed)?;
+        if self.compares
+            && let Action::FailOver(partition) = *action
+        {
+            fail_over::compare_truncated(&frame, after, began, partition)?;
+        }
+        Ok(edge)
+    }
+
+    /// Compares the states after a step, and probes production's. A difference there explains more than one after a crash.
+    pub(super) fn conclude(
+        &self,
+        (before, after): (&State, &State),
+        (began, mut production): (&Production, Production),
+        crashed: Result<(), Mismatch>,
+    ) -> Result<Edge, Mismatch> {
+        let frame = self.frame(before);
         if !self.compares {
             let found = abstracted(&frame, after, &production).map_err(rejected)?;
             return Ok(Edge::Taken(Box::new(After { production, found })));
@@ -176,12 +214,9 @@ impl Lockstep {
             model: (before, after),
             production: (began, &production),
         };
-        let found = compare(&frame, after, &production, Some(since), tally)?;
+        let found = compare_actors(&frame, after, &production, Some(since))?;
         crashed?;
         production.probe(began, &frame, after).map_err(rejected)?;
-        if let Action::FailOver(partition) = *action {
-            fail_over::compare_truncated(&frame, after, began, partition)?;
-        }
         production.tick(began);
         Ok(Edge::Taken(Box::new(After { production, found })))
     }
@@ -294,7 +329,7 @@ impl Lockstep {
 
     /// Takes the steps that follow immediately when responses are eager: sends queued markers, and delivers responses to
     /// markers and to producers.
-    fn settle(
+    pub(super) fn settle(
         &self,
         mut state: State,
         production: &mut Production,

@@ -120,7 +120,7 @@ impl Exclusion {
 }
 
 /// How often each exclusion applied.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Exclusions {
     counts: BTreeMap<Exclusion, u64>,
     adaptations: BTreeMap<Excluded, u64>,
@@ -135,6 +135,20 @@ impl Exclusions {
     /// Counts a step that production takes in another form, or whose comparison is weaker. The search continues after it.
     pub(crate) fn adapt(&mut self, step: Excluded) {
         *self.adaptations.entry(step).or_default() += 1;
+    }
+
+    pub(crate) fn add(&mut self, other: &Self, times: u64) {
+        for (exclusion, count) in other.iter() {
+            *self.counts.entry(exclusion).or_default() += count * times;
+        }
+        for (step, count) in other.adaptations() {
+            *self.adaptations.entry(step).or_default() += count * times;
+        }
+    }
+
+    /// Whether one of them has ended a path.
+    pub(crate) fn have_cut(&self) -> bool {
+        self.counts.keys().any(|exclusion| exclusion.cuts())
     }
 
     pub(crate) fn adaptations(&self) -> impl Iterator<Item = (Excluded, u64)> {

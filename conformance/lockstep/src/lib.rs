@@ -2,7 +2,7 @@
 //!
 //! A breadth-first search explores pairs of a model state and a production state. Both sides take each enabled action, and their
 //! messages and resulting states are compared. For a request that the model leaves waiting, production must return the predicted
-//! response without changing state.
+//! response without changing state. A step that recurs beside different states of the other actors is compared once.
 //!
 //! After each step, copies of the state machines also receive what the model omits: stale responses, timers just before
 //! their deadline, and truncation at a fail-over. Where Fencepost deliberately [deviates](deviations()) from Kafka, the model runs
@@ -24,7 +24,9 @@ mod deviations;
 mod divergence;
 mod edge;
 mod exclusion;
+mod extended;
 mod fail_over;
+mod fingerprint_map;
 mod hidden;
 mod keep_prepared;
 mod known_differences;
@@ -39,6 +41,7 @@ mod replicas_model;
 mod report;
 mod sample;
 mod snapshots;
+mod step_cache;
 mod tamper;
 mod waiting;
 mod walk;
@@ -54,6 +57,8 @@ pub use exclusion::{Exclusion, Exclusions};
 pub use offsets_model::GroupCase;
 pub use offsets_model::run_offsets_case;
 pub use product::{Options, run, run_all, run_case};
+#[doc(hidden)]
+pub use product::{run_case_counted, run_case_uncached};
 pub use properties::PropertyVerdicts;
 #[doc(hidden)]
 pub use protocol_fixes::{
@@ -62,6 +67,8 @@ pub use protocol_fixes::{
 #[doc(hidden)]
 pub use reachable::{reachable_offsets_states, reachable_states};
 pub use replay::{ReplayError, out_of_sight, replay};
+#[doc(hidden)]
+pub use replay::{deviation_at, trace_actions};
 #[doc(hidden)]
 pub use replicas_model::{reachable_replicas_states, replicas_deviations, run_replicas_case};
 pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};

@@ -1,23 +1,26 @@
 //! Breadth-first search of the product of model and production.
 
-use super::compare::{applied, takes_snapshots};
-use super::deviations::{implemented, implemented_world, may_repair};
+use super::compare::{abstracted, applied, rejected, takes_snapshots};
+use super::deviations::{implemented, implemented_model, may_repair};
 use super::divergence::Location;
-use super::hidden;
+use super::extended::ExtendedLockstep;
+use super::fingerprint_map::{FingerprintMap, FingerprintSet};
 use super::keep_prepared::ADAPTED;
-use super::properties::{self, Disagree, PropertyVerdicts};
-use super::report::{Properties, crash_rows, rows};
-use super::snapshots;
-use super::{After, Case, Counters, Divergence, Edge, Lockstep, Mismatch, Report, Run, Tamper};
-use crate::actors::Production;
+use super::properties::{PropertyVerdicts, with_ghosts};
+use super::reachable::count_protocol;
+use super::report::{HiddenRow, Properties, crash_rows, rows};
+use super::step_cache::{MachineIds, Origin, StepCache};
+use super::{Case, Counters, Divergence, Mismatch, Report, Run, Tamper, hidden, snapshots};
+use crate::actors::Excluded;
 use crate::parallel;
 use fencepost_search::Fingerprint;
+use fencepost_spec::extended::{Action, State};
 use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::trace::Line;
-use fencepost_spec::world::{Action, State};
+use fencepost_spec::world;
 use stateright::Model;
-use std::collections::{HashMap, HashSet};
+use std::collections::{VecDeque, hash_map};
 use std::time::Instant;
 
 /// Bounds and faults of a run.
@@ -55,322 +58,367 @@ pub fn run_all(
 
 /// Runs one scenario under one rule set, with Fencepost's [deviations](crate::deviations()) from it.
 pub fn run_case(entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
-    let began = Instant::now();
-    let mut lockstep = Lockstep::new(implemented_world(entry, rules));
-    if let Some(tamper) = options.tamper {
-        lockstep = lockstep.tampered(tamper);
-    }
-    if options.only_properties {
-        lockstep = lockstep.only_properties();
-    }
-    let mut product = Product::new(&lockstep);
-    let outcome = product.explore(options.max_pairs);
-    let expected = entry.runs.iter().find(|(it, _)| *it == rules);
-    let mut expected = expected.map_or(Vec::new(), |(_, expected)| expected.to_vec());
-    // The rejection is fatal to a producer that has not been fenced.
-    expected.extend(product.rejects_keep_prepared().then_some(Id::S7));
-    let complete = outcome.as_ref().is_ok_and(|complete| *complete);
-    // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
-    let reaches_all = complete && !product.is_cut() && !may_repair(entry, rules);
-    let seconds = began.elapsed().as_secs_f64();
-    let divergence = outcome.err().map(|found| {
-        let found = *found;
-        let place = Location {
-            entry: implemented(entry, rules),
-            rules,
-            mutant: None,
-            lines: product.lines(found.at, found.action.as_ref()),
-            waiting: found.waiting.as_ref().map(Line::from),
-            after: &found.after,
-            sides: found.sides,
-        };
-        Divergence::new(&lockstep.world, place, &found.mismatch)
-    });
-    Run {
-        scenario: entry.name.to_owned(),
-        rules: entry.rules_name(rules).to_owned(),
-        model_states: product.seen.len() as u64,
-        edges: product.edges,
-        refused_actions: product.refused,
-        impl_states: product.impl_states.len() as u64,
-        hidden_states: product.hidden().count() as u64,
-        hidden_reasons: hidden::reasons(&lockstep, product.hidden().collect(), |at| {
-            product.path(at)
-        }),
-        complete,
-        properties: Properties::new(&product.verdicts, &expected, reaches_all),
-        crash_points: crash_rows(&product.tally.crash_points),
-        exclusions: rows(&product.tally.exclusions),
-        seconds,
-        divergence,
-    }
+    Product::default().run(entry, rules, options)
+}
+
+/// The same, with the number of [reachable states](crate::reachable_states).
+pub fn run_case_counted(entry: &'static Entry, rules: RuleSet, options: Options) -> (Run, u64) {
+    let mut product = Product::default();
+    let run = product.run(entry, rules, options);
+    let reachable = match run.complete && !product.tally.exclusions.have_cut() {
+        true => run.model_states,
+        false => count_protocol(&ExtendedLockstep::new(implemented_model(entry, rules))),
+    };
+    (run, reachable)
+}
+
+/// The oracle for [`run_case`]: production takes every step, and the properties are evaluated on each side.
+pub fn run_case_uncached(entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
+    let mut product = Product {
+        is_uncached: true,
+        ..Product::default()
+    };
+    product.run(entry, rules, options)
 }
 
 /// How a pair was reached: its parent pair and the action.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Link {
     parent: u32,
     candidate: u32,
 }
 
-/// A production state seen with a model state, and the index of their first pair.
+/// The first production state seen with a model state.
 struct Met {
-    production: u128,
-    index: u32,
+    machines: MachineIds,
+    has_others: bool,
 }
 
 struct Pair {
     index: u32,
     state: State,
-    production: Production,
-    /// The fingerprints of production's state machines.
-    fingerprints: Vec<u128>,
-    /// Both sides' states in the form that the properties are checked on.
-    checked: Box<(State, State)>,
+    machines: MachineIds,
 }
 
+/// A divergence at a pair, or in a step from it.
 struct Found {
     at: u32,
     action: Option<Action>,
     /// The waiting request, if the sides differ on one.
-    waiting: Option<Action>,
-    after: Box<State>,
-    sides: Option<(State, State)>,
+    waiting: Option<world::Action>,
+    sides: Option<(world::State, world::State)>,
     mismatch: Mismatch,
 }
 
-struct Product<'a> {
-    lockstep: &'a Lockstep,
-    /// The production states seen with each model state.
-    seen: HashMap<u128, Vec<Met>>,
-    impl_states: HashSet<u128>,
+impl Found {
+    fn at(at: u32, mismatch: Mismatch) -> Self {
+        Self {
+            at,
+            action: None,
+            waiting: None,
+            sides: None,
+            mismatch,
+        }
+    }
+}
+
+#[derive(Default)]
+struct Product {
+    is_uncached: bool,
+    seen: FingerprintMap<Met>,
+    /// The pairs other than the first of each model state.
+    further_pairs: FingerprintSet,
+    /// The first two production states of each model state that has several.
+    hidden: Vec<[MachineIds; 2]>,
+    hidden_reasons: Vec<HiddenRow>,
+    impl_states: FingerprintSet,
     links: Vec<Link>,
+    queue: VecDeque<Box<Pair>>,
     edges: u64,
     refused: u64,
     tally: Counters,
     verdicts: PropertyVerdicts,
 }
 
-impl<'a> Product<'a> {
-    fn new(lockstep: &'a Lockstep) -> Self {
-        Self {
-            lockstep,
-            seen: HashMap::new(),
-            impl_states: HashSet::new(),
-            links: Vec::new(),
-            edges: 0,
-            refused: 0,
-            tally: Counters::default(),
-            verdicts: PropertyVerdicts::default(),
+impl Product {
+    fn run(&mut self, entry: &'static Entry, rules: RuleSet, options: Options) -> Run {
+        let began = Instant::now();
+        let mut lockstep = ExtendedLockstep::new(implemented_model(entry, rules));
+        if let Some(tamper) = options.tamper {
+            lockstep.inner = lockstep.inner.tampered(tamper);
+        }
+        if options.only_properties {
+            lockstep.inner = lockstep.inner.only_properties();
+            self.is_uncached = true;
+        }
+        let outcome = self.explore(&lockstep, options.max_pairs);
+        let expected = entry.runs.iter().find(|(it, _)| *it == rules);
+        let mut expected = expected.map_or(Vec::new(), |(_, expected)| expected.to_vec());
+        // The rejection is fatal to a producer that has not been fenced.
+        expected.extend(self.has_adapted(ADAPTED).then_some(Id::S7));
+        let complete = outcome.as_ref().is_ok_and(|complete| *complete);
+        // Kafka's violations may lie beyond a step that production lacks, or depend on a rule that it does not follow.
+        let reaches_all = complete && !self.is_cut() && !may_repair(entry, rules);
+        let divergence = outcome.err().map(|found| {
+            let (lines, after) = self.trace(&lockstep, found.at, found.action);
+            let place = Location {
+                entry: implemented(entry, rules),
+                rules,
+                mutant: None,
+                lines,
+                waiting: found.waiting.as_ref().map(Line::from),
+                after: &after,
+                sides: found.sides,
+            };
+            Divergence::new(&lockstep.model, place, &found.mismatch)
+        });
+        Run {
+            scenario: entry.name.to_owned(),
+            rules: entry.rules_name(rules).to_owned(),
+            model_states: self.seen.len() as u64,
+            edges: self.edges,
+            refused_actions: self.refused,
+            impl_states: self.impl_states.len() as u64,
+            hidden_states: self.hidden.len() as u64,
+            hidden_reasons: std::mem::take(&mut self.hidden_reasons),
+            complete,
+            properties: Properties::new(&self.verdicts, &expected, reaches_all),
+            crash_points: crash_rows(&self.tally.crash_points),
+            exclusions: rows(&self.tally.exclusions),
+            seconds: began.elapsed().as_secs_f64(),
+            divergence,
         }
     }
 
     /// Returns `true` if every pair was explored, and `false` if the bound was reached.
-    fn explore(&mut self, max_pairs: Option<usize>) -> Result<bool, Box<Found>> {
-        let world = &self.lockstep.world;
-        let nowhere = |mismatch| {
-            Box::new(Found {
-                at: 0,
-                action: None,
-                waiting: None,
-                after: Box::new(world.initial()),
-                sides: None,
-                mismatch,
-            })
-        };
-        let started = self.lockstep.start(&mut self.tally);
-        let (state, After { production, found }) = started.map_err(nowhere)?;
-        let checked = self.states_to_check(&state, found);
-        let root = Link {
-            parent: 0,
-            candidate: 0,
-        };
-        let fingerprints = production.fingerprints(&production, &[]);
-        let first = self.meet(state, (production, fingerprints), checked, root);
-        let first = first.map_err(|disagree| nowhere(disagree.into()))?;
-        let mut level: Vec<Pair> = first.into_iter().collect();
-        while !level.is_empty() {
-            let mut next = Vec::new();
-            for pair in level {
-                self.expand(&pair, &mut next)?;
-                if max_pairs.is_some_and(|most| self.links.len() > most) {
-                    return Ok(false);
-                }
-            }
-            level = next;
+    fn explore(
+        &mut self,
+        lockstep: &ExtendedLockstep,
+        max_pairs: Option<usize>,
+    ) -> Result<bool, Box<Found>> {
+        let at_start = |mismatch| Box::new(Found::at(0, mismatch));
+        let (_, started) = lockstep.inner.start(&mut self.tally).map_err(at_start)?;
+        let (mut cache, machines) = StepCache::new(lockstep, started.production, !self.is_uncached);
+        let mut scratch = lockstep.initial();
+        self.meet(&cache, &scratch, machines, Link::default())
+            .map_err(at_start)?;
+        let mut outcome = Ok(true);
+        while let Ok(true) = outcome
+            && let Some(pair) = self.queue.pop_front()
+        {
+            let expanded = self.expand(&mut cache, &pair, &mut scratch);
+            outcome = expanded.map(|()| max_pairs.is_none_or(|most| self.links.len() <= most));
         }
-        Ok(true)
+        cache.add_counters_to(&mut self.tally);
+        self.hidden_reasons = hidden::reasons(&cache, &self.hidden);
+        outcome
     }
 
-    fn expand(&mut self, pair: &Pair, next: &mut Vec<Pair>) -> Result<(), Box<Found>> {
-        let world = &self.lockstep.world;
-        let state = &pair.state;
-        let found = |waiting, mismatch| {
+    /// `after` is scratch space for the successors.
+    fn expand(
+        &mut self,
+        cache: &mut StepCache<'_>,
+        pair: &Pair,
+        after: &mut State,
+    ) -> Result<(), Box<Found>> {
+        let (lockstep, state) = (cache.lockstep, &pair.state);
+        let origin = Origin::new(state, &pair.machines);
+        self.refused += cache.rejections(&origin).map_err(|(waiting, mismatch)| {
             Box::new(Found {
-                at: pair.index,
-                action: None,
-                waiting,
-                after: Box::new(state.clone()),
-                sides: None,
-                mismatch,
+                waiting: Some(waiting),
+                ..Found::at(pair.index, mismatch)
             })
-        };
-        let rejected = self
-            .lockstep
-            .refusals(state, &pair.production, &mut self.tally);
-        self.refused += rejected.map_err(|(action, mismatch)| found(Some(action), mismatch))?;
+        })?;
         let mut is_terminal = true;
-        let mut candidates = Vec::new();
-        world.actions(state, &mut candidates);
+        let mut candidates = Vec::with_capacity(16);
+        lockstep.model.actions(state, &mut candidates);
         for (candidate, action) in (0..).zip(&candidates) {
-            let Some(after) = self.lockstep.successor(state, action) else {
+            if !lockstep.successor_into(state, action, after) {
                 continue;
-            };
+            }
             is_terminal = false;
             let link = Link {
                 parent: pair.index,
                 candidate,
             };
-            let met = self.take(pair, action, after, link);
-            next.extend(met.map_err(|mismatch| {
-                let after = self
-                    .lockstep
-                    .successor(state, action)
-                    .expect("the action is enabled");
-                Box::new(Found {
-                    at: pair.index,
-                    action: Some(*action),
-                    waiting: None,
-                    after: Box::new(after),
-                    sides: self.lockstep.sides(state, action, &pair.production),
-                    mismatch,
-                })
-            })?);
+            self.take(cache, (&origin, action, after), link)
+                .map_err(|mismatch| {
+                    Box::new(Found {
+                        action: Some(*action),
+                        sides: lockstep.sides(state, action, &cache.production(&pair.machines)),
+                        ..Found::at(pair.index, mismatch)
+                    })
+                })?;
         }
         if is_terminal {
-            let (model, production) = &*pair.checked;
-            let checked = self.verdicts.terminal(world, model, production);
-            checked.map_err(|disagree| found(None, disagree.into()))?;
+            self.verdicts.terminal_states += 1;
+            let violated = |state: &State| lockstep.model.violated_terminally(state);
+            let checked = self.check(cache, state, &pair.machines, violated);
+            checked.map_err(|mismatch| Box::new(Found::at(pair.index, mismatch)))?;
         }
         Ok(())
     }
 
-    /// Follows one edge, and returns the resulting pair if it is new.
+    /// Follows one edge.
     fn take(
         &mut self,
-        pair: &Pair,
-        action: &Action,
-        after: State,
+        cache: &mut StepCache<'_>,
+        (origin, action, after): (&Origin<'_>, &Action, &State),
         link: Link,
-    ) -> Result<Option<Pair>, Mismatch> {
-        let lockstep = self.lockstep;
-        let (state, production) = (&pair.state, &pair.production);
-        let edge = lockstep.step(state, action, &after, production, &mut self.tally)?;
-        let After { production, found } = match edge {
-            Edge::Excluded => return Ok(None),
-            Edge::Taken(after) => *after,
+    ) -> Result<(), Mismatch> {
+        let Some(machines) = cache.step(origin, action, after)? else {
+            return Ok(());
         };
+        let inner = &cache.lockstep.inner;
+        inner.count_excluded_fields(&after.world, &mut self.tally);
         self.edges += 1;
-        let checked = self.states_to_check(&after, found);
-        let (model, abstracted) = &*pair.checked;
-        self.verdicts.step(
-            &lockstep.world,
-            (model, abstracted),
-            action,
-            (&checked.0, &checked.1),
-        )?;
-        let fingerprints = production.fingerprints(&pair.production, &pair.fingerprints);
-        Ok(self.meet(after, (production, fingerprints), checked, link)?)
+        self.verdicts.steps += 1;
+        // The model has recorded its own step's violations in `after`.
+        if self.is_uncached
+            && let Some(base) = action.base()
+        {
+            let from = both_sides(cache, origin.state, origin.machines)?;
+            let to = both_sides(cache, after, &machines)?;
+            let violated = |side: usize| {
+                inner
+                    .world
+                    .broken_by(&from[side].world, base, &to[side].world)
+            };
+            self.verdicts.agree(violated(0), violated(1))?;
+        }
+        self.meet(cache, after, machines, link)
     }
 
-    /// The model's state once every marker in its log is applied, and production's.
-    fn states_to_check(&self, model: &State, found: State) -> Box<(State, State)> {
-        let frame = self.lockstep.frame(model);
-        let model = applied(&frame, model);
-        let found = properties::with_ghosts(&model, found, takes_snapshots(&frame));
-        Box::new((model, found))
-    }
-
-    /// Records a pair, and returns it if it is new.
+    /// Checks and queues a pair, if it is new.
     fn meet(
         &mut self,
-        state: State,
-        (production, fingerprints): (Production, Vec<u128>),
-        checked: Box<(State, State)>,
+        cache: &StepCache<'_>,
+        state: &State,
+        machines: MachineIds,
         link: Link,
-    ) -> Result<Option<Pair>, Disagree> {
-        let of_model = Fingerprint::of(&state).bits();
-        let of_production = Fingerprint::of(&fingerprints).bits();
-        let met = self.seen.entry(of_model).or_default();
-        if met.iter().any(|it| it.production == of_production) {
-            return Ok(None);
+    ) -> Result<(), Mismatch> {
+        let of_model = Fingerprint::of(state);
+        match self.seen.entry(of_model) {
+            hash_map::Entry::Vacant(entry) => {
+                entry.insert(Met {
+                    machines: machines.clone(),
+                    has_others: false,
+                });
+            }
+            hash_map::Entry::Occupied(entry) => {
+                let first = entry.into_mut();
+                if first.machines == machines
+                    || !self
+                        .further_pairs
+                        .insert(Fingerprint::of(&(of_model, &machines)))
+                {
+                    return Ok(());
+                }
+                if !std::mem::replace(&mut first.has_others, true) {
+                    self.hidden.push([first.machines.clone(), machines.clone()]);
+                }
+            }
         }
         let index = self.links.len() as u32;
-        met.push(Met {
-            production: of_production,
-            index,
-        });
-        self.impl_states.insert(of_production);
         self.links.push(link);
-        self.verdicts
-            .state(&self.lockstep.world, &checked.0, &checked.1)?;
-        Ok(Some(Pair {
+        self.impl_states.insert(Fingerprint::of(&machines));
+        self.verdicts.states += 1;
+        self.check(cache, state, &machines, |state| {
+            cache.lockstep.model.violated(state)
+        })?;
+        self.queue.push_back(Box::new(Pair {
             index,
-            state,
-            production,
-            fingerprints,
-            checked,
-        }))
+            state: state.clone(),
+            machines,
+        }));
+        Ok(())
+    }
+
+    /// Requires both sides to violate the same properties.
+    fn check(
+        &mut self,
+        cache: &StepCache<'_>,
+        state: &State,
+        machines: &MachineIds,
+        violated: impl Fn(&State) -> u32,
+    ) -> Result<(), Mismatch> {
+        let [model, production] = if self.is_uncached {
+            both_sides(cache, state, machines)?.each_ref().map(violated)
+        } else if state
+            .world
+            .group
+            .iter()
+            .all(|group| group.unapplied.is_empty())
+        {
+            [violated(state); 2]
+        } else {
+            [violated(&with_markers_applied(cache.lockstep, state)); 2]
+        };
+        Ok(self.verdicts.agree(model, production)?)
     }
 
     /// Whether an exclusion, or a step that Fencepost takes differently, cut off part of the search.
     fn is_cut(&self) -> bool {
-        let mut met = self.tally.exclusions.iter();
+        self.tally.exclusions.have_cut()
+            || self.has_adapted(ADAPTED)
+            || self.has_adapted(snapshots::ADAPTED)
+    }
+
+    fn has_adapted(&self, step: Excluded) -> bool {
         let mut adapted = self.tally.exclusions.adaptations();
-        met.any(|(exclusion, _)| exclusion.cuts())
-            || adapted.any(|(it, _)| it == ADAPTED || it == snapshots::ADAPTED)
+        adapted.any(|(adapted, _)| adapted == step)
     }
 
-    fn rejects_keep_prepared(&self) -> bool {
-        let mut adapted = self.tally.exclusions.adaptations();
-        adapted.any(|(it, _)| it == ADAPTED)
-    }
-
-    /// The first two pairs of each model state that was seen with more than one production state.
-    fn hidden(&self) -> impl Iterator<Item = (u32, u32)> {
-        self.seen.values().filter_map(|met| match met.as_slice() {
-            [first, second, ..] => Some((first.index, second.index)),
-            [_] | [] => None,
-        })
-    }
-
-    /// The actions that lead to a pair.
-    fn path(&self, at: u32) -> Vec<Action> {
-        let mut steps = Vec::new();
+    /// The trace to a pair and through one more action, with the model's last state.
+    fn trace(
+        &self,
+        lockstep: &ExtendedLockstep,
+        at: u32,
+        last: Option<Action>,
+    ) -> (Vec<Line>, State) {
+        let mut path = Vec::new();
         let mut index = at as usize;
         while index != 0 {
             let link = self.links[index];
-            steps.push(link.candidate);
+            path.push(link.candidate);
             index = link.parent as usize;
         }
-        let world = &self.lockstep.world;
-        let mut state = world.initial();
-        let mut actions = Vec::new();
-        for candidate in steps.into_iter().rev() {
+        let (mut lines, mut state) = (Vec::new(), lockstep.initial());
+        let mut take = |state: &State, action: Action| {
+            lines.push(action.line());
+            lockstep
+                .successor(state, &action)
+                .expect("the search took it")
+        };
+        for candidate in path.into_iter().rev() {
             let mut candidates = Vec::new();
-            world.actions(&state, &mut candidates);
-            let action = candidates[candidate as usize];
-            if let Some(after) = self.lockstep.successor(&state, &action) {
-                state = after;
-            }
-            actions.push(action);
+            lockstep.model.actions(&state, &mut candidates);
+            state = take(&state, candidates[candidate as usize]);
         }
-        actions
+        if let Some(action) = last {
+            state = take(&state, action);
+        }
+        (lines, state)
     }
+}
 
-    /// The trace to a pair, and one more action.
-    fn lines(&self, at: u32, last: Option<&Action>) -> Vec<Line> {
-        let path = self.path(at);
-        path.iter().chain(last).map(Line::from).collect()
-    }
+/// The model's state once every marker in its log is applied, as in production.
+fn with_markers_applied(lockstep: &ExtendedLockstep, state: &State) -> State {
+    let mut state = state.clone();
+    state.world = applied(&lockstep.inner.frame(&state.world), &state.world);
+    state
+}
+
+/// The model's state and production's, in the form that the properties are checked on.
+fn both_sides(
+    cache: &StepCache<'_>,
+    state: &State,
+    machines: &MachineIds,
+) -> Result<[State; 2], Mismatch> {
+    let frame = cache.lockstep.inner.frame(&state.world);
+    let found = abstracted(&frame, &state.world, &cache.production(machines)).map_err(rejected)?;
+    let model = with_markers_applied(cache.lockstep, state);
+    let mut production = state.clone();
+    production.world = with_ghosts(&model.world, found, takes_snapshots(&frame));
+    Ok([model, production])
 }

@@ -3,13 +3,15 @@
 //! The predicates are the model's. Their input is the abstraction of production's state machines, together with the clients,
 //! the network and the transaction-state log that both sides share. No actor knows which transaction a record, marker or
 //! pending offset really belongs to, so that ghost variable is copied from the same position in the model.
+//!
+//! Where the comparison has shown that abstraction to equal the model's state, a cached search evaluates them once for both.
 
 use super::Mismatch;
 use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::extended::Id;
 use fencepost_spec::partition::Partition;
-use fencepost_spec::properties::{Id, violated, violated_terminally};
 use fencepost_spec::types::Ghost;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world::State;
 
 /// What was checked, and the violations found.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -52,46 +54,6 @@ impl PropertyVerdicts {
         } else {
             Err(Disagree { model, production })
         }
-    }
-
-    /// Checks a newly reached state.
-    pub(super) fn state(
-        &mut self,
-        world: &World,
-        model: &State,
-        production: &State,
-    ) -> Result<(), Disagree> {
-        self.states += 1;
-        self.agree(violated(world, model), violated(world, production))
-    }
-
-    /// Checks a transition.
-    pub(super) fn step(
-        &mut self,
-        world: &World,
-        (model, production): (&State, &State),
-        action: &Action,
-        (model_after, production_after): (&State, &State),
-    ) -> Result<(), Disagree> {
-        self.steps += 1;
-        self.agree(
-            world.broken_by(model, action, model_after),
-            world.broken_by(production, action, production_after),
-        )
-    }
-
-    /// Checks a terminal state.
-    pub(super) fn terminal(
-        &mut self,
-        world: &World,
-        model: &State,
-        production: &State,
-    ) -> Result<(), Disagree> {
-        self.terminal_states += 1;
-        self.agree(
-            violated_terminally(world, model),
-            violated_terminally(world, production),
-        )
     }
 }
 

@@ -80,6 +80,14 @@ pub(crate) fn of(rules: &Rules) -> ProtocolFixes {
     fixes
 }
 
+/// Whether production can run with and without this rule.
+pub(crate) fn has_switch(rule: &str) -> bool {
+    BY_DEFAULT
+        .iter()
+        .chain(FURTHER)
+        .any(|(fix, _)| *fix == rule)
+}
+
 pub(crate) fn setting(rule: &str) -> Setting {
     Setting::read(rule).expect("a rule of the model")
 }

@@ -1,10 +1,10 @@
 //! Counts a model's states without production, so that a report can say what share of them was compared.
 
-use std::collections::HashSet;
 use std::hash::Hash;
 
-use crate::deviations::implemented_world;
-use crate::snapshots;
+use crate::deviations::implemented_model;
+use crate::extended::ExtendedLockstep;
+use crate::fingerprint_map::FingerprintSet;
 use fencepost_search::Fingerprint;
 use fencepost_spec::offsets::catalogue as offsets;
 use fencepost_spec::scenario::{Entry, RuleSet};
@@ -13,9 +13,14 @@ use stateright::Model;
 /// The number of reachable states of a protocol scenario under Fencepost's [rules](crate::deviations()).
 /// [`Run::model_states`](crate::Run::model_states) is lower if an exclusion ends a path.
 pub fn reachable_states(entry: &Entry, rules: RuleSet) -> u64 {
-    let world = implemented_world(entry, rules);
-    count_by(&world, |state, action| {
-        snapshots::take(&world, state, &action)
+    // A scenario with changed rules is interned for the life of the process, and so must its base be.
+    let entry = Box::leak(Box::new(*entry));
+    count_protocol(&ExtendedLockstep::new(implemented_model(entry, rules)))
+}
+
+pub(crate) fn count_protocol(lockstep: &ExtendedLockstep) -> u64 {
+    count_by(&lockstep.model, |state, action| {
+        lockstep.successor(state, &action)
     })
 }
 
@@ -33,10 +38,10 @@ fn count_by<M: Model<State: Hash>>(
     take: impl Fn(&M::State, M::Action) -> Option<M::State>,
 ) -> u64 {
     let mut actions = Vec::new();
-    let mut seen = HashSet::new();
+    let mut seen = FingerprintSet::default();
     let mut unexpanded = model.init_states();
     while let Some(state) = unexpanded.pop() {
-        if seen.insert(Fingerprint::of(&state).bits()) {
+        if seen.insert(Fingerprint::of(&state)) {
             model.actions(&state, &mut actions);
             unexpanded.extend(actions.drain(..).filter_map(|it| take(&state, it)));
         }

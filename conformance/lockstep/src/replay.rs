@@ -1,10 +1,16 @@
 //! Replays one trace on both sides.
 
 use super::divergence::Location;
-use super::{Counters, Divergence, Edge, Exclusion, Exclusions, Lockstep, Mismatch};
+use super::extended::ExtendedLockstep;
+use super::{
+    Counters, Deviation, Divergence, Edge, Exclusion, Exclusions, Mismatch, deviations,
+    protocol_fixes,
+};
+use fencepost_spec::extended::{Action, ExtendedWorld, State};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::trace::{Line, NotEnabled, TraceFile};
-use fencepost_spec::world::{Action, State};
+use fencepost_spec::world;
+use stateright::Model;
 use thiserror::Error;
 
 /// Why a trace does not show that the two sides agree.
@@ -21,7 +27,7 @@ pub enum ReplayError {
     Excluded {
         /// The step number, starting at 1.
         step: usize,
-        /// A description of what is excluded.
+        /// The [rule](Deviation::rule) by which Fencepost differs, or a description of what is excluded.
         what: &'static str,
         /// The reason for the exclusion.
         reason: &'static str,
@@ -42,6 +48,75 @@ pub fn replay(trace: &TraceFile) -> Result<usize, ReplayError> {
     }
 }
 
+/// The actions of a trace, with any fault.
+///
+/// # Errors
+/// [`NotEnabled`] for the first line that is not the text of an enabled action.
+pub fn trace_actions(trace: &TraceFile) -> Result<Vec<Action>, NotEnabled> {
+    let model = model_of(trace);
+    let (mut state, mut actions) = (model.init_states().remove(0), Vec::new());
+    for (step, (line, wanted)) in (1..).zip(&trace.lines) {
+        let mut successors = model.next_steps(&state);
+        let enabled = Vec::from_iter(successors.iter().map(|(action, _)| action.line()));
+        let texts = || enabled.iter().map(Line::to_string);
+        // Older traces omit the transactional ID of an arbitrary client's request.
+        let (exact, older) = (wanted.to_string(), format!("{wanted} id="));
+        let found = texts().position(|text| text.eq_ignore_ascii_case(&exact));
+        let Some(at) = found.or_else(|| texts().position(|text| text.starts_with(&older))) else {
+            return Err(NotEnabled {
+                line: *line,
+                step,
+                action: wanted.clone(),
+                enabled,
+            });
+        };
+        let (action, next) = successors.swap_remove(at);
+        actions.push(action);
+        state = next;
+    }
+    Ok(actions)
+}
+
+/// The rule behind a [`ReplayError::Excluded`], unless the step is beyond a limit of the harness.
+pub fn deviation_at(trace: &TraceFile, step: usize, what: &str) -> Option<Deviation> {
+    match first_deviation(trace, &trace_actions(trace).ok()?) {
+        Some((at, deviation)) if at == step => Some(deviation),
+        Some(_) | None => Deviation::of_exclusion(what),
+    }
+}
+
+fn model_of(trace: &TraceFile) -> ExtendedWorld {
+    let mut model = ExtendedWorld::new(trace.scenario, trace.rules);
+    model.world = trace.world();
+    model
+}
+
+/// The first step that the model disables or takes differently under one of Fencepost's rules. Production turns off
+/// the fixes that have a switch, and so follows the trace there.
+fn first_deviation(trace: &TraceFile, actions: &[Action]) -> Option<(usize, Deviation)> {
+    let first_step = |deviation: Deviation| {
+        let changed = TraceFile {
+            scenario: trace.scenario.with_settings(&[deviation.setting()]),
+            ..trace.clone()
+        };
+        let mut runs = [trace, &changed]
+            .map(model_of)
+            .map(|model| (model.init_states().remove(0), model));
+        let at = actions.iter().position(|action| {
+            let [original, changed] = runs.each_mut().map(|(state, model)| {
+                *state = model.take(state, action)?;
+                Some((model.violated(state), &state.world))
+            });
+            original != changed
+        })?;
+        Some((at + 1, deviation))
+    };
+    let all = deviations(trace.scenario, trace.rules).into_iter();
+    all.filter(|deviation| !protocol_fixes::has_switch(deviation.rule))
+        .filter_map(first_step)
+        .min_by_key(|(step, _)| *step)
+}
+
 #[derive(Clone, Copy)]
 enum Clocks {
     /// They advance with every step, as in a walk.
@@ -51,37 +126,48 @@ enum Clocks {
 }
 
 fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usize, ReplayError> {
-    let actions = trace.replay()?.actions;
-    let lockstep = Lockstep::new(trace.world());
+    let actions = trace_actions(trace)?;
+    // A rule may cancel a mutant's effect, but production differs there because it lacks the mutant.
+    let deviation = first_deviation(trace, &actions).filter(|_| trace.mutant.is_none());
+    let lockstep = ExtendedLockstep::new(model_of(trace));
     let differs =
-        |steps: usize, after: &State, waiting: Option<Action>, sides, found: &Mismatch| {
+        |steps: usize, after: &State, waiting: Option<world::Action>, sides, found: &Mismatch| {
             let place = Location {
                 entry: trace.scenario,
                 rules: trace.rules,
                 mutant: trace.mutant,
-                lines: actions[..steps].iter().map(Line::from).collect(),
+                lines: actions[..steps].iter().map(Action::line).collect(),
                 waiting: waiting.as_ref().map(Line::from),
                 after,
                 sides,
             };
-            let divergence = Divergence::new(&lockstep.world, place, found);
+            let divergence = Divergence::new(&lockstep.model, place, found);
             ReplayError::Differs(Box::new(divergence))
         };
-    let initial = lockstep.world.initial();
-    let started = lockstep.start(tally);
-    let (mut state, began) = started.map_err(|found| differs(0, &initial, None, None, &found))?;
+    let mut state = lockstep.initial();
+    let started = lockstep.inner.start(tally);
+    let (_, began) = started.map_err(|found| differs(0, &state, None, None, &found))?;
     let mut production = match clocks {
-        Clocks::Running => began.production.with_running_clocks(&state),
+        Clocks::Running => began.production.with_running_clocks(&state.world),
         Clocks::Fixed => began.production,
     };
-    let rejections = lockstep.refusals(&state, &production, tally);
+    let rejections = lockstep.inner.refusals(&state.world, &production, tally);
     rejections.map_err(|(waiting, found)| differs(0, &state, Some(waiting), None, &found))?;
     for (step, action) in (1..).zip(&actions) {
-        let Some(after) = lockstep.world.take(&state, action) else {
+        let Some(after) = lockstep.model.take(&state, action) else {
             break;
         };
         let met = tally.exclusions.clone();
-        let edge = lockstep.step(&state, action, &after, &production, tally);
+        let edge = lockstep.step((&state, action, &after), &production, tally);
+        if let Some((_, Deviation { rule, reason })) = deviation.filter(|(at, _)| *at == step)
+            && !matches!(edge, Ok(Edge::Excluded))
+        {
+            return Err(ReplayError::Excluded {
+                step,
+                what: rule,
+                reason,
+            });
+        }
         let edge = edge.map_err(|found| {
             let sides = lockstep.sides(&state, action, &production);
             differs(step, &after, None, sides, &found)
@@ -93,7 +179,7 @@ fn follow(trace: &TraceFile, clocks: Clocks, tally: &mut Counters) -> Result<usi
                 return Err(ReplayError::Excluded { step, what, reason });
             }
         }
-        let rejections = lockstep.refusals(&state, &production, tally);
+        let rejections = lockstep.inner.refusals(&state.world, &production, tally);
         rejections
             .map_err(|(waiting, found)| differs(step, &state, Some(waiting), None, &found))?;
     }

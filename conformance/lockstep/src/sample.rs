@@ -1,12 +1,14 @@
-//! Samples what default `conform` cannot afford to search: the remaining scenarios, and requests that no correct client sends.
+//! Samples what default `conform` does not search: running clocks, the largest scenarios, and requests that no correct client sends.
 
 use crate::catalogue::DEFAULT;
 use crate::deviations::implemented;
-use crate::walk::{choices, without_arbitrary_clients};
-use crate::{Counters, Divergence, Lockstep, Walk, parallel};
+use crate::extended::ExtendedLockstep;
+use crate::walk::{ExtendedWalk, choices, without_arbitrary_clients};
+use crate::{Counters, Divergence, parallel};
 use fencepost_spec::coordinator::Coordinator;
+use fencepost_spec::extended::{self, Action, ExtendedWorld, State};
 use fencepost_spec::scenario::{CATALOGUE, Entry, RuleSet, named};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world;
 use stateright::Model;
 use std::collections::{HashSet, VecDeque};
 use std::hash::Hash;
@@ -45,6 +47,7 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     let parse = |text| named(text).expect("a valid scenario");
     let (searched, unsearched): (Vec<_>, Vec<_>) = CATALOGUE
         .iter()
+        .chain(extended::CATALOGUE)
         .chain(EXTRA_WALKS.map(parse))
         .flat_map(&runs_of)
         .partition(|(entry, rules)| {
@@ -81,13 +84,13 @@ fn on_each(
 struct Sampler {
     entry: &'static Entry,
     rules: RuleSet,
-    lockstep: Lockstep,
+    lockstep: ExtendedLockstep,
 }
 
 impl Sampler {
     fn new(entry: &'static Entry, rules: RuleSet) -> Self {
         let entry = implemented(entry, rules);
-        let lockstep = Lockstep::new(World::new(entry.scenario(rules), entry.rules(rules)));
+        let lockstep = ExtendedLockstep::new(ExtendedWorld::new(entry, rules));
         Self {
             entry,
             rules,
@@ -110,13 +113,13 @@ impl Sampler {
 
     /// Searches the model alone, and sends every arbitrary request in the first state of each [`table_row`].
     fn decision_tables(&self) -> Result<usize, Box<Divergence>> {
-        let world = &self.lockstep.world;
-        let mut queue = VecDeque::from([(world.initial(), Vec::new())]);
+        let world = &self.lockstep.model;
+        let mut queue = VecDeque::from([(self.lockstep.initial(), Vec::new())]);
         let (mut visited, mut rows) = (HashSet::new(), HashSet::new());
         let mut taken = 0;
         while let Some((state, path)) = queue.pop_front() {
             // Broker 0 leads first, so it is also the one that is deposed.
-            if rows.insert(table_row(&state.coordinators[0])) {
+            if rows.insert(table_row(&state.world.coordinators[0])) {
                 taken += self.every_request(&state, &path)?;
             }
             let mut actions = Vec::new();
@@ -133,14 +136,14 @@ impl Sampler {
     }
 
     fn every_request(&self, state: &State, path: &[Action]) -> Result<usize, Box<Divergence>> {
-        let (walk, production) = self.lockstep.follow_with_production(path);
+        let (walk, production) = self.lockstep.follow(path);
         let prefix = self.check(walk.clone())?;
         let Some(production) = production else {
             return Ok(prefix);
         };
         let mut requests = Vec::new();
-        self.lockstep.world.actions(state, &mut requests);
-        requests.retain(|it| matches!(it, Action::Stranger { .. }));
+        self.lockstep.model.actions(state, &mut requests);
+        requests.retain(|it| matches!(it.base(), Some(world::Action::Stranger { .. })));
         let mut taken = prefix;
         for request in requests {
             let mut branch = walk.clone();
@@ -156,7 +159,7 @@ impl Sampler {
     }
 
     /// Returns the length of a walk that did not diverge.
-    fn check(&self, mut walk: Walk) -> Result<usize, Box<Divergence>> {
+    fn check(&self, mut walk: ExtendedWalk) -> Result<usize, Box<Divergence>> {
         if walk.mismatch.is_some() {
             walk = self.lockstep.shorten(walk);
         }

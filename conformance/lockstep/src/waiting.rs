@@ -4,15 +4,13 @@ use super::compare::rejected;
 use super::edge::{new_messages, same_messages};
 use super::known_differences::known_difference;
 use super::snapshots;
-use super::walk::without_arbitrary_clients;
 use super::{Counters, Exclusion, Lockstep, Mismatch};
 use crate::actors::{Frame, Production, StepOutput};
 use crate::map::is_to_coordinator;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::types::Payload;
+use fencepost_spec::types::{BrokerId, Payload};
 use fencepost_spec::world::{Action, State};
-use stateright::Model;
 
 impl Lockstep {
     /// Checks every request that is in the network but not enabled, because its response would be a retriable error. Returns
@@ -27,29 +25,25 @@ impl Lockstep {
         tally: &mut Counters,
     ) -> Result<u64, (Action, Mismatch)> {
         let mut count = 0;
-        if !self.compares {
-            return Ok(count);
-        }
-        let mut candidates = Vec::new();
-        self.answering
-            .actions(&without_arbitrary_clients(state), &mut candidates);
-        for action in candidates {
-            if is_request(&action) && self.successor(state, &action).is_none() {
-                let rejection = self.rejection(state, &action, production, tally);
-                count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
-            }
+        for (message, broker) in requests(state) {
+            let action = Action::Deliver { message, broker };
+            let rejection = self.rejection(state, &action, production, tally);
+            count += u64::from(rejection.map_err(|mismatch| (action, mismatch))?);
         }
         Ok(count)
     }
 
-    /// Returns whether the model has a response to the request. If so, production must return the same one.
-    fn rejection(
+    /// Returns whether the request waits, and the model has a response to it. If so, production must return the same one.
+    pub(super) fn rejection(
         &self,
         state: &State,
         action: &Action,
         production: &Production,
         tally: &mut Counters,
     ) -> Result<bool, Mismatch> {
+        if !self.compares || self.successor(state, action).is_some() {
+            return Ok(false);
+        }
         let Some(rejection) = snapshots::take(&self.answering, state, action) else {
             // The network disables this delivery, not the protocol.
             return Ok(false);
@@ -97,11 +91,18 @@ fn clear_offset_of_error(response: &mut Message) {
     }
 }
 
-fn is_request(action: &Action) -> bool {
-    match action {
-        Action::Deliver { message, .. } => is_to_coordinator(message) || is_offset_fetch(action),
-        _ => false,
-    }
+/// Each distinct request in the network that can wait, with each broker that it may reach.
+pub(super) fn requests(state: &State) -> impl Iterator<Item = (Message, Option<BrokerId>)> {
+    let distinct = state.network.chunk_by(|one, other| one == other);
+    distinct.map(|copies| &copies[0]).flat_map(|message| {
+        let coordinators = state
+            .coordinators
+            .iter()
+            .filter(|_| is_to_coordinator(message));
+        let group = matches!(message, Message::OffsetFetch(_)).then_some(None);
+        let brokers = coordinators.map(|coordinator| Some(coordinator.broker));
+        brokers.chain(group).map(|broker| (*message, broker))
+    })
 }
 
 fn is_offset_fetch(action: &Action) -> bool {

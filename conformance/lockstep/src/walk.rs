@@ -6,6 +6,8 @@
 use super::divergence::Location;
 use super::{Counters, Divergence, Edge, Exclusions, Lockstep, Mismatch};
 use crate::actors::Production;
+use crate::extended::ExtendedLockstep;
+use fencepost_spec::extended::{self, ExtendedWorld};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
@@ -62,9 +64,9 @@ pub(super) fn choices(seed: u64) -> Vec<u32> {
 
 /// The result of a walk.
 #[derive(Clone, Debug)]
-pub struct Walk {
+pub struct Walk<A = Action, S = State> {
     /// The steps that both sides took; after a divergence, the step on which they differ is the last.
-    pub actions: Vec<Action>,
+    pub actions: Vec<A>,
     /// Requests that the model left waiting, and to which production responded as predicted.
     pub refused: u64,
     /// Enabled actions that were skipped because they are excluded from the comparison.
@@ -74,7 +76,7 @@ pub struct Walk {
     /// The exclusions that applied.
     pub exclusions: Exclusions,
     /// The model's state at the end.
-    pub last: State,
+    pub last: S,
     /// How the sides differ after the last step.
     pub mismatch: Option<Mismatch>,
     /// The request on which they differ, if it is one that the model leaves waiting.
@@ -83,35 +85,90 @@ pub struct Walk {
     pub sides: Option<Box<(State, State)>>,
 }
 
+pub(super) type ExtendedWalk = Walk<extended::Action, extended::State>;
+
+impl<A, S> Walk<A, S> {
+    fn map<B, T>(self, action: impl Fn(A) -> Option<B>, state: impl FnOnce(S) -> T) -> Walk<B, T> {
+        Walk {
+            actions: self.actions.into_iter().filter_map(action).collect(),
+            refused: self.refused,
+            excluded: self.excluded,
+            crashes: self.crashes,
+            exclusions: self.exclusions,
+            last: state(self.last),
+            mismatch: self.mismatch,
+            waiting: self.waiting,
+            sides: self.sides,
+        }
+    }
+}
+
+/// A walk of a model that has only the faults of `World`.
+fn narrowed(walk: ExtendedWalk) -> Walk {
+    walk.map(|action| action.base().copied(), |state| state.world)
+}
+
 impl Lockstep {
     /// Runs a walk in which each number selects among the actions enabled at its step. It ends when the numbers run out, no
     /// action is enabled, or the sides diverge.
     pub fn walk(&self, choices: &[u32]) -> Walk {
-        let mut choices = choices.iter();
-        self.go(MAX_MISSES, |state| {
-            choices
-                .next()
-                .map(|choice| in_order(&self.world, state, *choice))
-        })
-        .0
+        narrowed(ExtendedLockstep::from(self).walk(choices))
     }
 
     /// Takes these actions in order, skipping any that is not enabled at its step.
     pub fn follow(&self, actions: &[Action]) -> Walk {
-        self.follow_with_production(actions).0
+        let actions = Vec::from_iter(actions.iter().copied().map(extended::Action::Step));
+        narrowed(ExtendedLockstep::from(self).follow(&actions).0)
+    }
+
+    /// Minimizes a diverging walk until no single action can be removed without losing the divergence.
+    pub fn shorten(&self, walk: Walk) -> Walk {
+        let lockstep = ExtendedLockstep::from(self);
+        narrowed(lockstep.shorten(lockstep.widened(walk)))
+    }
+
+    /// The divergence at a walk's end, if there is one, as a trace of this scenario.
+    pub fn divergence(
+        &self,
+        walk: &Walk,
+        entry: &'static Entry,
+        rules: RuleSet,
+    ) -> Option<Divergence> {
+        let lockstep = ExtendedLockstep::from(self);
+        lockstep.divergence(&lockstep.widened(walk.clone()), entry, rules)
+    }
+}
+
+impl ExtendedLockstep {
+    fn widened(&self, walk: Walk) -> ExtendedWalk {
+        let state = |world| {
+            let mut state = self.initial();
+            state.world = world;
+            state
+        };
+        walk.map(|action| Some(extended::Action::Step(action)), state)
+    }
+
+    pub(super) fn walk(&self, choices: &[u32]) -> ExtendedWalk {
+        let mut choices = choices.iter();
+        let choose = |state: &_| Some(in_order(&self.model, state, *choices.next()?));
+        self.go(MAX_MISSES, choose).0
     }
 
     /// Also returns the final production state, unless the initial states differ.
-    pub(super) fn follow_with_production(&self, actions: &[Action]) -> (Walk, Option<Production>) {
+    pub(super) fn follow(
+        &self,
+        actions: &[extended::Action],
+    ) -> (ExtendedWalk, Option<Production>) {
         let mut actions = actions.iter();
         let mut candidates = Vec::new();
         self.go(usize::MAX, |state| {
             let action = actions.next()?;
             candidates.clear();
             match class(action) {
-                Class::ArbitraryClient => self.world.actions(state, &mut candidates),
+                Class::ArbitraryClient => self.model.actions(state, &mut candidates),
                 Class::Progress | Class::Fault => {
-                    self.world
+                    self.model
                         .actions(&without_arbitrary_clients(state), &mut candidates);
                 }
             }
@@ -126,8 +183,8 @@ impl Lockstep {
     fn go(
         &self,
         max_misses: usize,
-        mut choose: impl FnMut(&State) -> Option<Vec<Action>>,
-    ) -> (Walk, Option<Production>) {
+        mut choose: impl FnMut(&extended::State) -> Option<Vec<extended::Action>>,
+    ) -> (ExtendedWalk, Option<Production>) {
         let mut tally = Counters::default();
         let mut walk = Walk {
             actions: Vec::new(),
@@ -135,13 +192,13 @@ impl Lockstep {
             excluded: 0,
             crashes: 0,
             exclusions: Exclusions::default(),
-            last: self.world.initial(),
+            last: self.initial(),
             mismatch: None,
             waiting: None,
             sides: None,
         };
-        let mut production = match self.start(&mut tally) {
-            Ok((_, after)) => after.production.with_running_clocks(&walk.last),
+        let mut production = match self.inner.start(&mut tally) {
+            Ok((_, after)) => after.production.with_running_clocks(&walk.last.world),
             Err(mismatch) => {
                 walk.mismatch = Some(mismatch);
                 return (walk, None);
@@ -165,20 +222,23 @@ impl Lockstep {
     /// Takes one step and checks every request left waiting after it. Returns `false` if the action is skipped.
     pub(super) fn stride(
         &self,
-        walk: &mut Walk,
+        walk: &mut ExtendedWalk,
         production: &mut Production,
-        action: &Action,
+        action: &extended::Action,
         tally: &mut Counters,
     ) -> bool {
         let Some(after) = self.successor(&walk.last, action) else {
             return false;
         };
-        match self.step(&walk.last, action, &after, production, tally) {
+        match self.step((&walk.last, action, &after), production, tally) {
             Ok(Edge::Excluded) => {
                 walk.excluded += 1;
                 return false;
             }
-            Ok(Edge::Taken(next)) => *production = next.production,
+            Ok(Edge::Taken(next)) => {
+                self.inner.count_excluded_fields(&after.world, tally);
+                *production = next.production;
+            }
             Err(mismatch) => {
                 let sides = self.sides(&walk.last, action, production);
                 walk.sides = sides.map(Box::new);
@@ -188,7 +248,7 @@ impl Lockstep {
         walk.actions.push(*action);
         walk.last = after;
         if walk.mismatch.is_none() {
-            match self.refusals(&walk.last, production, tally) {
+            match self.inner.refusals(&walk.last.world, production, tally) {
                 Ok(count) => walk.refused += count,
                 Err((waiting, mismatch)) => {
                     walk.waiting = Some(waiting);
@@ -199,8 +259,7 @@ impl Lockstep {
         true
     }
 
-    /// Minimizes a diverging walk until no single action can be removed without losing the divergence.
-    pub fn shorten(&self, walk: Walk) -> Walk {
+    pub(super) fn shorten(&self, walk: ExtendedWalk) -> ExtendedWalk {
         let mut best = walk;
         let mut chunk = best.actions.len();
         while chunk > 0 {
@@ -210,7 +269,7 @@ impl Lockstep {
                 .find_map(|from| {
                     let mut actions = best.actions.clone();
                     actions.drain(from..(from + chunk).min(actions.len()));
-                    let found = self.follow(&actions);
+                    let (found, _) = self.follow(&actions);
                     let shorter = found.actions.len() < best.actions.len();
                     (found.mismatch.is_some() && shorter).then_some(found)
                 });
@@ -223,10 +282,9 @@ impl Lockstep {
         best
     }
 
-    /// The divergence at a walk's end, if there is one, as a trace of this scenario.
-    pub fn divergence(
+    pub(super) fn divergence(
         &self,
-        walk: &Walk,
+        walk: &ExtendedWalk,
         entry: &'static Entry,
         rules: RuleSet,
     ) -> Option<Divergence> {
@@ -234,13 +292,13 @@ impl Lockstep {
             entry,
             rules,
             mutant: None,
-            lines: walk.actions.iter().map(Line::from).collect(),
+            lines: walk.actions.iter().map(extended::Action::line).collect(),
             waiting: walk.waiting.as_ref().map(Line::from),
             after: &walk.last,
             sides: walk.sides.as_deref().cloned(),
         };
         let mismatch = walk.mismatch.as_ref()?;
-        Some(Divergence::new(&self.world, place, mismatch))
+        Some(Divergence::new(&self.model, place, mismatch))
     }
 }
 
@@ -248,7 +306,7 @@ impl Lockstep {
 ///
 /// Of every 16 choices, 12 select fault-free actions, 2 select arbitrary clients' requests and 2 select other faults. Within a
 /// class, each kind of action is equally likely, however many instances it has.
-fn in_order(world: &World, state: &State, choice: u32) -> Vec<Action> {
+fn in_order(world: &ExtendedWorld, state: &extended::State, choice: u32) -> Vec<extended::Action> {
     let wanted = match choice % 16 {
         0..12 => Class::Progress,
         12..14 => Class::ArbitraryClient,
@@ -279,11 +337,10 @@ fn in_order(world: &World, state: &State, choice: u32) -> Vec<Action> {
 }
 
 /// The same state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
-pub(super) fn without_arbitrary_clients(state: &State) -> State {
-    State {
-        budgets: state.budgets.with(Fault::Stranger, 0),
-        ..state.clone()
-    }
+pub(super) fn without_arbitrary_clients(state: &extended::State) -> extended::State {
+    let mut state = state.clone();
+    state.world.budgets = state.world.budgets.with(Fault::Stranger, 0);
+    state
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -293,7 +350,11 @@ enum Class {
     Fault,
 }
 
-fn class(action: &Action) -> Class {
+fn class(action: &extended::Action) -> Class {
+    // A callback that resumes as rarely as a fault occurs can outlive its epoch.
+    let extended::Action::Step(action) = action else {
+        return Class::Fault;
+    };
     match action {
         Action::Stranger { .. } => Class::ArbitraryClient,
         Action::Deliver { .. }
@@ -348,12 +409,12 @@ fn class(action: &Action) -> Class {
     }
 }
 
-type Kind = (Discriminant<Action>, Option<Discriminant<Message>>);
+type Kind = (Option<Discriminant<Action>>, Option<Discriminant<Message>>);
 
-fn kind(action: &Action) -> Kind {
-    let message = match action {
-        Action::Deliver { message, .. } | Action::Stranger { message, .. } => Some(message),
+fn kind(action: &extended::Action) -> Kind {
+    let message = match action.base() {
+        Some(Action::Deliver { message, .. } | Action::Stranger { message, .. }) => Some(message),
         _ => None,
     };
-    (discriminant(action), message.map(discriminant))
+    (action.base().map(discriminant), message.map(discriminant))
 }

@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 
+use fencepost_spec::extended;
 use fencepost_spec::message::Message;
 use fencepost_spec::trace::TraceFile;
 use fencepost_spec::types::{TransactionVersion, TransactionalId};
@@ -44,12 +45,17 @@ pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
     if world.scenario.partitions > 2 {
         return Err(reject(0, "it has more than two partitions"));
     }
-    let run = file
-        .replay()
+    if file.scenario.changes_environment() {
+        return Err(reject(0, "it has an `assume` or `allow` rule"));
+    }
+    let actions = fencepost_lockstep::trace_actions(file)
         .map_err(|it| reject(it.step, "the model does not enable it"))?;
     let mut commands = Vec::new();
     let mut id = TransactionalId(0);
-    for (step, action) in (1..).zip(&run.actions) {
+    for (step, action) in (1..).zip(&actions) {
+        let extended::Action::Step(action) = action else {
+            return Err(reject(step, "a fault inside a broker"));
+        };
         let Some((on, command)) = command(action).map_err(|why| reject(step, why))? else {
             continue;
         };

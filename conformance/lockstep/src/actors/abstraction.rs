@@ -68,6 +68,12 @@ impl Broker {
         pending: &i::Pending,
         blocking: bool,
     ) -> Result<Pending, Difference> {
+        if self.delayed.contains_key(&id) {
+            return Ok(Pending {
+                to: abstract_metadata(self.topics, &pending.from)?,
+                stage: Stage::Abandoned,
+            });
+        }
         let missing =
             || Difference::Missing(format!("pending append for transactional ID {}", id.0));
         let stage = match &pending.stage {

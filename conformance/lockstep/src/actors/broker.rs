@@ -45,6 +45,8 @@ pub struct Broker {
     pub(super) replica_log: Option<Vec<LogRecord>>,
     pub(super) appending: BTreeMap<TransactionalId, AppendTicket>,
     pub(super) sending: BTreeMap<TransactionalId, Sending>,
+    /// The completions that a late callback has yet to begin, with any output of theirs.
+    pub(super) delayed: BTreeMap<TransactionalId, Outbox>,
 }
 
 impl Broker {
@@ -80,6 +82,7 @@ impl Broker {
             replica_log: None,
             appending: BTreeMap::new(),
             sending: BTreeMap::new(),
+            delayed: BTreeMap::new(),
         }
     }
 
@@ -256,7 +259,7 @@ impl Broker {
     }
 
     /// Retries failed completions immediately.
-    fn retry(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+    pub(super) fn retry(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         let effects = self.core.step(Input::RetryCompletions, self.now());
         self.absorb(effects, out)
     }
@@ -438,7 +441,7 @@ fn begins_fence(effect: &Effect) -> bool {
     }
 }
 
-fn is_fence(ticket: &AppendTicket) -> bool {
+pub(super) fn is_fence(ticket: &AppendTicket) -> bool {
     match ticket {
         AppendTicket::Transition { then, .. } => match then {
             Then::AnswerFencedInitProducerId(..) => true,

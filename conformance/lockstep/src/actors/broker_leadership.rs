@@ -34,8 +34,14 @@ impl Broker {
         log: &TransactionLog,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
+        let records = self.records(log)?;
+        self.replay(records, out)
+    }
+
+    /// The records that a load reads.
+    pub(super) fn records(&mut self, log: &TransactionLog) -> Result<Vec<LogRecord>, Difference> {
         if let Some(records) = self.replica_log.take() {
-            return self.replay(records, out);
+            return Ok(records);
         }
         let mut records: Vec<LogRecord> = Vec::new();
         for (id, value) in (0..).map(TransactionalId).zip(&log.committed) {
@@ -47,7 +53,7 @@ impl Broker {
                 });
             }
         }
-        self.replay(records, out)
+        Ok(records)
     }
 
     /// Makes the next load read these records.
@@ -61,16 +67,32 @@ impl Broker {
         records: Vec<LogRecord>,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
-        let (partition, coordinator_epoch) = (LOG_PARTITION, self.impl_epoch());
+        self.read_records(records, out)?;
+        self.finish_load(self.epoch, out)
+    }
+
+    pub(super) fn read_records(
+        &mut self,
+        records: Vec<LogRecord>,
+        out: &mut Outbox,
+    ) -> Result<(), Difference> {
         let replayed = Leadership::Replayed {
-            partition,
-            coordinator_epoch,
+            partition: LOG_PARTITION,
+            coordinator_epoch: self.impl_epoch(),
             records,
         };
-        self.leadership(replayed, out)?;
+        self.leadership(replayed, out)
+    }
+
+    /// Ends the load that began at `epoch`.
+    pub(super) fn finish_load(
+        &mut self,
+        epoch: CoordinatorEpoch,
+        out: &mut Outbox,
+    ) -> Result<(), Difference> {
         let loaded = Leadership::Loaded {
-            partition,
-            coordinator_epoch,
+            partition: LOG_PARTITION,
+            coordinator_epoch: map::coordinator_epoch(epoch),
         };
         self.leadership(loaded, out)
     }
@@ -93,6 +115,7 @@ impl Broker {
             self.finish(ticket, outcome, blocking, out)?;
         }
         self.sending.clear();
+        self.delayed.clear();
         Ok(())
     }
 

@@ -24,6 +24,12 @@ pub(crate) const LAST_PRODUCER_ID: Excluded = Excluded {
     reason: "the model's next ID is 0 and production's is 256; start the scenario with a lower `next producer id`",
 };
 
+/// Only a fail-over of the offsets partition truncates such a record.
+pub(crate) const LOST_MEMBERSHIP: Excluded = Excluded {
+    what: "fail-over before a rebalance or an offset expiry is replicated",
+    reason: "the model's group keeps the change, and production's log loses it",
+};
+
 /// Why production cannot take this step. The first three are deviations, which only a run under Kafka's own rules reaches.
 pub(super) fn beyond(frame: &Frame<'_>, action: &Action) -> Option<Excluded> {
     let (what, reason) = match *action {

@@ -5,6 +5,7 @@
 
 mod abstraction;
 mod broker;
+mod broker_faults;
 mod broker_leadership;
 mod broker_probes;
 mod broker_timeline;
@@ -22,13 +23,15 @@ mod request_shapes;
 mod running_clock;
 
 pub use broker::{Broker, Sending};
+pub(crate) use broker_faults::FaultInput;
 pub(crate) use cleaner_pass::clean;
 pub use client::{Client, ClientInput, ClientOutput, Gap};
 pub(crate) use hidden_state::differing_parts;
 pub use limits::THIRD_COPY;
-pub(crate) use limits::{LAST_PRODUCER_ID, adaptation};
+pub(crate) use limits::{LAST_PRODUCER_ID, LOST_MEMBERSHIP, adaptation};
 pub use offsets::Offsets;
 pub use outbox::{Outbox, Write};
+pub(crate) use production::Machine;
 pub use production::{Excluded, Frame, Production, StepOutput};
 pub use reads::{Read, read_step};
 pub use recovery::{Moment, RecoveredPartition};

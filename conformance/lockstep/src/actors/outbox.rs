@@ -30,7 +30,7 @@ pub enum Write {
 }
 
 /// The output of a step.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Outbox {
     /// The messages that it sends, without ghost variables.
     pub messages: Vec<Message>,

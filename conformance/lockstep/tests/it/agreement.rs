@@ -25,16 +25,26 @@ fn report(runs: &Report) -> String {
 }
 
 #[test]
-fn production_has_none_of_the_defects_of_kafkas_threads_and_error_tables() {
-    for name in ["paused-timeout", "late-callback", "unexpected-error"] {
-        let entry = find(name).expect("a scenario");
+fn of_the_defects_of_kafkas_threads_and_error_tables_production_has_only_two_final_errors() {
+    for (name, violated) in [
+        ("paused-timeout", &[][..]),
+        ("late-callback", &[]),
+        // A marker is abandoned after INVALID_PRODUCER_EPOCH, and a request fails if its record is too large.
+        ("unexpected-error", &["S1", "S7", "L1", "L2", "L4"]),
+        // This excludes those errors.
+        (
+            "like: unexpected-error;rule: repair.errors_are_retried=on",
+            &[],
+        ),
+    ] {
+        let entry = named(name).expect("a scenario");
         let run = fencepost_lockstep::run_case(entry, RuleSet::Tv2, Options::default());
         assert!(
             run.complete && run.divergence.is_none(),
             "{name}: {:?}",
             run.divergence
         );
-        assert_eq!(run.properties.violated, [""; 0], "{name}");
+        assert_eq!(run.properties.violated, violated, "{name}");
     }
 }
 
@@ -554,6 +564,8 @@ fn every_fault_is_caught_with_a_trace_that_replays() {
             tamper: Some(fault.tamper),
             ..Options::default()
         };
+        let entry = find(fault.case.scenario).expect("a scenario");
+        crate::cache::same_without_cache(entry, fault.case.rules, options).expect(fault.name);
         let found = run(&[fault.case], options);
         assert!(!found.ok, "{} was not caught", fault.name);
         let divergence = found.runs[0].divergence.as_ref();

@@ -1,7 +1,7 @@
 //! The model and production agree on scenarios drawn from the whole grammar, and their clients classify errors alike.
 
 #[path = "../../../../spec/tests/it/generated/scenario_text.rs"]
-mod scenario_text;
+pub(crate) mod scenario_text;
 
 use fencepost::client::{Api, Class};
 use fencepost_lockstep::map::impl_error;

@@ -1,7 +1,9 @@
 //! Model and production side by side, through the public interface.
 
 mod agreement;
+mod cache;
 mod epochs;
+mod faults;
 mod generated;
 mod offsets_model;
 mod random;

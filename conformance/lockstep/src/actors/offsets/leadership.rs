@@ -45,6 +45,24 @@ impl Offsets {
         Ok(())
     }
 
+    /// Stops the leader. Its successor has only the replicated records.
+    pub(crate) fn fail_over(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+        self.stop(out)?;
+        let to = self.partition().high_watermark();
+        if let Some(follower) = &mut self.follower {
+            follower.handle(partition::Event::Truncate { to }, now());
+        }
+        let effects = self.step_core(Event::Truncate { to }, now());
+        self.effects(effects, out)
+    }
+
+    /// Whether a fail-over would truncate a record that the model does not write.
+    pub(crate) fn has_unreplicated_group_record(&self) -> bool {
+        let partition = self.partition();
+        let mut unreplicated = partition.log().batches_from(partition.high_watermark());
+        unreplicated.any(|batch| batch.producer().is_none())
+    }
+
     fn resign(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         self.stopped = Some(self.membership()?);
         let leader_epoch = LeaderEpoch::new(LEADERSHIP.get() + 1);

@@ -36,9 +36,10 @@ impl Production {
                 self.request(frame, message, broker, when, &mut out)?;
             }
             Message::WriteTxnMarkersAnswer(m) => {
+                let broker = self.broker(m.broker)?;
                 // The marker sender correlates responses with its requests.
                 if is_current(frame.before, m) {
-                    self.broker(m.broker)?.marker_answered(m, &mut out)?;
+                    broker.marker_answered(m, &mut out)?;
                 }
             }
             Message::AppendTxnRecordAnswer(m) => {
@@ -139,16 +140,12 @@ impl Production {
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
+        let broker = self.broker(marker.broker)?;
         if !is_current(frame.before, &response_to(marker)) {
             return Ok(());
         }
         let (id, partition) = (marker.transactional_id, marker.partition);
-        self.broker(marker.broker)?.marker_outcome(
-            id,
-            partition,
-            MarkerOutcome::LeaderNotAvailable,
-            out,
-        )
+        broker.marker_outcome(id, partition, MarkerOutcome::LeaderNotAvailable, out)
     }
 
     pub(super) fn marker_lost(
@@ -157,6 +154,7 @@ impl Production {
         marker: &WriteTxnMarkers,
         out: &mut Outbox,
     ) -> Result<(), Difference> {
+        let broker = self.broker(marker.broker)?;
         let response = response_to(marker);
         let awaited =
             awaiting(frame.before, &response).is_some_and(|it| it.contains(response.partition));
@@ -165,8 +163,7 @@ impl Production {
         }
         let lost = MarkerOutcome::Disconnected;
         let (id, partition) = (marker.transactional_id, marker.partition);
-        self.broker(marker.broker)?
-            .marker_outcome(id, partition, lost, out)
+        broker.marker_outcome(id, partition, lost, out)
     }
 }
 

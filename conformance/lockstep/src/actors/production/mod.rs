@@ -2,8 +2,11 @@
 
 mod deliver;
 mod dispatch;
+mod machines;
 mod pre_state;
 mod probes;
+
+pub(crate) use machines::Machine;
 
 use super::replica::seed_batch;
 use super::{Broker, Client, ClientOutput, Difference, Offsets, Outbox, Replica};
@@ -247,7 +250,7 @@ impl Production {
         found.map(Arc::make_mut).ok_or_else(missing)
     }
 
-    fn offsets_mut(&mut self) -> Result<&mut Offsets, Difference> {
+    pub(crate) fn offsets_mut(&mut self) -> Result<&mut Offsets, Difference> {
         let missing = || Difference::Missing("offsets partition".to_owned());
         self.offsets.as_mut().map(Arc::make_mut).ok_or_else(missing)
     }

@@ -151,7 +151,7 @@ impl Replica {
     }
 
     /// Deletes the topic. Pending requests fail as they do when the leader stops.
-    pub(in crate::actors) fn delete(&mut self, out: &mut Outbox) -> Result<(), Difference> {
+    pub(crate) fn delete(&mut self, out: &mut Outbox) -> Result<(), Difference> {
         if let State::Leading(_) = self.state {
             self.resign(out)?;
         }

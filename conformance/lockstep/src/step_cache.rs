@@ -1,0 +1,269 @@
+//! Compares each distinct local step once.
+//!
+//! A step involves one or two actors, and a search repeats it beside every state of the others. Its *footprint* is the actors
+//! that it changes in the model or that get an input in production. Its key is the action, the state that all actors share, and
+//! for each actor of the footprint the model's state before and after, and production's whole state, not its abstraction.
+//! Equal keys therefore have equal messages, successors, crash points and probes.
+//!
+//! That holds as long as the harness reads a model actor only in a step that also borrows its production counterpart mutably.
+//! The tests compare searches with and without the cache.
+
+use crate::actors::{Machine, Production};
+use crate::extended::{Counterpart, ExtendedLockstep};
+use crate::fingerprint_map::FingerprintMap;
+use crate::waiting::requests;
+use crate::{Counters, Edge, Mismatch};
+use fencepost_search::{Fingerprint, StateHasher};
+use fencepost_spec::extended::{Action, State};
+use fencepost_spec::fault::Fault;
+use fencepost_spec::types::List;
+use fencepost_spec::world::{self, Action as Base};
+use std::hash::Hash;
+
+/// A production state: the ID of each state machine's state, in the order of [`Production::into_machines`].
+pub(crate) type MachineIds = List<u32, 8>;
+
+/// One bit for each actor, in the same order.
+type Footprint = u32;
+
+/// The pair from which steps are taken.
+pub(crate) struct Origin<'a> {
+    pub(crate) state: &'a State,
+    pub(crate) machines: &'a MachineIds,
+    actors: List<Fingerprint, 8>,
+}
+
+enum Cached {
+    /// The step also involves these actors, so its result is under a longer key.
+    Involves(Footprint),
+    Agreed {
+        /// The position and new ID of each state machine that got an input.
+        changes: List<(u8, u32), 2>,
+        counters: u32,
+    },
+}
+
+/// Numbers distinct values.
+struct Interner<T> {
+    values: Vec<T>,
+    ids: FingerprintMap<u32>,
+}
+
+pub(crate) struct StepCache<'a> {
+    pub(crate) lockstep: &'a ExtendedLockstep,
+    is_enabled: bool,
+    initial: Production,
+    machines: Interner<Machine>,
+    steps: FingerprintMap<Cached>,
+    /// For a request in the network: whether it was rejected as predicted, and its counters.
+    requests: FingerprintMap<(bool, u32)>,
+    /// What single steps have counted, and how often each occurred.
+    counters: Interner<Counters>,
+    occurrences: Vec<u64>,
+}
+
+impl<'a> StepCache<'a> {
+    /// Also returns the IDs of the initial state. Unless `is_enabled`, every step is compared anew.
+    pub(crate) fn new(
+        lockstep: &'a ExtendedLockstep,
+        initial: Production,
+        is_enabled: bool,
+    ) -> (Self, MachineIds) {
+        let mut machines = Interner::new();
+        let ids = initial.clone().into_machines();
+        let ids = ids.map(|machine| machines.id(machine)).collect();
+        let cache = Self {
+            lockstep,
+            is_enabled,
+            initial,
+            machines,
+            steps: FingerprintMap::default(),
+            requests: FingerprintMap::default(),
+            counters: Interner::new(),
+            occurrences: Vec::new(),
+        };
+        (cache, ids)
+    }
+
+    pub(crate) fn production(&self, ids: &MachineIds) -> Production {
+        let machines = ids.iter().map(|id| &self.machines.values[*id as usize]);
+        self.initial.with_machines(machines.cloned())
+    }
+
+    /// Production's state after the step, or `None` if the step is excluded.
+    pub(crate) fn step(
+        &mut self,
+        origin: &Origin<'_>,
+        action: &Action,
+        after: &State,
+    ) -> Result<Option<MachineIds>, Mismatch> {
+        let before = &origin.state.world;
+        let actors = actors(&after.world);
+        let mut footprint = (0..actors.len())
+            .filter(|at| actors[*at] != origin.actors[*at] || before.version != after.world.version)
+            .fold(0, |footprint, at| footprint | 1 << at);
+        // A fetch only reads its partition.
+        let consumer = match action.base() {
+            Some(Base::TakeBound(at) | Base::TakeData(at) | Base::TakeAborted(at)) => {
+                let consumer = &before.readers[usize::from(*at)];
+                footprint |= 1 << (before.coordinators.len() + usize::from(consumer.partition.0));
+                Some(consumer)
+            }
+            _ => None,
+        };
+        let counterpart = Some(self.lockstep.counterpart(origin.state, action));
+        // The action determines a plain step, so that need not be hashed twice.
+        let counterpart = counterpart.filter(|step| !matches!(step, Counterpart::Step(_)));
+        let key = |footprint| origin.key((action, counterpart, consumer), footprint, &actors);
+        let mut ids = origin.machines.clone();
+        while let Some(cached) = self.steps.get(&key(footprint)) {
+            match cached {
+                Cached::Involves(more) => footprint |= more,
+                Cached::Agreed { changes, counters } => {
+                    self.occurrences[*counters as usize] += 1;
+                    changes
+                        .iter()
+                        .for_each(|(at, id)| ids[usize::from(*at)] = *id);
+                    return Ok(Some(ids));
+                }
+            }
+        }
+
+        let mut counters = Counters::default();
+        let step = (origin.state, action, after);
+        let edge = self
+            .lockstep
+            .step(step, &self.production(&ids), &mut counters);
+        let counters = self.count(counters);
+        let Edge::Taken(taken) = edge? else {
+            return Ok(None);
+        };
+        let (mut changes, mut involved) = (List::new(), footprint);
+        for ((at, machine), id) in (0..).zip(taken.production.into_machines()).zip(&mut ids) {
+            if !machine.is_shared_with(&self.machines.values[*id as usize]) {
+                *id = self.machines.id(machine);
+                changes.push((at, *id));
+                involved |= 1 << at;
+            }
+        }
+        // The local variables of a paused thread are in no key.
+        if self.is_enabled && action.base().is_some() {
+            if involved != footprint {
+                self.steps
+                    .insert(key(footprint), Cached::Involves(involved));
+            }
+            self.steps
+                .insert(key(involved), Cached::Agreed { changes, counters });
+        }
+        Ok(Some(ids))
+    }
+
+    /// As [`Lockstep::refusals`](crate::Lockstep::refusals).
+    pub(crate) fn rejections(&mut self, origin: &Origin<'_>) -> Result<u64, (Base, Mismatch)> {
+        let state = &origin.state.world;
+        // A request does not reach a coordinator that is older than one which its sender has seen.
+        let producers = state
+            .producers
+            .iter()
+            .map(|sender| sender.known_coordinator);
+        let partitions = state
+            .partitions
+            .iter()
+            .map(|sender| sender.known_coordinator);
+        let routing: List<_, 8> = producers.chain(partitions).collect();
+        let offsets = state.coordinators.len() + state.partitions.len() - 1;
+        let mut count = 0;
+        for (message, broker) in requests(state) {
+            let recipient = broker.map_or(offsets, |broker| usize::from(broker.0));
+            let key = origin.key((message, &routing), 1 << recipient, &origin.actors);
+            if let Some((is_rejected, counters)) = self.requests.get(&key) {
+                self.occurrences[*counters as usize] += 1;
+                count += u64::from(*is_rejected);
+                continue;
+            }
+            let (action, mut counters) = (Base::Deliver { message, broker }, Counters::default());
+            let production = self.production(origin.machines);
+            let checked = self
+                .lockstep
+                .inner
+                .rejection(state, &action, &production, &mut counters);
+            let is_rejected = checked.map_err(|mismatch| (action, mismatch))?;
+            let counters = self.count(counters);
+            count += u64::from(is_rejected);
+            if self.is_enabled {
+                self.requests.insert(key, (is_rejected, counters));
+            }
+        }
+        Ok(count)
+    }
+
+    /// Adds what all steps have counted, including the cached ones.
+    pub(crate) fn add_counters_to(&self, total: &mut Counters) {
+        for (counters, times) in self.counters.values.iter().zip(&self.occurrences) {
+            total.exclusions.add(&counters.exclusions, *times);
+            total.crash_points.add(&counters.crash_points, *times);
+        }
+    }
+
+    fn count(&mut self, counters: Counters) -> u32 {
+        let id = self.counters.id(counters);
+        self.occurrences.resize(self.counters.values.len(), 0);
+        self.occurrences[id as usize] += 1;
+        id
+    }
+}
+
+impl<'a> Origin<'a> {
+    pub(crate) fn new(state: &'a State, machines: &'a MachineIds) -> Self {
+        Self {
+            state,
+            machines,
+            actors: actors(&state.world),
+        }
+    }
+
+    fn key(&self, input: impl Hash, footprint: Footprint, after: &[Fingerprint]) -> Fingerprint {
+        let (state, mut hasher) = (&self.state.world, StateHasher::new());
+        let shared = (
+            state.version,
+            state.budgets.left(Fault::Upgrade),
+            state.manager,
+        );
+        (input, shared, footprint).hash(&mut hasher);
+        // Only coordinators load the log or recover from it.
+        if (footprint.trailing_zeros() as usize) < state.coordinators.len() {
+            state.log.hash(&mut hasher);
+        }
+        for at in (0..after.len()).filter(|at| footprint >> at & 1 == 1) {
+            (self.actors[at], after[at], self.machines[at]).hash(&mut hasher);
+        }
+        hasher.fingerprint()
+    }
+}
+
+/// The fingerprint of each actor of the model. The group belongs to the offsets partition.
+fn actors(state: &world::State) -> List<Fingerprint, 8> {
+    let mut actors: List<_, 8> = state.coordinators.iter().map(Fingerprint::of).collect();
+    actors.extend(state.partitions.iter().map(Fingerprint::of));
+    if let (Some(group), Some(offsets)) = (&state.group, actors.last_mut()) {
+        *offsets = Fingerprint::of(&(*offsets, group));
+    }
+    actors.extend(state.producers.iter().map(Fingerprint::of));
+    actors
+}
+
+impl<T: Hash> Interner<T> {
+    fn new() -> Self {
+        Self {
+            values: Vec::new(),
+            ids: FingerprintMap::default(),
+        }
+    }
+
+    fn id(&mut self, value: T) -> u32 {
+        *self.ids.entry(Fingerprint::of(&value)).or_insert_with(|| {
+            self.values.push(value);
+            self.values.len() as u32 - 1
+        })
+    }
+}
