@@ -8,11 +8,19 @@ has() {
     command -v "$1" >/dev/null
 }
 
-apt_install() {
-    has apt-get || {
+# Stops with a list of the packages, unless this user may install them. sudo is never called without permission.
+may_install() {
+    if ! has apt-get; then
         echo "install your system's equivalent of these Debian packages: $*" >&2
         exit 1
-    }
+    elif [ "$(id -u)" != 0 ] && [ "${FENCEPOST_SUDO-}" != 1 ]; then
+        echo "install these packages, or set FENCEPOST_SUDO=1 to let this script call sudo: $*" >&2
+        exit 1
+    fi
+}
+
+apt_install() {
+    may_install "$@"
     local as_root=(env DEBIAN_FRONTEND=noninteractive)
     [ "$(id -u)" = 0 ] || as_root=(sudo "${as_root[@]}")
     "${as_root[@]}" apt-get update -qq
@@ -35,6 +43,7 @@ need_browser() {
         return
     elif grep -qsx ID=ubuntu /etc/os-release; then
         # Ubuntu has Chromium as a snap only.
+        may_install chromium
         tests/clients/install browser
         (cd tests/browser && npx --no-install playwright-core install --with-deps chromium)
         CHROMIUM=$(cd tests/browser && node -p 'require("playwright-core").chromium.executablePath()')

@@ -9,6 +9,9 @@ runs:
         version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
         rustup toolchain install "$version" --profile minimal --component clippy,rustfmt
         rustup default "$version"
+    - name: Let the scripts install system packages
+      shell: bash
+      run: echo FENCEPOST_SUDO=1 >>"$GITHUB_ENV"
     - uses: actions/setup-go@v6
       with:
         go-version-file: tests/clients/franz-go/go.mod
