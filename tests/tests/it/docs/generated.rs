@@ -13,10 +13,11 @@ use fencepost_conformance::suite::wire::{
 use fencepost_proof::assumptions::{ASSUMPTIONS, GROUNDS};
 use fencepost_spec::extended::PROPERTIES;
 use fencepost_spec::scenario::{KEYS, pairs};
-use fencepost_tests::program::program;
+use fencepost_tests::program::{program, root};
 use kafka_protocol::messages::ApiKey;
 use serde_json::Value;
 
+use crate::docs::diagrams;
 use crate::docs::page::{Page, check_pages};
 
 const START: &str = "<!-- generated: ";
@@ -83,6 +84,13 @@ fn regenerate(page: &Page) -> String {
 }
 
 fn generate(name: &str, page: &Page) -> String {
+    if let Some((trace, first_step)) = name.split_once(" from step ") {
+        let trace = fs::read_to_string(root().join("tests/traces/tour").join(trace)).expect(name);
+        return fenced(
+            "mermaid",
+            &diagrams::sequence(&trace, first_step.parse().expect(name)),
+        );
+    }
     match name {
         "apis" => with_broker(apis),
         "assumptions" => assumptions(),
@@ -91,6 +99,7 @@ fn generate(name: &str, page: &Page) -> String {
             rows.map(|(assumption, ground)| format!("- {assumption} {ground}\n"))
                 .collect()
         }
+        "coordinator-states" => fenced("mermaid", &diagrams::coordinator_states()),
         "metrics" => with_broker(metrics),
         "pairs" => pair_grid(),
         "properties" => table(

@@ -4,6 +4,7 @@
 
 mod charts;
 mod commands;
+mod diagrams;
 mod example;
 mod generated;
 mod links;
