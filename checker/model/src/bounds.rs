@@ -271,7 +271,7 @@ impl Bounds {
 fn producer((i, workload): (usize, &Workload)) -> String {
     let name = ProducerIndex(i as u8);
     let items: Vec<_> = workload
-        .items
+        .steps()
         .iter()
         .map(|item| match item {
             Item::Send(p) => format!("send to p{}", p.0),
@@ -288,6 +288,9 @@ fn producer((i, workload): (usize, &Workload)) -> String {
         None => "idempotent".to_owned(),
     };
     let mut text = format!("{name}: {what} ({})", items.join(", "));
+    if workload.keeps_position() {
+        text.push_str(", fetching again only after an abort");
+    }
     if workload.two_phase {
         text.push_str(", two-phase");
     }

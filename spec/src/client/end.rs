@@ -241,7 +241,7 @@ impl Producer {
 
     pub(super) fn next_txn(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         self.txn += 1;
-        if ctx.workload.reads_on() {
+        if self.continues(ctx) {
             self.position = Payload(self.position.0 + 1);
         }
         self.begin(ctx, out);

@@ -3,7 +3,7 @@
 //! SOURCE: KIP-98 (registration before data), KIP-890 part 2 (none under TV2), KAFKA-18227 (the bump before the first
 //! TV2 transaction).
 
-use super::{ClientContext, InFlight, Item, Phase, Producer};
+use super::{ClientContext, InFlight, Item, Outcome, Phase, Producer};
 use crate::message::*;
 use crate::step::{Out, Step};
 use crate::types::*;
@@ -157,12 +157,19 @@ impl Producer {
     }
 
     pub(super) fn current_item(&self, ctx: &ClientContext<'_>) -> Option<Item> {
-        ctx.workload.items.get(usize::from(self.item)).copied()
+        ctx.workload.steps().get(usize::from(self.item)).copied()
+    }
+
+    /// Whether the current transaction starts at the application's own position rather than at the committed offset.
+    pub(super) fn continues(&self, ctx: &ClientContext<'_>) -> bool {
+        let previous = self.outcome.iter().take(self.txn.into()).next_back();
+        ctx.workload.reads_on()
+            || (ctx.workload.keeps_position() && previous == Some(&Outcome::CommitTold))
     }
 
     /// Begins the next transaction, or finishes the script. The version is chosen here.
     pub(super) fn begin(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
-        let read = ctx.workload.reads_on() && self.position.0 >= ctx.workload.inputs;
+        let read = self.continues(ctx) && self.position.0 >= ctx.workload.inputs;
         if self.txn >= ctx.workload.transactions || read {
             self.finish(Phase::Done);
             return;
@@ -177,7 +184,8 @@ impl Producer {
         }
         self.version = ctx.version;
         self.phase = Phase::InTransaction;
-        self.item = 0;
+        // Skips the leading OffsetFetch.
+        self.item = u8::from(ctx.workload.keeps_position() && self.continues(ctx));
         self.registered = PartitionSet::EMPTY;
         self.proceed(ctx, out);
     }

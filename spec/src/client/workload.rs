@@ -7,7 +7,8 @@ use crate::types::{PartitionIndex, ProducerIndex, TransactionalId};
 pub enum Item {
     /// Send one record to a partition.
     Send(PartitionIndex),
-    /// Fetch the committed offset, which determines whether any input remains.
+    /// Fetch the committed offset, which determines whether any input remains. A script that processes input, starts with
+    /// this step and commits an offset may repeat it last. It then runs only for the first transaction and after an abort.
     FetchOffset,
     /// Commit, within the transaction, the offset after the input record just read.
     CommitOffset,
@@ -35,6 +36,22 @@ pub struct Workload {
 }
 
 impl Workload {
+    /// Whether the application runs the usual consume-transform-produce loop: it continues from its own position after a commit,
+    /// and rewinds to the committed offset after an abort. A rebalance causes an abort, because the group rejects the old generation.
+    #[doc(hidden)]
+    pub fn keeps_position(&self) -> bool {
+        let [Item::FetchOffset, body @ .., Item::FetchOffset] = &self.items[..] else {
+            return false;
+        };
+        self.inputs > 0 && body.contains(&Item::CommitOffset) && !body.contains(&Item::FetchOffset)
+    }
+
+    /// The script up to EndTxn, which excludes the rewind after an abort.
+    #[doc(hidden)]
+    pub fn steps(&self) -> &[Item] {
+        &self.items[..self.items.len() - usize::from(self.keeps_position())]
+    }
+
     /// Whether the application consumes input without refetching the committed offset, so that it continues from its
     /// own position whatever the outcome of its transactions.
     pub(crate) fn reads_on(&self) -> bool {
@@ -70,7 +87,7 @@ pub(crate) fn misuse_of_offsets(workloads: &[Workload]) -> Option<&'static str> 
     let has_input = workloads.iter().any(Workload::processes_input);
     workloads.iter().filter(|_| has_input).find_map(|it| {
         let commits = it.items.contains(&Item::CommitOffset);
-        let last_fetch = it.items.iter().rposition(|it| *it == Item::FetchOffset);
+        let last_fetch = it.steps().iter().rposition(|it| *it == Item::FetchOffset);
         match (it.processes_input(), commits, last_fetch) {
             (false, false, _) | (true, true, Some(0)) => None,
             (false, true, _) => {

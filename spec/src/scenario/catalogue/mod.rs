@@ -32,6 +32,7 @@ pub const CATALOGUE: &[Entry] = &[
     offsets::OFFSETS,
     offsets::REBALANCE,
     offsets::INPUTS,
+    offsets::INPUTS_CONTINUE,
     offsets::INPUTS_READ_ON,
     offsets::MEMBER_EXPIRY,
     offsets::STATIC_MEMBER,

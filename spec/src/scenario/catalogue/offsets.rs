@@ -2,7 +2,7 @@
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};
-use crate::client::Workload;
+use crate::client::{Item, Workload};
 use crate::fault::Fault;
 use crate::message::RequestKind;
 use crate::property_id::Id::*;
@@ -50,6 +50,21 @@ pub(super) const INPUTS: Entry = Entry {
         Scenario::plain(vec![member], 1)
             .fault(Fault::GiveUp, 1)
             .fault(Fault::Timer, 1)
+            .eager()
+    }),
+};
+
+pub(super) const INPUTS_CONTINUE: Entry = Entry {
+    name: "inputs-continue",
+    says: "A member continues from its own position after a commit and rewinds after an abort, while a rebalance moves the input.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[]), (Tv2, &[])],
+    build: Build::Coded(|_| {
+        let [mut first, mut second] = [0, 1].map(|id| Workload::processing(id, 2));
+        first.items.push(Item::FetchOffset);
+        (first.transactions, second.transactions) = (2, 1);
+        Scenario::plain(vec![first, second], 1)
+            .fault(Fault::Rebalance, 1)
             .eager()
     }),
 };

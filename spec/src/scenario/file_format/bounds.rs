@@ -74,7 +74,7 @@ pub(super) fn within(scenario: &Scenario, purpose: Purpose) -> Result<(), Beyond
     )?;
     for workload in workloads {
         let mut from_commit = workload
-            .items
+            .steps()
             .iter()
             .skip_while(|it| **it != Item::CommitOffset);
         check_clients(

@@ -11,13 +11,14 @@ use crate::types::*;
 pub(super) type Wrong = (String, String);
 
 /// The clauses allowed in a producer's line.
-const CLAUSES: [&str; 11] = [
+const CLAUSES: [&str; 12] = [
     "id 0",
     "no id",
     "2 transactions",
     "send p0",
     "fetch offset",
     "commit offset",
+    "rewind after abort",
     "2 in flight",
     "1 input",
     "two-phase",
@@ -104,6 +105,7 @@ fn identity(text: &str) -> Result<Identity, Wrong> {
 /// What a producer does: `id 0, 2 transactions, send p0, commit offset`.
 pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
     let mut workload = Workload::sending(&[], 1);
+    let mut rewinds = false;
     for clause in split(value) {
         let lower = clause.to_ascii_lowercase();
         let words: Vec<_> = lower.split_whitespace().collect();
@@ -114,6 +116,7 @@ pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
             ["send", p] => workload.items.push(Item::Send(partition(p)?)),
             ["fetch", "offset"] => workload.items.push(Item::FetchOffset),
             ["commit", "offset"] => workload.items.push(Item::CommitOffset),
+            ["rewind", "after", "abort"] => rewinds = true,
             [n, "in", "flight"] => workload.max_in_flight = number(n)?,
             [n, "input" | "inputs"] => workload.inputs = number(n)?,
             ["two-phase"] => workload.two_phase = true,
@@ -123,6 +126,15 @@ pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
                 let near = spelling::expected("a clause", clause, CLAUSES.into_iter());
                 return Err((format!("`{clause}` is not a producer clause"), near));
             }
+        }
+    }
+    if rewinds {
+        workload.items.push(Item::FetchOffset);
+        if !workload.keeps_position() {
+            return Err((
+                "`rewind after abort` needs inputs, one `fetch offset` as the first step, and `commit offset`".to_owned(),
+                "a script such as `fetch offset, send p0, commit offset, rewind after abort, 2 inputs`".to_owned(),
+            ));
         }
     }
     Ok(workload)
@@ -136,11 +148,14 @@ pub(super) fn script(workload: &Workload) -> String {
         None => "no id".to_owned(),
     }];
     clauses.push(several(workload.transactions, "transaction"));
-    clauses.extend(workload.items.iter().map(|item| match item {
+    clauses.extend(workload.steps().iter().map(|item| match item {
         Item::Send(p) => format!("send p{}", p.0),
         Item::FetchOffset => "fetch offset".to_owned(),
         Item::CommitOffset => "commit offset".to_owned(),
     }));
+    if workload.keeps_position() {
+        clauses.push("rewind after abort".to_owned());
+    }
     if workload.max_in_flight != 1 {
         clauses.push(format!("{} in flight", workload.max_in_flight));
     }

@@ -101,8 +101,9 @@ impl Running {
                 // An application that never fetches its offset moves on to the next input, even after an abort.
                 let workload = context.workload;
                 let reads_on = workload.inputs > 0 && !workload.items.contains(&Item::FetchOffset);
-                self.position.0 += u8::from(reads_on);
-                let is_exhausted = reads_on && self.position.0 >= workload.inputs;
+                let advances = reads_on || self.skips_fetch(workload);
+                self.position.0 += u8::from(advances);
+                let is_exhausted = advances && self.position.0 >= workload.inputs;
                 if is_exhausted || self.txn >= workload.transactions {
                     if state == State::Initializing {
                         output
@@ -118,7 +119,7 @@ impl Running {
                     return Ok(Some(Ended::Closed(Phase::Done)));
                 }
                 State::Ready => {
-                    self.item = 0;
+                    self.item = u8::from(self.skips_fetch(context.workload));
                     self.drive(context, Input::Call(Call::BeginTransaction), output)?;
                     true
                 }
@@ -138,6 +139,12 @@ impl Running {
                 return Ok(None);
             }
         }
+    }
+
+    /// Whether the application has just committed its position, and continues from there.
+    fn skips_fetch(&self, workload: &Workload) -> bool {
+        let previous = self.outcome.iter().take(self.txn.into()).next_back();
+        workload.keeps_position() && previous == Some(&Outcome::CommitTold)
     }
 
     /// Records that the transaction ended with the requested result.
@@ -186,7 +193,7 @@ impl Running {
         if self.waits() || self.in_flight().count() >= most || self.core.unsent() > 0 {
             return Ok(false);
         }
-        match context.workload.items.get(usize::from(self.item)) {
+        match context.workload.steps().get(usize::from(self.item)) {
             None => return Ok(false),
             Some(Item::Send(partition)) => {
                 let call = Call::Send {
