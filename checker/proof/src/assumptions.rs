@@ -7,7 +7,7 @@ use fencepost_spec::types::TransactionVersion;
 use fencepost_spec::world::{Action, World};
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
-pub const ASSUMPTIONS: [&str; 14] = [
+pub const ASSUMPTIONS: [&str; 17] = [
     "A transaction completes only after each of its partitions has replicated the marker or was deleted. \
      Kafka 4.4.0 needs fix F1 for this (markers.drop_leaderless=off, KAFKA-20734).",
     "No replica becomes the leader without a replicated record, or a replicated marker that its records need. This excludes \
@@ -22,13 +22,20 @@ pub const ASSUMPTIONS: [&str; 14] = [
     "Every producer uses transaction version 2 and only what the coordinator returned to it. \
      None sends InitProducerId with a producer ID and epoch, as TV1 clients do.",
     "No operator writes markers (KIP-664).",
-    "A producer commits or prepares only after every send of the transaction has succeeded with acks=all, and sends no more.",
+    "A producer commits or prepares only after every send of the transaction has succeeded with acks=all, and sends no more. \
+     Java 4.4.0's EndTxn can overtake the first batch.",
+    "A batch carries the producer ID and epoch of the transaction in which the application sent it. \
+     Java 4.4.0's sender thread assigns them later, so an aborted batch can join the next transaction.",
     "An instance that takes over a transaction commits it only if it was prepared (KIP-939).",
-    "A transaction reads its input from an offset that it fetched with require_stable (KIP-447) from the group's current coordinator. \
+    "An application fetches its offset with require_stable (KIP-447) from the group's current coordinator. \
      In Kafka 4.4.0 a deposed one may respond.",
-    "An offset commit carries the generation in which that offset was fetched, and the group rejects any other generation.",
+    "An offset commit carries the generation in which the application last fetched its offset, and the group rejects any other generation. \
+     In Kafka 4.4.0 a KIP-848 member can lose a partition and keep its epoch.",
     "In one generation, only members with one transactional ID fetch the offset of an input partition.",
     "Only transactions change the committed offset: it neither expires nor is reset or committed outside one.",
+    "An application continues from its own position only after committing it in the same generation. \
+     After an abort or a rebalance, it fetches the committed offset.",
+    "If an application continues from its own position, no delayed TxnOffsetCommit of the same transaction replaces that offset with another.",
 ];
 
 /// For each assumption, why Kafka satisfies it, or the scenarios that lift it.
@@ -43,11 +50,14 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "The scenarios `upgrade` and `any-client` lift this.",
     "The scenario `operator` lifts this.",
     "`KafkaProducer` flushes first (KIP-98), except in a race. The scenario `sender-race` lifts this.",
+    "`KafkaProducer` completes or fails every batch before EndTxn, except in the same race. The scenario `sender-race` lifts this.",
     "`KafkaProducer.completeTransaction` compares it with the prepared state.",
-    "The scenarios `inputs-read-on` and `offsets-fail-over` lift this.",
+    "The scenario `offsets-fail-over` lifts this.",
     "A classic group does (KIP-447). The scenario `consumer-two-revocations` lifts this.",
     "Kafka's assignors ensure that (KIP-429); an application that assigns partitions itself must.",
     "The scenarios `group-plain-commit` and `group.offset-expiry` lift this.",
+    "The scenario `inputs-read-on` lifts this.",
+    "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that.",
 ];
 
 /// The name of each assumption, for `fencepost prove --without`.
@@ -61,11 +71,14 @@ pub const NAMES: [&str; ASSUMPTIONS.len()] = [
     "clients",
     "operators",
     "flush",
+    "sender",
     "takeover",
     "stable-offsets",
     "generation",
     "one-owner",
     "offset-retention",
+    "rewind",
+    "offset-order",
 ];
 
 /// The rules to prove: Kafka's under transaction version 2, with the assumed fixes and then the mutant's edit.
@@ -80,12 +93,14 @@ pub fn world(entry: &Entry, mutant: Option<&Mutant>) -> World {
 }
 
 /// The scenarios of the protocol model that `fencepost check` searches under transaction version 2, except those without a
-/// transactional ID.
+/// transactional ID, and those that lift the assumption `sender`.
 pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
     let has_tv2 = |entry: &Entry| entry.runs.iter().any(|(set, _)| *set == RuleSet::Tv2);
     let entries = CATALOGUE.iter();
     let defaults = entries.filter(move |it| it.profile == Profile::Default && has_tv2(it));
-    defaults.filter(|it| it.scenario(RuleSet::Tv2).ids > 0)
+    defaults
+        .filter(|it| it.scenario(RuleSet::Tv2).ids > 0)
+        .filter(|it| it.rules(RuleSet::Tv2).client.end_waits_for_registration)
 }
 
 /// Whether the theorems assume that `action` never happens.

@@ -22,6 +22,9 @@ const MARK: &str = "write_marker p0 1/1 P#0 true; replicate_marker p0 1/1 P#0 tr
 const MARK_OFFSET: &str = "write_marker p2 1/1 P#0 true; replicate_marker p2 1/1 P#0 true P#0.2";
 const ABORT: &str = "write_marker p0 1/1 P#0 false; replicate_marker p0 1/1 P#0 false P#0.0";
 const OTHER_COMMITS: &str = "other_fetch; other_append; other_commit 1; lose_other_pending";
+const COMMIT_NEXT_OFFSET: &str = "complete; send P#1.2 P#1 p2; add_partition p2 P#1; append P#1.2 P#1.2 1 2; \
+    replicate_record P#1.2; flush P#1; request_commit P#1; end_txn P#1 1/2 1/2 true; \
+    write_marker p2 1/2 P#1 true; replicate_marker p2 1/2 P#1 true P#1.2";
 
 /// The steps after [`START`], in the order of the assumptions.
 const EXECUTIONS: [&[&str]; assumptions::NAMES.len()] = [
@@ -46,6 +49,11 @@ const EXECUTIONS: [&[&str]; assumptions::NAMES.len()] = [
         RETURN,
     ],
     &[WRITE, "send P#0.1 P#0 p1", REQUEST, COMMIT, RETURN],
+    &[
+        "send P#0.0 P#0 p0; end_txn P#0 1/1 1/1 false; begin_next P#0 P#1 1/1 false; complete",
+        "add_partition p0 P#1; append_overtaken P#0.0 P#1",
+        "flush P#1; request_commit P#1; end_txn P#1 1/2 1/2 true; write_marker p0 1/2 P#1 true",
+    ],
     &[
         WRITE,
         "send P#0.1 P#0 p1; init_keep Q 1/1; start Q Q#0 1/1; flush Q#0; request_commit Q#0; end_txn Q#0 1/1 1/2 true",
@@ -83,6 +91,22 @@ const EXECUTIONS: [&[&str]; assumptions::NAMES.len()] = [
         COMMIT,
         MARK_OFFSET,
     ],
+    &[
+        "fetch_offset P#0",
+        WRITE_OFFSET,
+        "end_txn P#0 1/1 1/1 false; continue_reading P#0 P#1 1/1 false P#0.2 0",
+        "write_marker p2 1/1 P#0 false; replicate_marker p2 1/1 P#0 false P#0.2",
+        COMMIT_NEXT_OFFSET,
+    ],
+    &[
+        "fetch_offset P#0; send P#0.1 P#0 p2; add_partition p2 P#0; append P#0.1 P#0.1 0 0; replicate_record P#0.1",
+        WRITE_OFFSET,
+        REQUEST,
+        COMMIT,
+        "continue_reading P#0 P#1 1/1 true P#0.2 0; append P#0.1 P#0.1 0 0",
+        MARK_OFFSET,
+        COMMIT_NEXT_OFFSET,
+    ],
 ];
 
 /// An execution whose last step violates a theorem.
@@ -117,6 +141,7 @@ pub fn violation(name: &str) -> Option<Violation> {
     let mut execution = Execution::new(&relaxed);
     execution.set("offsets", &[], 2);
     execution.set("keeps", &[2], (name == "takeover").into());
+    execution.set("continues", &[1], 1);
     let mut steps = Vec::new();
     for step in [&[START], EXECUTIONS[at]]
         .concat()
@@ -172,7 +197,7 @@ mod tests {
         });
         assert_eq!(
             violated.join(" "),
-            "S1 S1 S5 S1 S3 S8 S8 S1 S1 S3 EO EO EO EO"
+            "S1 S1 S5 S1 S3 S8 S8 S1 S1 S4 S3 EO EO EO EO EO EO"
         );
     }
 }

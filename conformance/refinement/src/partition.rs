@@ -1,16 +1,18 @@
-//! A partition leader gets each batch and each marker, and while a batch awaits verification, each further one.
+//! A partition leader gets each batch, commit marker and abort marker, and while a batch awaits verification, each further one.
+//! After every step, a `read_committed` consumer fetches from each offset.
 //!
 //! It starts from every log of up to two records, with every high watermark. Its checks read only a producer's last record, and
 //! each abstract guard reads only one record.
 
 use crate::domain::{PARTITION_EPOCHS, PRODUCER_IDS, of_pair};
 use crate::{equal, failure};
-use fencepost::batch::{BatchProducer, NewBatch, NewRecord, RecordBatch};
+use fencepost::batch::{BatchProducer, ControlRecord, NewBatch, NewRecord, RecordBatch};
 use fencepost::error_code::ErrorCode;
 use fencepost::partition::*;
 use fencepost::types::*;
 use fencepost_proof::refinement::{Execution, Mismatch, Production, StepFailure};
 use fencepost_proof::{Protocol, Value};
+use std::collections::BTreeSet;
 
 const NOW: Timestamp = Timestamp::from_millis(0);
 
@@ -23,6 +25,7 @@ enum Operation {
     },
     Marker {
         epoch: i16,
+        result: TransactionResult,
     },
     /// The coordinator responds to the oldest batch that awaits verification.
     Verification(Result<(), ErrorCode>),
@@ -30,7 +33,10 @@ enum Operation {
 }
 
 pub(crate) fn check(protocol: &Protocol, result: &mut Production) -> Result<(), Box<StepFailure>> {
-    let mut writes = Vec::from(PARTITION_EPOCHS.map(|epoch| Operation::Marker { epoch }));
+    let mut writes = Vec::new();
+    for result in [TransactionResult::Commit, TransactionResult::Abort] {
+        writes.extend(PARTITION_EPOCHS.map(|epoch| Operation::Marker { epoch, result }));
+    }
     // By S14, no producer holds the last epoch.
     for epoch in PARTITION_EPOCHS.into_iter().filter(|it| *it < i16::MAX) {
         writes.extend([0, 2].map(|id| Operation::Produce { id, epoch }));
@@ -56,6 +62,11 @@ pub(crate) fn check(protocol: &Protocol, result: &mut Production) -> Result<(), 
                     result,
                 )?;
                 run = run.after(Operation::Verification(Ok(())), result)?;
+            }
+            // Only replication shows the write to consumers.
+            let mut replicated = run.clone();
+            while run.log.len() > start.log.len() && replicated.replicated < run.log.len() {
+                replicated = replicated.after(Operation::ReplicateOne, result)?;
             }
             let is_first_producers = !matches!(write, Operation::Produce { id: 1.., .. });
             if (start.log.len() + 1..=2).contains(&run.log.len())
@@ -97,6 +108,32 @@ fn values(batch: &RecordBatch) -> [Value; 3] {
     } + epoch.count() as Value;
     let held = of_pair(producer.producer_id, producer.producer_epoch);
     [held, txn, txn * 256 + batch.base_offset().get() as Value]
+}
+
+/// Whether the batch is a commit marker.
+fn commits(batch: &RecordBatch) -> bool {
+    matches!(batch.control_record(), Ok(Some(ControlRecord::EndTxn(marker))) if marker.result == TransactionResult::Commit)
+}
+
+/// Each fetched record, and whether Kafka's consumer delivers it. The consumer drops a producer's records from the first offset
+/// of a listed transaction until that producer's next abort marker (`CompletedFetch`).
+fn deliveries(fetched: &Fetched) -> Vec<(Value, bool)> {
+    let mut listed = fetched.aborted_transactions.clone().unwrap_or_default();
+    let (mut aborting, mut deliveries) = (BTreeSet::new(), Vec::new());
+    for batch in &fetched.data.batches {
+        let begun = listed.extract_if(.., |txn| txn.first_offset < batch.next_offset());
+        aborting.extend(begun.map(|txn| txn.producer_id));
+        let id = batch
+            .producer()
+            .expect("every batch has a producer")
+            .producer_id;
+        if !batch.header().is_control {
+            deliveries.push((values(batch)[2], !aborting.contains(&id)));
+        } else if !commits(batch) {
+            aborting.remove(&id);
+        }
+    }
+    deliveries
 }
 
 impl<'a> Run<'a> {
@@ -149,18 +186,23 @@ impl<'a> Run<'a> {
             Operation::Produce { id, epoch } => {
                 self.produce(request, PRODUCER_IDS[id], ProducerEpoch::new(epoch))
             }
-            Operation::Marker { epoch } => {
+            Operation::Marker { epoch, result } => {
                 let (producer_id, producer_epoch) = (PRODUCER_IDS[0], ProducerEpoch::new(epoch));
                 self.execution.set(
                     "marker",
-                    &[0, of_pair(producer_id, producer_epoch), 0, 1],
+                    &[
+                        0,
+                        of_pair(producer_id, producer_epoch),
+                        0,
+                        (result == TransactionResult::Commit).into(),
+                    ],
                     1,
                 );
                 Input::WriteTxnMarker(WriteTxnMarker {
                     request,
                     producer_id,
                     producer_epoch,
-                    result: TransactionResult::Commit,
+                    result,
                     coordinator_epoch: CoordinatorEpoch::new(0),
                     transaction_version: TransactionVersion::V2,
                 })
@@ -183,7 +225,8 @@ impl<'a> Run<'a> {
             self.follow(request, effect)?;
         }
         self.execution.set("verified", &[0, verified], 0);
-        self.check_state()
+        self.check_fetches()?;
+        self.check_producer_state()
     }
 
     /// A batch with the producer's next sequence, so that only its epoch and verification decide.
@@ -237,7 +280,7 @@ impl<'a> Run<'a> {
             .rfind(|it| it.base_offset() < batch.base_offset());
         let ended = previous.map_or(0, |it| values(it)[2]);
         self.execution
-            .step("replicate_marker", &[0, x, 0, 1, ended])
+            .step("replicate_marker", &[0, x, 0, commits(batch).into(), ended])
     }
 
     fn follow(&mut self, request: RequestId, effect: Effect) -> Result<(), Mismatch> {
@@ -245,7 +288,8 @@ impl<'a> Run<'a> {
             Effect::Append(batch) => {
                 let [x, txn, r] = values(&batch);
                 if batch.header().is_control {
-                    self.execution.step("write_marker", &[0, x, 0, 1])?;
+                    self.execution
+                        .step("write_marker", &[0, x, 0, commits(&batch).into()])?;
                 } else {
                     self.execution.set("held", &[txn], x);
                     self.execution.set("sent", &[r], 1);
@@ -293,17 +337,34 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Consumers may pass the records below the last stable offset, and the producer state is that of the last record, as
-    /// the starts presume.
-    fn check_state(&mut self) -> Result<(), Mismatch> {
-        let stable = self.partition.last_stable_offset();
-        for [.., r] in Vec::from_iter(
-            self.records()
-                .filter(|it| it.base_offset() < stable)
-                .map(values),
-        ) {
-            self.execution.step("consume", &[r, 1])?;
+    /// A fetch of one batch ends before the marker, so only the list of aborted transactions can hide its record.
+    fn check_fetches(&mut self) -> Result<(), Mismatch> {
+        let stable = self.partition.last_stable_offset().get() as usize;
+        let mut consumed = BTreeSet::new();
+        for from in 0..self.log.len() {
+            for (max_bytes, max_batches) in [(1, 1), (usize::MAX, usize::MAX)] {
+                let fetched = self.partition.fetch(
+                    Offset::new(from as i64),
+                    IsolationLevel::ReadCommitted,
+                    max_bytes,
+                );
+                let expected = self.log.iter().take(stable).skip(from).take(max_batches);
+                equal(
+                    "the batches of a read_committed fetch",
+                    fetched.as_ref().map(|it| Vec::from_iter(&it.data.batches)),
+                    Ok(expected.map(|(_, batch)| batch).collect()),
+                )?;
+                consumed.extend(fetched.iter().flat_map(deliveries));
+            }
         }
+        consumed.into_iter().try_for_each(|(record, is_delivered)| {
+            self.execution
+                .step("consume", &[record, is_delivered.into()])
+        })
+    }
+
+    /// The producer state is that of the last record, as the starts presume.
+    fn check_producer_state(&self) -> Result<(), Mismatch> {
         let last = self.log.iter().rev().find_map(|(_, batch)| {
             let producer = batch
                 .producer()

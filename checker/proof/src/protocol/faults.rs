@@ -20,7 +20,14 @@ pub(super) fn actions() -> Vec<(&'static str, Action)> {
     let operator_marker = Action::new("operator_marker", &[P, M], description)
         .require(is_ongoing())
         .set(marker(P, M, txn(), FALSE), TRUE);
+    let description =
+        "a batch that EndTxn has overtaken is appended with the next transaction's epoch";
+    let append_overtaken = Action::new("append_overtaken", &[R, U], description)
+        .require(sent(R) & current(U) & instance(U).is(instance(txn_of(R))))
+        .require(verified(partition_of(R), held(U)))
+        .set(open(R), TRUE);
     vec![
+        ("sender", append_overtaken),
         ("transaction-log", lose_prepare),
         ("replicated-loads", load_unreplicated),
         ("operators", operator_marker),

@@ -17,6 +17,8 @@ fn fetch_offset() -> Action {
     let is_stable = !is_pending_offset(ANY_R) & !other_pending();
     Action::new("fetch_offset", &[T], description)
         .require(begun(T))
+        // A fetch during the commit would give the old position a new generation.
+        .assume("rewind", continues(instance(T)).implies(!flushed(held(T))))
         .assume("one-owner", !other_position())
         .assume("stable-offsets", is_stable)
         .set(position(T, group_offset()), TRUE)

@@ -3,7 +3,7 @@
 //! The log issues each producer ID and epoch once, to one instance, which gives S8 and S14. A partition accepts records only
 //! of the transaction in the log, and only until its marker is replicated, which gives S4 and S5. Each producer ID and epoch
 //! gets one outcome, and a commit follows the replication of every record, which gives S1, S2 and S3. A transaction that can
-//! still commit has read the committed offset, which gives EO.
+//! still commit reads from the committed offset, or from the one that a decided commit is about to store, which gives EO.
 
 use super::state::*;
 use crate::logic::{FALSE, Formula, TRUE, Term, all, any};
@@ -116,9 +116,10 @@ fn issuing() -> Vec<Formula> {
         ),
         Formula::new(
             "latest_epoch",
-            "The log holds the highest epoch issued for its producer ID.",
+            "The log holds the epoch that was issued last, which is the highest of its producer ID.",
             (!phase().is(ABSENT)).implies(
                 is_issued(latest())
+                    & issued_at(latest()).is(clock())
                     & (is_issued(ANY_X) & same_pid(ANY_X, latest()))
                         .implies(ANY_X.epoch().at_most(latest().epoch())),
             ),
@@ -325,15 +326,35 @@ fn records() -> Vec<Formula> {
 fn input() -> Vec<Formula> {
     let will_move = || is_committing() & is_pending_offset(ANY_R);
     let may_commit = phase().is(ONGOING) | is_committing();
+    // Naming the record avoids an existential quantifier.
+    let is_ahead = all([
+        is_committing() & is_pending_offset(carried()),
+        acknowledged(txn()) & continues(instance(txn())),
+        ANY_O.is(input_end(txn())),
+    ]);
+    let is_in_step = ANY_O.is(group_offset()) & !will_move();
+    let may_continue = all([
+        current(ANY_T) & continues(instance(ANY_T)) & position(ANY_T, ANY_O),
+        is_offset_of(ANY_R, ANY_T) & committed(ANY_R),
+        !phase().is(ABSENT) & owner(latest()).is(instance(ANY_T)),
+        origin(latest()).is(origin(held(ANY_T))),
+    ]);
     vec![
         Formula::new(
             "position_is_current",
-            "A transaction that can still commit an offset has fetched the committed one, and no other is about to replace it.",
+            "A transaction that can still commit an offset reads from the committed one, or from the one that is about to replace it.",
             position(ANY_T, ANY_O).implies(all([
                 begun(ANY_T),
-                is_current(held(ANY_T)).implies(ANY_O.is(group_offset()) & !will_move()),
+                is_current(held(ANY_T)).implies(any([is_in_step, is_ahead, deleted(offsets())])),
                 (ANY_T.is(txn()) & will_move()).implies(ANY_O.is(group_offset())),
             ])),
+        ),
+        Formula::new(
+            "own_offset_stays",
+            "Until the newest instance begins its next transaction or loses the input, the offset that it committed stays.",
+            may_continue.implies(
+                group_offset().is(input_end(ANY_T)) & is_active().implies(txn().is(ANY_T)),
+            ),
         ),
         Formula::new(
             "pending_is_current",

@@ -105,6 +105,8 @@ impl Protocol {
         let assertions = self.actions.iter().flat_map(|it| &it.assertions);
         let mut all = Vec::from_iter(assertions.chain(&self.theorems).map(Statement::from));
         all.sort_by_key(|it| (!it.name.starts_with('S'), it.name.len(), it.name));
+        // Both ways to begin the next transaction assert the same clause.
+        all.dedup();
         all
     }
 

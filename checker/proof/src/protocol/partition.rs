@@ -27,7 +27,7 @@ pub(super) fn actions(rules: &Rules) -> Vec<Action> {
 fn append(rules: &Rules) -> Action {
     let description = "a partition appends a record or a transactional offset commit";
     let (t, p) = (|| txn_of(R), || partition_of(R));
-    let continues = match rules.produce.open_rule {
+    let is_same_txn = match rules.produce.open_rule {
         OpenRule::SameEpoch => writer(Q).is(writer(R)),
         OpenRule::AnyEpoch => same_pid(writer(Q), writer(R)),
     };
@@ -38,12 +38,14 @@ fn append(rules: &Rules) -> Action {
     };
     let is_earlier_marker = written(p(), ANY_X, ANY_T, ANY_C) & same_pid(ANY_X, writer(R));
     let is_offset = || p().is(offsets());
+    let has_moved_on = all([is_offset(), continues(instance(t())), acknowledged(t())]);
     Action::new("append", &[R, Q, O, END], description)
         .require(sent(R) & !deleted(p()))
         .require(!is_fenced(p(), writer(R)))
         .require(is_earlier_marker.implies(ANY_X.epoch().at_most(writer(R).epoch())))
-        .require(is_verified | (is_open_in(Q, p()) & continues))
+        .require(is_verified | (is_open_in(Q, p()) & is_same_txn))
         .assume("generation", is_offset().implies(position(t(), O)))
+        .assume("offset-order", has_moved_on.implies(END.is(input_end(t()))))
         .assert(theorems::s5_append())
         .set(open(R), TRUE)
         .set(input_start(t()), ite(is_offset(), O, input_start(t())))

@@ -5,7 +5,14 @@ use super::theorems;
 use crate::logic::{Action, TRUE, all, ite};
 
 pub(super) fn actions() -> Vec<Action> {
-    vec![start(), send(), flush(), request_commit(), begin_next()]
+    vec![
+        start(),
+        send(),
+        flush(),
+        request_commit(),
+        begin_next(),
+        continue_reading(),
+    ]
 }
 
 fn start() -> Action {
@@ -55,8 +62,28 @@ fn request_commit() -> Action {
 
 fn begin_next() -> Action {
     let description = "an instance receives its EndTxn response and begins the next transaction";
+    next_transaction(Action::new("begin_next", &[T, U, X, C], description))
+}
+
+/// `t` read from `o`, and `r` is its offset commit. EndTxn responds before the markers are written, so `r` may still be pending.
+/// After an abort or a rebalance, the application takes `begin_next` and `fetch_offset` instead.
+fn continue_reading() -> Action {
+    let description =
+        "an instance begins the next transaction at its own position, without an OffsetFetch";
+    next_transaction(Action::new(
+        "continue_reading",
+        &[T, U, X, C, R, O],
+        description,
+    ))
+    .require(continues(instance(T)) & is_offset_of(R, T))
+    .assume("rewind", C & position(T, O))
+    .set(position(U, input_end(T)), TRUE)
+    .set(carried(), ite(open(R), R, carried()))
+}
+
+fn next_transaction(action: Action) -> Action {
     let is_current = ite(ANY_T.is(U), TRUE, current(ANY_T) & !ANY_T.is(T));
-    Action::new("begin_next", &[T, U, X, C], description)
+    action
         .assume("clients", end_response(T, X, C))
         .require(current(T) & !begun(U))
         .assert(theorems::s8_increase())

@@ -94,7 +94,9 @@ state! {
     Constant offsets() -> Partition as OFFSETS;
     /// The committed offset.
     State group_offset() -> Offset as GROUP_OFFSET;
-    /// The transaction has fetched `o` as a member of the current generation.
+    /// The instance's application may continue from its own position after a commit, without fetching the offset.
+    Constant continues(i: Instance) -> Bool as CONTINUES;
+    /// The transaction reads from `o` as a member of the current generation.
     Lossy position(t: Txn, o: Offset) -> Bool as POSITION;
     /// The offset in the transaction's last offset commit.
     State input_end(t: Txn) -> Offset as INPUT_END;
@@ -155,6 +157,8 @@ state! {
     History wanted(x: IdAndEpoch) -> Bool as WANTED;
     /// The offset from which the transaction read the input that its last offset commit covers.
     History input_start(t: Txn) -> Offset as INPUT_START;
+    /// The last offset commit from whose end an application continued while it was pending.
+    History carried() -> Record as CARRIED;
 }
 
 // The parameters of actions.
@@ -232,6 +236,15 @@ pub(crate) fn writer(r: Term) -> Term {
 
 pub(crate) fn is_open_in(r: Term, p: Term) -> Term {
     open(r.clone()) & partition_of(r).is(p)
+}
+
+/// The record is an offset commit that transaction `t` has sent.
+pub(crate) fn is_offset_of(r: Term, t: Term) -> Term {
+    all([
+        sent(r.clone()),
+        txn_of(r.clone()).is(t),
+        partition_of(r).is(offsets()),
+    ])
 }
 
 pub(crate) fn is_pending_offset(r: Term) -> Term {

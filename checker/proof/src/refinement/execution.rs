@@ -282,7 +282,19 @@ impl<'a> Execution<'a> {
         // Some scenarios deliver a response in the step that sends it.
         let commits = value_in(target, ACKNOWLEDGED, &[txn - 1]);
         self.retry_end_txn(txn - 1, held, commits);
-        self.take(&Step::new("begin_next", &[txn - 1, txn, held, commits]))
+        let arguments = [txn - 1, txn, held, commits];
+        // No OffsetFetch is handled in the step that begins its transaction, so a position was carried over.
+        let position = |facts, txn| of(facts, POSITION).find(|it| it.arguments[0] == txn);
+        if position(target, txn).is_none() {
+            return self.step("begin_next", &arguments);
+        }
+        let start = position(self.state.facts(), txn - 1).map_or(0, |it| it.arguments[1]);
+        let records = of(target, TXN_OF).filter(|it| it.value == txn - 1);
+        let offset_commit = records.map(|it| it.arguments[0]).find(|record| {
+            value_in(target, PARTITION_OF, &[*record]) == value_in(target, OFFSETS, &[])
+        });
+        let carried = [offset_commit.unwrap_or(0), start];
+        self.step("continue_reading", &[&arguments[..], &carried].concat())
     }
 
     fn missing(&self, target: &[Fact], symbol: &Symbol) -> Vec<Fact> {

@@ -2,6 +2,7 @@
 
 use super::*;
 use fencepost_search::Random;
+use fencepost_spec::fault::Fault;
 use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant};
 use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::{self, RuleSet};
@@ -30,6 +31,7 @@ fn reachable_states_take_every_action_and_satisfy_every_lemma() {
         "eviction",
         "expired-id",
         "failed-fence",
+        "inputs-continue",
         "offsets-only",
         "rebalance",
         "rotation",
@@ -215,6 +217,33 @@ fn walk_fault_combinations(size: usize, walks: usize, seed: u64) {
 #[test]
 fn random_paths_with_every_pair_of_faults_refine_the_protocol() {
     walk_fault_combinations(2, 1, 0);
+}
+
+#[test]
+fn random_paths_of_members_that_keep_their_position_refine_the_protocol() {
+    let (protocol, mut random) = (correct(), Random::from_seed(0));
+    let script = world("inputs-continue", None)
+        .scenario
+        .workloads
+        .remove(0)
+        .items;
+    // Each scenario contributes its faults, its instances and its initial state.
+    for entry in assumptions::scenarios() {
+        let mut world = assumptions::world(entry, None);
+        world.scenario.offsets = true;
+        world.scenario.budgets = world.scenario.budgets.with(Fault::Rebalance, 2);
+        for workload in &mut world.scenario.workloads {
+            if workload.transactional_id.is_some() && !workload.two_phase {
+                workload.items.clone_from(&script);
+                (workload.transactions, workload.inputs) = (3, 3);
+            }
+        }
+        for _ in 0..10 {
+            if let Err((_, failure)) = walk(&protocol, &world, &mut random) {
+                panic!("{failure}");
+            }
+        }
+    }
 }
 
 #[test]

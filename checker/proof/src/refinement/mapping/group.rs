@@ -12,7 +12,7 @@ use fencepost_spec::partition::{ParkedRequest, RecordKind};
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::types::*;
 
-/// The offsets partition, if its offset cannot expire and every transaction that commits one first fetches it.
+/// The offsets partition, if its offset cannot expire and every application that commits one first fetches it.
 pub(super) fn offsets_partition(scenario: &Scenario) -> Option<PartitionIndex> {
     let fetches = |workload: &Workload| {
         !workload.items.contains(&Item::CommitOffset) || workload.items[0] == Item::FetchOffset
@@ -76,7 +76,9 @@ impl Image<'_> {
         for producer in &state.producers {
             let has_fetched = producer.item > 0
                 && matches!(producer.phase, Phase::InTransaction | Phase::AbortableError);
-            if let Some(generation) = producer.generation.filter(|_| has_fetched) {
+            let will_continue = producer.phase == Phase::Ending(TransactionResult::Commit)
+                && world.scenario.workloads[usize::from(producer.index.0)].keeps_position();
+            if let Some(generation) = producer.generation.filter(|_| has_fetched || will_continue) {
                 let txn = current_txn(world, producer);
                 self.position((producer.index, generation), txn, producer.position.0);
             }

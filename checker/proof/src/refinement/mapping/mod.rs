@@ -222,6 +222,7 @@ impl<'a> Image<'a> {
             let instance = of_instance(producer.index);
             let workload = &world.scenario.workloads[usize::from(producer.index.0)];
             self.set(KEEPS, &[instance], workload.takes_over.is_some().into());
+            self.set(CONTINUES, &[instance], workload.keeps_position().into());
             let mut last = None;
             for (nth, identity) in held_by(world, producer).enumerate() {
                 let txn = *last.insert(nth_txn(producer.index, nth));
