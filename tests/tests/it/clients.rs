@@ -85,6 +85,36 @@ fn our_own_broker_serves_unmodified_clients() {
     every_step_is_as_known(Broker::Ours, KNOWN_GAPS);
 }
 
+/// The proof covers only TV2, which shows in the epoch: the step's two commits each bump it.
+#[test]
+fn the_manual_lists_each_clients_transaction_version() {
+    let _cores = cpu::reserve(1);
+    let page = std::fs::read_to_string(root().join("docs/reference/compatibility.md")).unwrap();
+    concurrently(&CLIENTS.each_ref(), 3, |client| {
+        let broker = Broker::Ours.start().unwrap();
+        match client.run(broker.address, &["commit"]) {
+            Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{}", client.name),
+            Err(Missing(what)) => return skip(client.name, &what),
+        }
+        let mut connection = Connection::open(broker.address, Duration::from_secs(60)).unwrap();
+        let (_, listed) = connection.list_transactions(&[], &[], -1).unwrap();
+        let transaction = connection
+            .describe_transaction(&listed[0].transactional_id)
+            .unwrap();
+        let version = match transaction.producer.epoch {
+            0 => "| TV1 | No |",
+            2 => "| TV2 | Yes |",
+            epoch => panic!("{} ends at epoch {epoch}", client.name),
+        };
+        let row = page.lines().find(|line| line.contains(client.name));
+        assert!(
+            row.is_some_and(|row| row.contains(version)),
+            "{} {version}",
+            client.name
+        );
+    });
+}
+
 /// The broker has no other listener, and authorizes only this user.
 #[test]
 fn every_client_commits_over_sasl_ssl() {
