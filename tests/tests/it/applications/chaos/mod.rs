@@ -5,10 +5,7 @@ mod shapes;
 mod verdicts;
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
-use std::process::{Command, Stdio};
-use std::sync::mpsc;
-use std::time::Duration;
+use std::process::Command;
 
 use fencepost_tests::cpu;
 use fencepost_tests::program::{program, root};
@@ -247,6 +244,11 @@ fn an_application_that_crashes_at_once_is_not_checked() {
 #[test]
 #[cfg(target_os = "linux")]
 fn no_descendant_survives_kill_9_of_the_test() {
+    use std::io::{BufRead, BufReader, Read};
+    use std::process::Stdio;
+    use std::sync::mpsc;
+    use std::time::Duration;
+
     let _cores = cpu::reserve(1);
     let fixture = Fixture::copier();
     let pipe = fixture.0.path().join("pipe");
