@@ -66,6 +66,17 @@ fn the_faults_agree_on_random_walks_beside_every_other() {
     }
 }
 
+#[test]
+fn a_first_request_that_fails_during_an_upgrade_agrees() {
+    let text = "P: send p0, 2 transactions;rules: upgrade;faults: unexpected-error";
+    let (run, _) = run_case_counted(
+        named(text).expect(text),
+        RuleSet::Upgrade,
+        Options::default(),
+    );
+    assert!(run.complete, "{:?}", run.divergence);
+}
+
 /// A model with one invariant, so that the search ends at its first violation.
 struct Violating(ExtendedWorld, Id);
 

@@ -124,6 +124,9 @@ impl Running {
                     true
                 }
                 State::InTransaction => self.next_item(context, output)?,
+                State::AbortableError if self.upgrades_after_empty_transaction(context) => {
+                    return Ok(Some(Ended::LeftOut(Gap::LateUpgrade)));
+                }
                 // The external decision is final, so the application cannot abort a resumed transaction instead.
                 State::AbortableError if !self.is_taking_over() => self.abort(context, output)?,
                 State::AbortableError | State::FatalError => {
@@ -267,6 +270,17 @@ impl Running {
         }
         self.end(context, TransactionResult::Abort, output)?;
         Ok(true)
+    }
+
+    /// Whether the transaction has failed before it added a partition, and only an upgrade asks for a bump before the next.
+    fn upgrades_after_empty_transaction(&self, context: StepContext<'_>) -> bool {
+        (self.version(), context.version) == (TransactionVersion::Tv1, TransactionVersion::Tv2)
+            && self.txn + 1 < context.workload.transactions
+            && self
+                .core
+                .manager()
+                .is_some_and(|manager| !manager.transaction_started())
+            && !self.core.epoch_bump_required()
     }
 
     /// Whether there is a next transaction and its transaction version is already selected.
