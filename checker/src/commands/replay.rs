@@ -12,7 +12,7 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
         return replay_list::run(json);
     };
     let protocol = |trace: Trace| {
-        let error = "only a trace of the protocol model can be replayed on a broker; --on impl also takes one of the shards model";
+        let error = "only a trace of the protocol model can be replayed on a broker";
         replay_impl::trace_file(&trace).ok_or(Failure::Usage(error.to_owned()))
     };
     if args.bootstrap.is_some() || args.on == On::Impl {
@@ -42,7 +42,7 @@ pub(super) fn run(args: &Replay, json: bool) -> Result<Exit, Failure> {
             let trace = Trace::read(path)?;
             match trace.target.scenario.source {
                 Source::Shards(entry) => replay_shards::run(path, &trace, entry, json),
-                _ => replay_impl::run(path, &protocol(trace)?, json),
+                _ => replay_impl::run(path, &trace, json),
             }
         }
         (None, On::Spec) => on_model::run(path, json),

@@ -1,9 +1,10 @@
 //! `fencepost replay --on impl`: replays a trace on the production state machines, in lockstep with the model.
 
-use fencepost_lockstep::{self as lockstep, Divergence, ReplayError};
+use fencepost_lockstep::{self as lockstep, Divergence, GroupCase, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::model::Source;
 use fencepost_model::output::{bold, print_json, print_text};
-use fencepost_model::traces::Trace;
+use fencepost_model::traces::{self, Trace};
 use fencepost_spec::mutants;
 use fencepost_spec::trace::{Expect, Line, TraceFile};
 use serde::Serialize;
@@ -37,8 +38,8 @@ struct Difference {
 
 /// The outcome of a replay.
 enum Outcome {
-    /// Both sides agreed on every step.
-    Agreed,
+    /// Both sides agreed on every step. For a mutant, this says why production cannot be expected to differ.
+    Agreed(Option<&'static str>),
     /// The sides diverged.
     Diverged(Box<Divergence>),
     /// A step is excluded from lockstep testing.
@@ -79,12 +80,54 @@ pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
 }
 
 /// Runs the command.
-pub(super) fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Failure> {
-    let happened = match lockstep::replay(file) {
-        Ok(_) => Outcome::Agreed,
+pub(super) fn run(path: &Path, trace: &Trace, json: bool) -> Result<Exit, Failure> {
+    let (happened, steps) = match trace_file(trace) {
+        Some(file) => (
+            outcome(lockstep::replay(&file), Some(&file)),
+            sentences(&file),
+        ),
+        None => of_another_model(trace)?,
+    };
+    let ok = is_expected(trace, &happened);
+    if json {
+        print_json(ok, &report(path, trace, happened))?;
+    } else {
+        print_text(&text(trace, &steps, &happened, ok))?;
+    }
+    Ok(Exit::of_report(ok))
+}
+
+/// The outcome for the replicas model or a group's model, with a sentence for each step.
+fn of_another_model(trace: &Trace) -> Result<(Outcome, Vec<String>), Failure> {
+    let (scenario, rules) = (trace.target.scenario, trace.target.rules);
+    let run = traces::replay(trace)
+        .map_err(|error| Failure::Usage(format!("the model rejects the trace: {error}")))?;
+    // Lockstep takes from these models much of what their mutants change, so agreement would mean nothing.
+    let result = match (
+        scenario.source,
+        GroupCase::find(scenario.name),
+        trace.target.mutant,
+    ) {
+        (Source::Replicas(entry), _, None) => lockstep::replay_replicas(entry, rules, &run.choices),
+        (_, Some(case), None) => case.replay(rules, &run.choices),
+        _ => {
+            return Err(Failure::Usage(format!(
+                "--on impl takes traces of the protocol and shards models, and those of the replicas and group models without a mutant; \
+             `fencepost conform {}` compares this scenario",
+                scenario.name
+            )));
+        }
+    };
+    let steps = run.execution.steps.into_iter().map(|step| step.sentence);
+    Ok((outcome(result, None), steps.collect()))
+}
+
+fn outcome(result: Result<usize, ReplayError>, file: Option<&TraceFile>) -> Outcome {
+    match result {
+        Ok(_) => Outcome::Agreed(file.and_then(lockstep::out_of_sight)),
         Err(ReplayError::Differs(divergence)) => Outcome::Diverged(divergence),
         Err(ReplayError::Excluded { step, what, reason }) => {
-            let deviation = lockstep::deviation_at(file, step, what);
+            let deviation = file.and_then(|file| lockstep::deviation_at(file, step, what));
             let (rule, reason) = deviation.map_or((what, reason), |it| (it.rule, it.reason));
             Outcome::LeftOut(Difference { step, rule, reason })
         }
@@ -92,44 +135,39 @@ pub(super) fn run(trace: &Path, file: &TraceFile, json: bool) -> Result<Exit, Fa
             step: disabled.step,
             why: disabled.to_string(),
         },
-    };
-    let ok = is_expected(file, &happened);
-    if json {
-        print_json(ok, &report(trace, file, happened))?;
-    } else {
-        print_text(&text(file, &happened, ok))?;
     }
-    Ok(Exit::of_report(ok))
 }
 
 /// A trace under unmodified rules must agree. A mutant's trace must diverge from production where the mutated rule applies,
 /// unless that rule belongs to a component for which both sides use the model.
-fn is_expected(file: &TraceFile, happened: &Outcome) -> bool {
+fn is_expected(file: &Trace, happened: &Outcome) -> bool {
     match happened {
-        Outcome::Agreed => file.mutant.is_none() || lockstep::out_of_sight(file).is_some(),
-        Outcome::Diverged(_) => file.mutant.is_some(),
+        Outcome::Agreed(unseen) => file.target.mutant.is_none() || unseen.is_some(),
+        Outcome::Diverged(_) => file.target.mutant.is_some(),
         // The difference is deliberate, and every step before it agreed.
         Outcome::LeftOut(_) => true,
         Outcome::NotEnabled { .. } => false,
     }
 }
 
-fn agreed(file: &TraceFile, happened: &Outcome) -> usize {
+fn agreed(file: &Trace, happened: &Outcome) -> usize {
     match happened {
-        Outcome::Agreed => file.lines.len(),
+        Outcome::Agreed(_) => file.lines.len(),
         Outcome::Diverged(divergence) if divergence.waiting.is_some() => divergence.steps,
         Outcome::Diverged(divergence) => divergence.steps.saturating_sub(1),
         Outcome::LeftOut(Difference { step, .. }) | Outcome::NotEnabled { step, .. } => step - 1,
     }
 }
 
-fn sentence(file: &TraceFile, happened: &Outcome) -> String {
-    if let (Outcome::Agreed, Some(why)) = (happened, lockstep::out_of_sight(file)) {
+fn sentence(file: &Trace, happened: &Outcome) -> String {
+    if let Outcome::Agreed(Some(why)) = happened {
         return format!("The implementation takes every step: {why}.");
     }
-    match (happened, file.mutant) {
-        (Outcome::Agreed, None) => "The implementation matches the model at every step.".to_owned(),
-        (Outcome::Agreed, Some(mutant)) => {
+    match (happened, file.target.mutant) {
+        (Outcome::Agreed(_), None) => {
+            "The implementation matches the model at every step.".to_owned()
+        }
+        (Outcome::Agreed(_), Some(mutant)) => {
             format!(
                 "The implementation takes every step, so it has the bug of {}.",
                 mutant.id
@@ -165,41 +203,41 @@ fn sentences(file: &TraceFile) -> Vec<String> {
     }
 }
 
-fn report(trace: &Path, file: &TraceFile, happened: Outcome) -> Report {
+fn report(trace: &Path, file: &Trace, happened: Outcome) -> Report {
     Report {
         trace: trace.display().to_string(),
         on: "impl",
-        story: file.story.clone(),
-        scenario: file.scenario.name,
-        rules: file.rules.name(),
-        mutant: file.mutant.map(|mutant| mutant.id),
+        story: file.description.clone(),
+        scenario: file.target.scenario.name,
+        rules: file.target.rules.name(),
+        mutant: file.target.mutant.map(|mutant| mutant.id),
         steps: file.lines.len(),
         agreed: agreed(file, &happened),
         happened: sentence(file, &happened),
         deviation: match happened {
             Outcome::LeftOut(difference) => Some(difference),
-            Outcome::Agreed | Outcome::Diverged(_) | Outcome::NotEnabled { .. } => None,
+            Outcome::Agreed(_) | Outcome::Diverged(_) | Outcome::NotEnabled { .. } => None,
         },
         divergence: match happened {
             Outcome::Diverged(divergence) => Some(*divergence),
-            Outcome::Agreed | Outcome::LeftOut(_) | Outcome::NotEnabled { .. } => None,
+            Outcome::Agreed(_) | Outcome::LeftOut(_) | Outcome::NotEnabled { .. } => None,
         },
     }
 }
 
-fn text(file: &TraceFile, happened: &Outcome, ok: bool) -> String {
+fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String {
     let mutant = file
+        .target
         .mutant
         .map_or_else(String::new, |m| format!(" with {}", m.id));
     let mut text = format!(
         "{}\n  {} under {}{mutant}, on the implementation's state machines\n",
-        bold(&file.story),
-        file.scenario.name,
-        file.rules.name(),
+        bold(&file.description),
+        file.target.scenario.name,
+        file.target.rules.name(),
     );
     let agreed = agreed(file, happened);
-    let steps = sentences(file);
-    for (number, step) in (1..).zip(&steps).take(agreed) {
+    for (number, step) in (1..).zip(steps).take(agreed) {
         text.push_str(&format!("  {number:>3}. {step}\n"));
     }
     text.push_str(&format!(

@@ -50,10 +50,25 @@ fn conform_compares_a_fault_inside_a_broker_or_lists_the_run_as_excluded() {
 
 #[test]
 fn a_replay_names_the_step_and_the_rule_of_a_deliberate_difference() {
-    let report = passing_report("replay S1_leaderless_tv2.trace --on impl");
-    assert_eq!(report["deviation"]["rule"], "markers.drop_leaderless=off");
-    let next = report["agreed"].as_u64().expect("a count") + 1;
-    assert_eq!(report["deviation"]["step"], next);
+    for (trace, rule) in [
+        ("S1_leaderless_tv2", "markers.drop_leaderless=off"),
+        (
+            "S2_replicas_compaction_tv2",
+            "storage.compact_after_replicas=on",
+        ),
+        (
+            "S6_consumer_two_revocations_tv2",
+            "lagging_member_commits=own-partitions",
+        ),
+    ] {
+        let report = passing_report(&format!("replay {trace}.trace --on impl"));
+        assert_eq!(report["deviation"]["rule"], rule);
+        let agreed = report["agreed"].as_u64().expect("a count");
+        assert!(
+            agreed > 5 && report["deviation"]["step"] == agreed + 1,
+            "{report}"
+        );
+    }
 }
 
 /// `.ci/run` continues with the next seeds.

@@ -32,6 +32,7 @@ mod keep_prepared;
 mod known_differences;
 mod offsets_model;
 mod parallel;
+mod path_replay;
 mod product;
 mod properties;
 mod protocol_fixes;
@@ -70,7 +71,9 @@ pub use replay::{ReplayError, out_of_sight, replay};
 #[doc(hidden)]
 pub use replay::{deviation_at, trace_actions};
 #[doc(hidden)]
-pub use replicas_model::{reachable_replicas_states, replicas_deviations, run_replicas_case};
+pub use replicas_model::{
+    reachable_replicas_states, replay_replicas, replicas_deviations, run_replicas_case,
+};
 pub use report::{CrashRow, ExclusionRow, HiddenRow, Properties, Report, Run};
 pub use sample::{SAMPLED_STEPS, WALK_SEED, sample, sample_runs};
 pub use tamper::Tamper;

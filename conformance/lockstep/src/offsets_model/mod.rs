@@ -6,9 +6,10 @@ mod driver;
 mod members;
 mod search;
 
-use crate::Run;
 use crate::deviations::{Deviation, LAGGING_MEMBER};
+use crate::path_replay::replay_path;
 use crate::reachable::{count, reachable_offsets_states};
+use crate::{ReplayError, Run};
 use coordinator::Coordinator;
 use fencepost_spec::consumer_group::{self, ConsumerGroup};
 use fencepost_spec::offsets::catalogue::{CATALOGUE, Entry};
@@ -69,6 +70,28 @@ impl GroupCase {
         }
     }
 
+    /// As [`replay_replicas`](crate::replay_replicas).
+    ///
+    /// # Errors
+    /// As [`replay`](crate::replay()).
+    pub fn replay(self, rules: RuleSet, choices: &[usize]) -> Result<usize, ReplayError> {
+        match self.source {
+            Source::Offsets(entry) => {
+                let model = entry.group(rules, None);
+                replay_path(&model, None, choices, |path| {
+                    search::follow::<_, Coordinator>(&model, path)
+                })
+            }
+            Source::ConsumerGroup(entry) => {
+                let kafka = || ConsumerGroup::new(entry, rules, None);
+                let fixed = kafka().fixed();
+                replay_path(&kafka(), Some((&fixed, LAGGING_MEMBER)), choices, |path| {
+                    search::follow::<_, Members>(&fixed, path)
+                })
+            }
+        }
+    }
+
     /// The rules of Fencepost under which it runs.
     #[doc(hidden)]
     pub fn deviations(self) -> Vec<Deviation> {
@@ -98,6 +121,21 @@ mod tests {
         let run = search::run::<_, Members>(&kafka, entry.name, RuleSet::Tv2, &[]);
         let differences = run.divergence.expect("a divergence").differences.concat();
         assert!(differences.contains("TxnOffsetCommit"), "{differences}");
+    }
+
+    #[test]
+    fn a_path_of_a_mutant_diverges_where_the_search_does() {
+        let diverging = consumer_group::MUTANTS.iter().filter(|mutant| {
+            let entry = consumer_group::Entry::find(mutant.scenario).unwrap();
+            let model = ConsumerGroup::new(entry, RuleSet::Tv2, Some(mutant)).fixed();
+            let found = search::run::<_, Members>(&model, entry.name, RuleSet::Tv2, &[]).divergence;
+            found.is_some_and(|found| {
+                let path = crate::path_replay::tests::path_of(&model, &found);
+                search::follow::<_, Members>(&model, &path) == Some(found)
+            })
+        });
+        // The others differ only in a probe.
+        assert_eq!(diverging.take(1).count(), 1);
     }
 
     /// G08 changes only what the application does.

@@ -67,6 +67,27 @@ where
     }
 }
 
+/// Compares the steps of one path. It omits the probes, which would show a deliberate difference before the path does.
+pub(super) fn follow<M, P>(model: &M, path: &[M::Action]) -> Option<Divergence>
+where
+    M: Model<Action: Copy + Display>,
+    P: Production<M>,
+{
+    let mut state = model.init_states().remove(0);
+    let mut production = P::new(&state);
+    for (at, action) in path.iter().enumerate() {
+        let next = model
+            .next_state(&state, *action)
+            .expect("an enabled action");
+        let taken = production.take(model, (&state, *action, &next));
+        if let Err(mismatch) = taken.and_then(|()| production.compare(model, &next)) {
+            return Some(divergence(&path[..=at], &mismatch));
+        }
+        state = next;
+    }
+    None
+}
+
 #[derive(Default)]
 struct Search {
     /// The coordinator states reached with each model state, by fingerprint.

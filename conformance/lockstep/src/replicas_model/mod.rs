@@ -9,14 +9,31 @@ mod search;
 mod txn_log;
 
 use crate::deviations::{COMPACTION, Deviation, UNCLEAN_ELECTION};
+use crate::path_replay::replay_path;
 use crate::reachable::count;
-use crate::{Options, Run};
+use crate::{Options, ReplayError, Run};
 use fencepost_spec::replicas::{Entry, Replicas};
 use fencepost_spec::scenario::RuleSet;
 
 /// Runs a scenario of the replicas model under one rule set. The trace of a divergence lists the model's actions.
 pub fn run_replicas_case(entry: &Entry, rules: RuleSet, options: Options) -> Run {
     search::run(implemented(entry, rules), entry, rules, options)
+}
+
+/// Replays the path on which each choice is the index of an enabled action under Kafka's rules.
+///
+/// # Errors
+/// As [`replay`](crate::replay()).
+pub fn replay_replicas(
+    entry: &Entry,
+    rules: RuleSet,
+    choices: &[usize],
+) -> Result<usize, ReplayError> {
+    let kafka = || Replicas::new(entry, rules, None);
+    let fixed = kafka().compacting_after_replicas();
+    replay_path(&kafka(), Some((&fixed, COMPACTION)), choices, |path| {
+        search::follow(kafka(), path)
+    })
 }
 
 /// The number of reachable states under Fencepost's rules, counted without production.
@@ -63,8 +80,10 @@ mod tests {
         for mutant in MUTANTS.iter().filter(|it| ["I03", "I04"].contains(&it.id)) {
             let entry = Entry::find(mutant.scenario).expect("a scenario");
             let model = Replicas::new(entry, RuleSet::Tv2, Some(mutant));
-            let run = search::run(model, entry, RuleSet::Tv2, Options::default());
+            let run = search::run(model.clone(), entry, RuleSet::Tv2, Options::default());
             let divergence = run.divergence.expect(mutant.id);
+            let path = crate::path_replay::tests::path_of(&model, &divergence);
+            assert_eq!(search::follow(model, &path).as_ref(), Some(&divergence));
             assert!(
                 divergence.differences[0].starts_with("p0-replica/"),
                 "{divergence}"

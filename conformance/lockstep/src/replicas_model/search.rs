@@ -62,19 +62,7 @@ type Found = Box<(Option<(usize, Action)>, Mismatch)>;
 
 pub(super) fn run(model: Replicas, entry: &Entry, rules: RuleSet, options: Options) -> Run {
     let began = Instant::now();
-    let mut search = Search {
-        lockstep: Lockstep::new(model.world.clone()),
-        topics: Topics {
-            data: model.world.scenario.partitions,
-        },
-        model,
-        seen: HashMap::new(),
-        links: Vec::new(),
-        queue: VecDeque::new(),
-        refused: 0,
-        counters: Counters::default(),
-        verdicts: PropertyVerdicts::default(),
-    };
+    let mut search = Search::new(model);
     let divergence = search.explore(options.max_pairs).err();
     let complete = divergence.is_none() && search.queue.is_empty();
     let known = entry.runs.iter().find(|(it, _)| *it == rules);
@@ -99,20 +87,57 @@ pub(super) fn run(model: Replicas, entry: &Entry, rules: RuleSet, options: Optio
     }
 }
 
+/// Compares the steps of one path.
+pub(super) fn follow(model: Replicas, path: &[Action]) -> Option<Divergence> {
+    let mut search = Search::new(model);
+    let found = search.follow(path).err()?;
+    Some(search.divergence(*found))
+}
+
 impl Search {
+    fn new(model: Replicas) -> Self {
+        Self {
+            lockstep: Lockstep::new(model.world.clone()),
+            topics: Topics {
+                data: model.world.scenario.partitions,
+            },
+            model,
+            seen: HashMap::new(),
+            links: Vec::new(),
+            queue: VecDeque::new(),
+            refused: 0,
+            counters: Counters::default(),
+            verdicts: PropertyVerdicts::default(),
+        }
+    }
+
+    fn follow(&mut self, path: &[Action]) -> Result<(), Found> {
+        self.start()
+            .map_err(|mismatch| Box::new((None, mismatch)))?;
+        for action in path {
+            // A path may return to a state.
+            self.seen.clear();
+            let pair = self.queue.pop_front().expect("the previous step's pair");
+            let next = self.model.next_state(&pair.state, *action);
+            self.follow_edge(&pair, *action, next.expect("an enabled action"))?;
+        }
+        Ok(())
+    }
+
+    fn follow_edge(&mut self, pair: &Pair, action: Action, next: State) -> Result<(), Found> {
+        self.verdicts.steps += 1;
+        self.take(pair, action, &next)
+            .and_then(|(cluster, found)| self.meet(next, cluster, found, Some((pair, action))))
+            .map_err(|mismatch| Box::new((Some((pair.index, action)), mismatch)))
+    }
+
     fn explore(&mut self, max_pairs: Option<usize>) -> Result<(), Found> {
         self.start().map_err(|it| Box::new((None, it)))?;
         while max_pairs.is_none_or(|most| self.links.len() <= most)
             && let Some(pair) = self.queue.pop_front()
         {
             for (action, next) in self.model.next_steps(&pair.state) {
-                let link = Some((pair.index, action));
-                self.verdicts.steps += 1;
-                self.take(&pair, action, &next)
-                    .and_then(|(cluster, found)| {
-                        self.meet(next, cluster, found, Some((&pair, action)))
-                    })
-                    .map_err(|it| Box::new((link, it)))?;
+                self.follow_edge(&pair, action, next)?;
             }
         }
         Ok(())

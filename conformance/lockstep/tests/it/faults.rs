@@ -55,7 +55,7 @@ fn the_faults_agree_on_random_walks_beside_every_other() {
             .map(|fault| format!("{} 2, ", fault.name())),
     );
     let others = Fault::ALL
-        .into_iter()
+        .iter()
         .filter(|fault| ![Fault::Election, Fault::Upgrade].contains(fault));
     let texts = others.map(|fault| format!("{MEMBER};faults: {all}election 2, {}", fault.name()));
     let texts = texts.chain([format!("{MEMBER};faults: {all}election 2;rules: upgrade")]);
