@@ -128,6 +128,10 @@ pub(super) fn workload(value: &str) -> Result<Workload, Wrong> {
             }
         }
     }
+    if workload.keeps_position() {
+        // A literal last `fetch offset` waits for the transaction's own offset, and stored traces rely on that. Repeated, it is no rewind.
+        workload.items.push(Item::FetchOffset);
+    }
     if rewinds {
         workload.items.push(Item::FetchOffset);
         if !workload.keeps_position() {
@@ -236,4 +240,23 @@ pub(super) fn resend(value: &str) -> Result<Option<RequestKind>, Wrong> {
     let near = || spelling::expected("a request or `all`", value, words.into_iter());
     let at = at.ok_or_else(|| (format!("no request `{value}`"), near()))?;
     Ok(Some(REQUESTS[at]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_its_own_clause_makes_an_application_keep_its_position() {
+        let keeps = |script: &str| workload(script).map(|workload| workload.keeps_position());
+        assert_eq!(
+            keeps("1 input, fetch offset, commit offset, rewind after abort"),
+            Ok(true)
+        );
+        assert_eq!(
+            keeps("1 input, fetch offset, commit offset, fetch offset"),
+            Ok(false)
+        );
+        assert!(keeps("1 input, commit offset, rewind after abort").is_err());
+    }
 }
