@@ -44,6 +44,7 @@ pub struct Checks<M: Model> {
     step: Option<Step<M>>,
     canonical: Option<Canonical<M>>,
     packing: Option<Packing<M::State>>,
+    pub(crate) pacing: Option<Pacing<M>>,
 }
 
 impl<M: Model> Checks<M> {
@@ -59,6 +60,7 @@ impl<M: Model> Checks<M> {
             step: None,
             canonical: None,
             packing: None,
+            pacing: None,
         }
     }
 
@@ -122,6 +124,19 @@ impl<M: Model> Checks<M> {
     #[must_use]
     pub fn packing(mut self, pack: Pack<M::State>, unpack: Unpack<M::State>) -> Self {
         self.packing = Some((pack, unpack));
+        self
+    }
+
+    /// Makes random walks spread the faults over their length, and delay some other actions. `action` hashes an action. `budgets`
+    /// hashes the remaining fault budgets: a step that changes them is a fault.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn pacing(
+        mut self,
+        action: fn(&M::Action) -> Fingerprint,
+        budgets: fn(&M::State) -> Fingerprint,
+    ) -> Self {
+        self.pacing = Some(Pacing { action, budgets });
         self
     }
 
@@ -280,6 +295,12 @@ fn bits<M: Model>(properties: &[Property<M>], holds: impl Fn(&Property<M>) -> bo
         .enumerate()
         .filter(|(_, property)| holds(property))
         .fold(0, |bits, (bit, _)| bits | 1 << bit)
+}
+
+/// See [`Checks::pacing`].
+pub(crate) struct Pacing<M: Model> {
+    pub action: fn(&M::Action) -> Fingerprint,
+    pub budgets: fn(&M::State) -> Fingerprint,
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Random walks, each determined by the seed and its index.
+//! Random walks, determined by a seed.
 
 use crate::checks::Checks;
 use crate::limits::Limits;
@@ -6,6 +6,8 @@ use crate::model::SearchModel;
 use crate::options::{Options, Progress};
 use crate::outcome::{Outcome, Reason, collision_probability};
 use crate::path_hits::{Path, PathHits};
+use crate::random::Random;
+use crate::schedule::{Coverage, Schedule};
 use crate::visited::Visited;
 
 /// The options of a simulation.
@@ -42,6 +44,7 @@ pub fn run_simulation<M: SearchModel>(
         deadlocks: 0,
         outside_boundary: 0,
         longest: 0,
+        coverage: Coverage::default(),
     };
     let mut limits = Limits::start(options);
     let mut incomplete = Reason::Sampled;
@@ -74,6 +77,7 @@ struct Walker<'a, M: SearchModel> {
     deadlocks: u64,
     outside_boundary: u64,
     longest: usize,
+    coverage: Coverage,
 }
 
 impl<M: SearchModel> Walker<'_, M> {
@@ -94,8 +98,11 @@ impl<M: SearchModel> Walker<'_, M> {
         }
         self.arrive((None, &state), &path);
         let mut before = None;
+        let pacing = self.checks.pacing.as_ref();
+        let prefix = self.coverage.rare_path(position, &mut random);
+        let mut schedule = Schedule::new(pacing, random, self.longest, prefix);
         for _ in 0..steps {
-            let Some((position, next)) = self.random_step(&mut random, &state) else {
+            let Some((position, action, next)) = schedule.next_step(self.model, &state) else {
                 self.terminal += 1;
                 let ends = (before.as_ref(), &state);
                 let is_deadlock = self
@@ -110,6 +117,10 @@ impl<M: SearchModel> Walker<'_, M> {
                 break;
             }
             path.actions.push(position);
+            if let Some(pacing) = pacing {
+                self.coverage
+                    .note(((pacing.action)(&action), (pacing.budgets)(&next)), &path);
+            }
             let last = std::mem::replace(&mut state, next);
             self.arrive((Some(&last), &state), &path);
             before = Some(last);
@@ -122,20 +133,6 @@ impl<M: SearchModel> Walker<'_, M> {
         let fingerprint = self.checks.fingerprint(self.model, ends.1);
         self.distinct += u64::from(self.visited.insert(fingerprint));
         self.hits.check_state(self.model, self.checks, ends, path);
-    }
-
-    /// A random enabled step, with its action's position in the model's list.
-    fn random_step(&self, random: &mut Random, state: &M::State) -> Option<(u16, M::State)> {
-        let mut listed = Vec::new();
-        self.model.actions(state, &mut listed);
-        let mut listed: Vec<_> = (0..=u16::MAX).zip(listed).collect();
-        while let Some(choice) = random.below(listed.len()) {
-            let (position, action) = listed.swap_remove(choice);
-            if let Some(next) = self.model.next_state(state, action) {
-                return Some((position, next));
-            }
-        }
-        None
     }
 
     fn progress(&self, limits: &Limits<'_>) -> Progress {
@@ -172,42 +169,5 @@ impl<M: SearchModel> Walker<'_, M> {
             ways: found.by_action,
             witnesses: found.witnesses,
         }
-    }
-}
-
-/// The SplitMix64 generator (Steele, Lea and Flood 2014): a walk must be the same in every run and on every machine.
-#[derive(Clone, Debug)]
-pub struct Random(u64);
-
-impl Random {
-    const STEP: u64 = 0x9E37_79B9_7F4A_7C15;
-
-    /// The standard sequence of this seed.
-    #[doc(hidden)]
-    pub fn from_seed(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    /// A stream of its own for each walk.
-    pub fn new(seed: u64, walk: u64) -> Self {
-        let mut random = Self(seed);
-        let start = random.number() ^ walk.wrapping_mul(0xD1B5_4A32_D192_ED03);
-        Self(start)
-    }
-
-    /// The next number.
-    pub fn number(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(Self::STEP);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ (mixed >> 31)
-    }
-
-    /// A number below `bound`; `None` when there is none.
-    pub fn below(&mut self, bound: usize) -> Option<usize> {
-        // The product's high half: below the bound, and even enough for lists this short.
-        let high = (u128::from(self.number()) * bound as u128) >> 64;
-        (bound > 0).then_some(high as usize)
     }
 }
