@@ -8,18 +8,16 @@
 //! end the next transaction (KAFKA-17754). Version 2 bumps the epoch with every transaction (KIP-890), which fences it.
 
 use fencepost_search::{Checks, Options, Outcome, run_bfs};
-use fencepost_spec::properties;
+use fencepost_spec::extended::{Action, ExtendedWorld, NAMES, State};
 use fencepost_spec::scenario::{self, RuleSet};
-use fencepost_spec::trace::Line;
-use fencepost_spec::world::{Action, State, World};
 
 fn check(rules: RuleSet) -> Outcome<State, Action> {
     let retry = scenario::find("retry").expect("it is in the catalogue");
-    let world = World::new(retry.scenario(rules), retry.rules(rules));
+    let world = ExtendedWorld::new(retry, rules);
     let checks = Checks::new(
-        properties::NAMES.iter().copied(),
-        |world: &World, state| u64::from(properties::violated(world, state)),
-        |world: &World, state| u64::from(properties::violated_terminally(world, state)),
+        NAMES.iter().copied(),
+        |world: &ExtendedWorld, state| u64::from(world.violated(state)),
+        |world: &ExtendedWorld, state| u64::from(world.violated_terminally(state)),
     );
     let checks = checks.expect("there are at most 64 properties");
 
@@ -42,6 +40,6 @@ fn main() {
     let aborted_read = aborted_read.expect("version 1 violates S2");
     println!("The shortest trace that violates S2 (no aborted read):");
     for action in &aborted_read.trace.actions {
-        println!("  {}", Line::from(action));
+        println!("  {}", action.line());
     }
 }

@@ -172,14 +172,125 @@ impl Budgets {
 
 impl fmt::Display for Budgets {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut first = true;
-        for (fault, n) in self.iter() {
-            write!(f, "{}{} {n}", if first { "" } else { ", " }, fault.name())?;
-            first = false;
+        AllBudgets::from(*self).fmt(f)
+    }
+}
+
+/// Any fault of the protocol model.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum AnyFault {
+    Base(Fault),
+    Extended(ExtendedFault),
+}
+
+impl AnyFault {
+    pub const COUNT: usize = Fault::ALL.len() + ExtendedFault::ALL.len();
+
+    pub fn all() -> impl Iterator<Item = Self> + Clone {
+        let base = Fault::ALL.iter().copied().map(Self::Base);
+        base.chain(ExtendedFault::ALL.iter().copied().map(Self::Extended))
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Base(fault) => fault.name(),
+            Self::Extended(fault) => fault.name(),
         }
-        if first {
-            f.write_str("none")?;
+    }
+
+    /// Ignores case.
+    pub fn parse(name: &str) -> Option<Self> {
+        Self::all().find(|fault| fault.name().eq_ignore_ascii_case(name))
+    }
+
+    /// Its position in [`Self::all`].
+    pub fn index(self) -> u8 {
+        match self {
+            Self::Base(fault) => fault as u8,
+            Self::Extended(fault) => Fault::ALL.len() as u8 + fault as u8,
         }
-        Ok(())
+    }
+}
+
+impl From<Fault> for AnyFault {
+    fn from(fault: Fault) -> Self {
+        Self::Base(fault)
+    }
+}
+
+impl From<ExtendedFault> for AnyFault {
+    fn from(fault: ExtendedFault) -> Self {
+        Self::Extended(fault)
+    }
+}
+
+/// The budget of each [`AnyFault`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct AllBudgets {
+    pub base: Budgets,
+    pub extended: ExtendedBudgets,
+}
+
+impl AllBudgets {
+    pub fn left(&self, fault: AnyFault) -> u8 {
+        match fault {
+            AnyFault::Base(fault) => self.base.left(fault),
+            AnyFault::Extended(fault) => self.extended.0[fault as usize],
+        }
+    }
+
+    pub fn with(mut self, fault: AnyFault, count: u8) -> Self {
+        match fault {
+            AnyFault::Base(fault) => self.base = self.base.with(fault, count),
+            AnyFault::Extended(fault) => self.extended.set(fault, count),
+        }
+        self
+    }
+
+    /// The faults with a budget.
+    pub fn iter(self) -> impl Iterator<Item = (AnyFault, u8)> {
+        let all = AnyFault::all().map(move |fault| (fault, self.left(fault)));
+        all.filter(|(_, count)| *count > 0)
+    }
+
+    pub fn total(&self) -> u32 {
+        self.base
+            .0
+            .iter()
+            .chain(&self.extended.0)
+            .copied()
+            .map(u32::from)
+            .sum()
+    }
+
+    /// What a run has spent of these budgets if `left` remains.
+    pub fn spent(self, left: Self) -> Self {
+        self.iter().fold(self, |spent, (fault, count)| {
+            spent.with(fault, count - left.left(fault))
+        })
+    }
+}
+
+impl From<Budgets> for AllBudgets {
+    fn from(base: Budgets) -> Self {
+        Self {
+            base,
+            ..Self::default()
+        }
+    }
+}
+
+impl fmt::Display for AllBudgets {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let budgets = Vec::from_iter(
+            self.iter()
+                .map(|(fault, count)| format!("{} {count}", fault.name())),
+        );
+        match budgets.is_empty() {
+            true => f.write_str("none"),
+            false => f.write_str(&budgets.join(", ")),
+        }
     }
 }

@@ -118,7 +118,8 @@ rules! {
         bump_epoch_at_prepare: bool = "KIP-890",
         /// TV2: the EndTxn response carries the producer ID and epoch for the next transaction.
         answer_next_identity: bool = "KAFKA-18660",
-        /// Overrides the response in one or more cells of EndTxn's decision table.
+        /// Overrides the response in one or more cells of EndTxn's decision table. In Rust, use `Setting::apply`: assigning
+        /// the field discards the `repair` and `later` rules.
         cell: Option<(EndTxnCell, EndTxnRow)> = "KIP-98" => overrides,
         /// TV2: an EndTxn is a retry only if it has the same result.
         retry_needs_same_verb: bool = "KIP-890",

@@ -3,7 +3,7 @@
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;
 use fencepost_model::plan::condition::{Plan, Scope};
-use fencepost_model::plan::properties::{skipped, violations};
+use fencepost_model::plan::properties::{omitted, violations};
 use fencepost_model::traces::Trace;
 use fencepost_model::{idle, program};
 use fencepost_search::Options;
@@ -35,7 +35,7 @@ pub(crate) fn counterexample(target: Target, property: Id) -> Result<Trace, Fail
         return Ok(trace.clone());
     }
     let (name, title) = (property.name(), target.title());
-    if let Some(skipped) = skipped(target, Some(property)) {
+    if let Some(skipped) = omitted(target, Some(property)) {
         return Err(Failure::Usage(format!(
             "the search for a violation of {name} in {title} is inconclusive: it skips {skipped}"
         )));

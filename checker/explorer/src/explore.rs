@@ -193,9 +193,7 @@ fn target(args: &Explore, scenario: Option<&str>) -> Result<Target, Failure> {
     let rules = args.rules.unwrap_or(RulesArg::All);
     let plan = mutant.iter().flat_map(|it| &it.plans).find(|plan| {
         let is_selected = scenario.is_none_or(|name| name == plan.scenario && !plan.fair);
-        is_selected
-            && !matches!(rules, RulesArg::Tv2Fixed | RulesArg::Trunk)
-            && rules.sets().contains(&plan.rules)
+        is_selected && rules.variant().is_none() && rules.sets().contains(&plan.rules)
     });
     if let Some((plan, mutant)) = plan.zip(mutant) {
         return plan.target(mutant);

@@ -90,13 +90,18 @@ fn get(address: SocketAddr) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencepost_model::{run, select};
+    use fencepost_model::select;
     use fencepost_spec::scenario::RuleSet;
 
     #[test]
     fn startup_retries_on_another_port_if_the_bind_fails() {
         let run = (select::scenario("smoke").expect("a scenario"), RuleSet::Tv2);
-        let shown = || Adapter::new(run::world(run, None), String::new());
+        let shown = || {
+            Adapter::new(
+                fencepost_spec::extended::ExtendedWorld::new(run.0, run.1),
+                String::new(),
+            )
+        };
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
         let taken_at = taken.local_addr().expect("a bound socket has an address");
         let mut choices = vec![free_address().expect("a free port"), taken_at, taken_at];

@@ -146,6 +146,14 @@ impl<M: Model<State: Clone + PartialEq + Debug, Action: Clone + Debug>> Model fo
             .filter(|(_, states)| states.last() == Some(path.last_state()));
         let explanations =
             String::from_iter(ending.map(|(exhibit, _)| exhibit.explanation.as_str()));
-        Some(explanations + &self.model.as_svg(path)?)
+        let chart = self.model.as_svg(path)?;
+        // Our own pages have no explanation here, and forbid inline styles.
+        if explanations.is_empty() {
+            return Some(chart);
+        }
+        // Otherwise a wide chart widens its column, which then wraps below the list of steps.
+        Some(format!(
+            "<div style='contain: inline-size'>{explanations}{chart}</div>"
+        ))
     }
 }

@@ -123,11 +123,8 @@ mod tests {
         let builtin = Saved::new(empty.path().to_owned()).list();
         assert_eq!(builtin.len(), builtin_traces::names().len());
         for list in [list, builtin] {
-            let of_node = |it: &&Listed| {
-                it.file
-                    .as_ref()
-                    .is_ok_and(|it| it.target.protocol().is_none())
-            };
+            let of_node =
+                |it: &&Listed| it.file.as_ref().is_ok_and(|it| it.target.entry().is_none());
             assert!(list.iter().filter(of_node).count() > 20);
             let unread = list.iter().find(|it| it.file.is_err());
             assert!(unread.is_none(), "{:?}", unread.map(|it| &it.name));

@@ -3,16 +3,17 @@
 use crate::adapter::Adapter;
 use crate::child::exit_with_parent;
 use crate::presentation::{Exhibit, Presentation};
-use fencepost_model::actor_model::{self, MAX_GENERATED};
+use fencepost_model::actor_model;
+use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::export::html;
-use fencepost_model::model::{Model as _, Source, Target, with_model};
+use fencepost_model::model::{Model as _, Target, with_model};
 use fencepost_model::output::print_text;
 use fencepost_model::traces::{Replay, Trace, replay};
 use fencepost_model::{address, progress, select};
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::extended::{ExtendedWorld, Id};
+use fencepost_spec::extended::Id;
 use maud::html;
 use stateright::Model;
 use std::fmt::Debug;
@@ -23,7 +24,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
-/// The limit of generated states in a search that the user did not request: a few seconds.
+/// The limit of generated states in stateright's search: a few seconds.
 const BRIEF_SEARCH: usize = 300_000;
 
 /// Serves on a free port for the front-end server. Prints one line: the address and URL fragment, or why it cannot serve.
@@ -59,26 +60,38 @@ impl Server {
         property: Option<Id>,
         expected: &[Id],
     ) -> Result<Self, Failure> {
-        // The actors lack the extended faults, so these scenarios show the protocol model itself.
-        if let Source::Extended(entry) = target.scenario.source {
-            let Some(id) = property.or(expected.first().copied()) else {
-                let model = Adapter::new(ExtendedWorld::build(entry, target), target.title());
-                return Self::start(listener, model.standalone(), Vec::new());
-            };
-            let trace = crate::counterexample::counterexample(target, id)?;
-            return Self::of_trace(listener, &trace, &replay(&trace)?);
-        }
         let system = actor_model::system(target)?;
-        let exhibits = match (property, expected) {
+        let mut exhibits = match (property, expected) {
             (None, []) => Vec::new(),
-            (None, _) => counterexamples(&system, target, expected, BRIEF_SEARCH)?,
-            (Some(id), _) => counterexamples(&system, target, &[id], MAX_GENERATED)?,
+            (None, _) => counterexamples(&system, target, expected)?,
+            (Some(id), _) => counterexamples(&system, target, &[id])?,
         };
+        let reproduced = expected
+            .iter()
+            .copied()
+            .filter(|id| Defect::shown_by(target, *id).is_some());
+        let wanted = property.or_else(|| reproduced.min_by_key(|id| Defect::rank(target, *id)));
         // stateright sees no cycle and may reach its limit, so the plan has the last word.
-        if let Some(id) = property.filter(|_| exhibits.is_empty()) {
+        if let Some(id) =
+            wanted.filter(|id| exhibits.iter().all(|exhibit| exhibit.violated != [*id]))
+        {
             let trace = crate::counterexample::counterexample(target, id)?;
-            return Self::of_trace(listener, &trace, &replay(&trace)?);
+            let replay = replay(&trace)?;
+            let granularity = target
+                .entry()
+                .map(|(entry, rules)| entry.scenario(rules).granularity);
+            let Some(choices) = granularity
+                .and_then(|granularity| system.follow(&trace.actions(), granularity, id))
+            else {
+                return Self::of_trace(listener, &trace, &replay);
+            };
+            exhibits.push(Exhibit {
+                choices,
+                violated: vec![id],
+                explanation: explanation(&trace, &replay),
+            });
         }
+        exhibits.sort_by_key(|exhibit| exhibit.violated != wanted.as_slice());
         if exhibits.is_empty() && !expected.is_empty() {
             progress::note(
                 "a brief search found no known violation, so the page opens at the initial state; --at searches longer",
@@ -170,18 +183,15 @@ fn counterexamples(
     system: &ActorSystem,
     target: Target,
     properties: &[Id],
-    limit: usize,
 ) -> Result<Vec<Exhibit>, Failure> {
-    let released = properties.iter().map(|id| {
-        let unknown = || Failure::Usage(format!("the actor model does not check {}", id.name()));
-        id.released().ok_or_else(unknown)
-    });
+    let released = Vec::from_iter(properties.iter().filter_map(|id| id.released()));
     let system = system
         .clone()
-        .with_properties(&released.collect::<Result<Vec<_>, _>>()?);
-    let system = system.map_err(|error| Failure::Usage(error.to_string()))?;
+        .with_properties(&released)
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+    let system = system.checking(properties.iter().fold(0, |mask, id| mask | id.bit()));
     // With one thread, the search is breadth first throughout and gives the same URL each time.
-    let report = system.check(1, Some(limit));
+    let report = system.search(1, Some(BRIEF_SEARCH));
     let mut exhibits = Vec::new();
     for found in &report.counterexamples {
         let trace = actor_model::counterexample(target, found, &Options::default())?.trace;
@@ -190,7 +200,7 @@ fn counterexamples(
             choices: steps
                 .and_then(address::choices)
                 .ok_or_else(|| Failure::Internal("stateright's path is too long".to_owned()))?,
-            violated: vec![found.property.into()],
+            violated: vec![found.property],
             explanation: explanation(&trace, &replay(&trace)?),
         });
     }

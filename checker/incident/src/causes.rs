@@ -4,7 +4,7 @@ use fencepost_model::args::Limits;
 use fencepost_model::exit::Failure;
 use fencepost_model::reachability::{Found, Report, search};
 use fencepost_model::select::Run;
-use fencepost_spec::fault::Fault;
+use fencepost_spec::fault::{AnyFault, Fault};
 use fencepost_spec::query::Condition;
 use fencepost_spec::types::TransactionalId;
 use fencepost_spec::world::Action;
@@ -16,7 +16,7 @@ pub(crate) struct Cause {
     /// The trace.
     pub found: Found,
     /// The distinct faults injected.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<AnyFault>,
     /// The total number of fault injections.
     injections: u32,
     /// Whether a second instance of a transactional ID starts.
@@ -115,7 +115,7 @@ pub(crate) fn causes(
 impl Causes {
     fn add(&mut self, cause: Cause) {
         self.causes.push(cause);
-        let odds = |it: &Cause| (it.injections, it.found.way.actions.len());
+        let odds = |it: &Cause| (it.injections, it.found.actions.len());
         self.causes.sort_by_key(odds);
         let mut known = Vec::new();
         self.causes.retain(|it| {
@@ -129,8 +129,8 @@ impl Causes {
 
 fn cause(report: Report, found: Found) -> Cause {
     Cause {
-        faults: found.injections().map(|(fault, _)| fault).collect(),
-        injections: found.injections().map(|(_, times)| u32::from(times)).sum(),
+        faults: found.injected.iter().map(|(fault, _)| fault).collect(),
+        injections: found.injected.total(),
         has_second_instance: has_second_instance(&found),
         report,
         found,
@@ -151,28 +151,34 @@ fn is_twice(ids: &[TransactionalId]) -> bool {
 /// Whether several instances of one transactional ID start in the trace.
 fn has_second_instance(found: &Found) -> bool {
     let ids = ids(found.run);
-    let started = found.way.actions.iter().filter_map(|action| match action {
-        Action::Start(producer) => *ids.get(usize::from(producer.0))?,
-        _ => None,
-    });
+    let started = found
+        .actions
+        .iter()
+        .filter_map(|action| match action.base()? {
+            Action::Start(producer) => *ids.get(usize::from(producer.0))?,
+            _ => None,
+        });
     is_twice(&started.collect::<Vec<_>>())
 }
 
-/// Sorts runs by fault budget, so that a fault-free trace is found early. A user would know about two-phase commit (KIP-939) or
-/// an arbitrary client, so runs that assume them without evidence go in the second list, which is searched only if the first
-/// yields nothing.
-fn by_likelihood(runs: impl Iterator<Item = Run>, two_phase: bool) -> [Vec<Run>; 2] {
-    let (mut plain, mut odd) = (Vec::new(), Vec::new());
-    for run in runs {
-        let scenario = run.0.scenario(run.1);
+/// Groups the runs, and sorts each group by fault budget, so that a fault-free trace is found early. A group is searched only if the
+/// earlier ones yield nothing. Faults inside a broker are rare, and a user would know about two-phase commit (KIP-939) or an arbitrary
+/// client.
+fn by_likelihood(runs: impl Iterator<Item = Run>, two_phase: bool) -> [Vec<Run>; 3] {
+    let mut groups: [Vec<Run>; 3] = Default::default();
+    for (entry, rules) in runs {
+        let scenario = entry.scenario(rules);
         let prepares = scenario.workloads.iter().any(|it| it.two_phase);
-        let is_odd = scenario.budgets.left(Fault::Stranger) > 0 || prepares != two_phase;
-        let faults: u32 = scenario.budgets.iter().map(|(_, n)| u32::from(n)).sum();
-        let list = if is_odd { &mut odd } else { &mut plain };
-        list.push((faults, run));
+        let lacks_evidence = scenario.budgets.left(Fault::Stranger) > 0 || prepares != two_phase;
+        let group = if lacks_evidence {
+            2
+        } else {
+            usize::from(entry.is_extended())
+        };
+        groups[group].push((entry, rules));
     }
-    [plain, odd].map(|mut runs| {
-        runs.sort_by_key(|(faults, _)| *faults);
-        runs.into_iter().map(|(_, run)| run).collect()
-    })
+    for runs in &mut groups {
+        runs.sort_by_key(|(entry, rules)| entry.budgets(*rules).total());
+    }
+    groups
 }

@@ -8,7 +8,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::reachability::Report;
-use fencepost_spec::fault::Fault;
+use fencepost_spec::fault::AnyFault;
 use fencepost_spec::query::Condition;
 use serde::Serialize;
 use std::fmt::Write;
@@ -236,7 +236,7 @@ fn explanation(
     }
 }
 
-fn names(faults: &[Fault]) -> Vec<&'static str> {
+fn names(faults: &[AnyFault]) -> Vec<&'static str> {
     faults.iter().map(|it| it.name()).collect()
 }
 
@@ -258,7 +258,7 @@ fn other(cause: &Cause) -> Other {
         faults: names(&cause.faults),
         faults_text: faults_text(cause),
         scenario: scenario.name,
-        steps: cause.found.way.actions.len(),
+        steps: cause.found.actions.len(),
         says: scenario.says,
     }
 }

@@ -1,16 +1,15 @@
 //! Searches a target's actor model with stateright's checker, which shares no search code or reduction with ours.
 
 use crate::exit::Failure;
-use crate::model::{Model, Source, Target};
+use crate::model::{Model, Target};
 use crate::modes::Observed;
 use crate::search::{self, Counterexample, Searched, Stats};
 use crate::traces::Trace;
 use fencepost_search::Options;
 use fencepost_spec::actor_model::{self, ActorSystem};
-use fencepost_spec::extended::{Expect, ExtendedWorld, Id, PROPERTIES};
+use fencepost_spec::extended::{Action, Expect, ExtendedWorld, Id};
 use fencepost_spec::properties::Kind;
-use fencepost_spec::world::World;
-use stateright::{Checker, Model as _};
+use stateright::Model as _;
 use std::time::Instant;
 
 /// The default limit of generated states. Without reductions, some default scenarios do not fit in memory.
@@ -26,14 +25,14 @@ pub fn is_checked(property: Id) -> bool {
 /// # Errors
 /// [`Failure::Usage`] unless the scenario belongs to the protocol model.
 pub fn system(target: Target) -> Result<ActorSystem, Failure> {
-    let entry = target.scenario.protocol().ok_or_else(|| {
+    let entry = target.scenario.entry().ok_or_else(|| {
         Failure::Usage(format!(
             "only the protocol model has stateright actors, but scenario `{}` belongs to the {} model",
             target.scenario.name,
             target.scenario.kind.name()
         ))
     })?;
-    Ok(ActorSystem::new(&World::build(entry, target)))
+    Ok(ActorSystem::of(&ExtendedWorld::build(entry, target)))
 }
 
 /// Checks the safety properties. stateright computes no digest and counts no terminal states, so those statistics are empty.
@@ -42,15 +41,7 @@ pub(crate) fn search(target: Target, options: &Options) -> Result<Searched, Fail
         .max_states
         .map_or(MAX_GENERATED, |it| it.try_into().unwrap_or(usize::MAX));
     let started = Instant::now();
-    let (counts, counterexamples) = match target.scenario.source {
-        Source::Extended(entry) => search_extended(
-            &ExtendedWorld::build(entry, target),
-            target,
-            options.threads,
-            limit,
-        ),
-        _ => search_actors(target, options, limit)?,
-    };
+    let (counts, counterexamples) = search_actors(target, options, limit)?;
     let seconds = started.elapsed().as_secs_f64();
     let distinct = counts.distinct as f64;
     let is_complete = counts.generated < limit as u64;
@@ -80,7 +71,7 @@ fn search_actors(
     options: &Options,
     limit: usize,
 ) -> Result<(Stats, Vec<Counterexample>), Failure> {
-    let report = system(target)?.check(options.threads, Some(limit));
+    let report = system(target)?.search(options.threads, Some(limit));
     let counts = Stats {
         distinct: report.distinct,
         generated: report.generated,
@@ -92,49 +83,13 @@ fn search_actors(
     Ok((counts, found.collect::<Result<_, _>>()?))
 }
 
-/// The actors lack the extended faults, so stateright searches the model that our engine does.
-fn search_extended(
-    model: &ExtendedWorld,
-    target: Target,
-    threads: usize,
-    limit: usize,
-) -> (Stats, Vec<Counterexample>) {
-    let builder = model.clone().checker().threads(threads.max(1));
-    let checker = builder.target_state_count(limit.max(1)).spawn_bfs().join();
-    let counts = Stats {
-        distinct: checker.unique_state_count() as u64,
-        generated: checker.state_count() as u64,
-        depth: checker.max_depth().try_into().unwrap_or(u32::MAX),
-        ..Stats::default()
-    };
-    let found = PROPERTIES.iter().filter_map(|row| {
-        let path = checker.discovery(row.id.name())?.into_vec().into_iter();
-        let before = path.take_while(|(state, _)| !model.violates(state, row.id.bit()));
-        let actions = Vec::from_iter(before.filter_map(|(_, action)| action));
-        let last = actions
-            .iter()
-            .try_fold(model.init_states().pop()?, |state, action| {
-                model.take(&state, action)
-            })?;
-        Some(Counterexample {
-            property: row.id,
-            trace: Trace::new::<ExtendedWorld>(target, Expect::Violates(vec![row.id]), &actions),
-            terminal: model.violated(&last) & row.id.bit() == 0,
-            last_action: None,
-            sampled_faults: None,
-            variants: Vec::new(),
-        })
-    });
-    (counts, found.collect())
-}
-
 /// A trace of stateright's path or, if no trace file can express that, our engine's shortest trace of the same property.
 ///
 /// # Errors
 /// [`Failure::Internal`] with stateright's path if our engine finds no violation: a reduction then hides one.
 pub fn counterexample(
     target: Target,
-    found: &actor_model::Counterexample,
+    found: &actor_model::Counterexample<Id, Action>,
     options: &Options,
 ) -> Result<Counterexample, Failure> {
     if let Some(converted) = convert(target, found) {
@@ -149,7 +104,7 @@ pub fn counterexample(
         .counterexamples
         .into_iter();
     native
-        .find(|it| it.property == found.property.into())
+        .find(|it| it.property == found.property)
         .ok_or_else(|| {
             Failure::Internal(format!(
                 "the engines disagree: only stateright finds a violation of {} in {}:\n{}",
@@ -162,10 +117,13 @@ pub fn counterexample(
 
 /// A trace file can make every delivery a step, but cannot disable pruning, so steps on pruned messages are dropped. `None` if
 /// the violation needs one of them, such as a stale verification response that a retried batch accepts.
-fn convert(target: Target, found: &actor_model::Counterexample) -> Option<Counterexample> {
-    let property = Id::from(found.property);
+fn convert(
+    target: Target,
+    found: &actor_model::Counterexample<Id, Action>,
+) -> Option<Counterexample> {
+    let property = found.property;
     let target = target.with_every_delivery_a_step();
-    let world = World::build(target.scenario.protocol()?, target);
+    let world = ExtendedWorld::build(target.scenario.entry()?, target);
     let (mut state, mut actions) = (world.initial(), Vec::new());
     for action in &found.actions {
         let mut enabled = Vec::new();
@@ -182,9 +140,9 @@ fn convert(target: Target, found: &actor_model::Counterexample) -> Option<Counte
     }
     Some(Counterexample {
         property,
-        trace: Trace::new::<World>(target, Expect::Violates(vec![property]), &actions),
+        trace: Trace::new::<ExtendedWorld>(target, Expect::Violates(vec![property]), &actions),
         terminal: world.violations(&state) & property.bit() == 0,
-        last_action: actions.last().and_then(World::action_name),
+        last_action: actions.last().and_then(ExtendedWorld::action_name),
         sampled_faults: None,
         variants: Vec::new(),
     })

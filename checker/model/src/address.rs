@@ -27,7 +27,7 @@ pub fn target(scenario: &str, rules: &str, mutant: &str) -> Result<Target, Failu
     let scenario = model::scenario(scenario)?;
     let fair = rules
         .strip_suffix(FAIR)
-        .filter(|_| scenario.protocol().is_some());
+        .filter(|_| scenario.entry().is_some());
     let parsed = RuleSet::parse(fair.unwrap_or(rules));
     let Some(rules) = scenario.rule_sets().find(|it| Some(*it) == parsed) else {
         return Err(Failure::unknown(

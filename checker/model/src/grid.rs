@@ -1,8 +1,8 @@
 //! The grid of pairs of faults, as `coverage` prints it and docs/results/fault-combinations.md shows it.
 
 use crate::numbers::several;
-use fencepost_spec::fault::Fault;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::Id;
+use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::scenario::pairs::{APART, News, Square, reasons};
 use serde::Serialize;
@@ -31,23 +31,23 @@ struct Violated {
 
 /// The grid as data: each fault alone, and each pair.
 pub(crate) fn rows() -> Vec<Row> {
-    Square::all().map(|square| Row::of(&square)).collect()
+    Square::grid().map(|square| Row::of(&square)).collect()
 }
 
 impl Row {
-    fn of(square: &Square) -> Self {
+    fn of(square: &Square<Id>) -> Self {
         let run = |cast: &str, rules: RuleSet| format!("{cast}.{} {}", square.faults, rules.name());
         let meet = square
             .meets
             .iter()
             .map(|(cast, rules)| run(cast.name(), *rules));
-        let broken = |news: &News| Violated {
+        let broken = |news: &News<Id>| Violated {
             run: run(news.cast.name(), news.rules),
             properties: news.breaks.iter().map(|id| id.name()).collect(),
             why: why(square, news),
         };
         Self {
-            faults: square.faults.iter().map(Fault::name).collect(),
+            faults: square.faults.members().map(AnyFault::name).collect(),
             meet: meet.collect(),
             apart: square.apart().map(|it| it.why),
             breaks: square.news.iter().map(broken).collect(),
@@ -56,10 +56,10 @@ impl Row {
 }
 
 /// Each reason once.
-fn why(square: &Square, news: &News) -> Vec<&'static str> {
+fn why(square: &Square<Id>, news: &News<Id>) -> Vec<&'static str> {
     let ids = news.breaks.iter();
-    let reasons = ids.filter_map(|id| reasons::of(news.strike(square.faults), news.rules, *id));
-    let mut says: Vec<_> = reasons.map(|it| it.says).collect();
+    let reasons = ids.filter_map(|id| reasons::cause(news.strike(square.faults), news.rules, *id));
+    let mut says: Vec<_> = reasons.map(|(cause, _)| cause).collect();
     let mut seen = BTreeSet::new();
     says.retain(|it| seen.insert(*it));
     says
@@ -67,7 +67,7 @@ fn why(square: &Square, news: &News) -> Vec<&'static str> {
 
 /// The grid as human-readable text.
 pub(crate) fn text() -> String {
-    let squares: Vec<_> = Square::all().collect();
+    let squares: Vec<_> = Square::grid().collect();
     let (alone, pairs): (Vec<_>, Vec<_>) = squares.iter().partition(|it| it.faults.count() == 1);
     let meet = pairs.iter().filter(|it| !it.meets.is_empty()).count();
     let mut text = format!(
@@ -76,12 +76,8 @@ pub(crate) fn text() -> String {
         several(alone.len(), "fault"),
         pairs.len() - meet
     );
-    let width = Fault::ALL
-        .iter()
-        .map(|it| it.name().len())
-        .max()
-        .unwrap_or(0);
-    let numbers = 1..=Fault::ALL.len();
+    let width = AnyFault::all().map(|it| it.name().len()).max().unwrap_or(0);
+    let numbers = 1..=AnyFault::COUNT;
     let tens = numbers.clone().map(|n| {
         if n % 10 == 0 {
             (n / 10).to_string()
@@ -98,8 +94,8 @@ pub(crate) fn text() -> String {
         tens.collect::<String>().trim_end()
     );
     let _ = writeln!(text, "{:width$}    {}", "", ones.collect::<String>());
-    for (number, fault) in (1..).zip(Fault::ALL) {
-        let of_line = |square: &&Square| square.faults.iter().last() == Some(*fault);
+    for (number, fault) in (1..).zip(AnyFault::all()) {
+        let of_line = |square: &&Square<Id>| square.faults.members().last() == Some(fault);
         let mut line: Vec<_> = squares.iter().filter(of_line).collect();
         // The single fault comes last in its line.
         line.sort_by_key(|square| square.faults.count() == 1);
@@ -127,7 +123,7 @@ fn apart() -> String {
 }
 
 /// The violations caused by fault pairs, grouped by reason.
-fn violations(squares: &[Square]) -> String {
+fn violations(squares: &[Square<Id>]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for square in squares.iter().filter(|it| it.faults.count() == 2) {
         for news in &square.news {
@@ -137,10 +133,10 @@ fn violations(squares: &[Square]) -> String {
                 square.faults,
                 news.rules.name()
             );
-            let reason = |id: &Id| reasons::of(news.strike(square.faults), news.rules, *id);
+            let reason = |id: &Id| reasons::cause(news.strike(square.faults), news.rules, *id);
             for why in why(square, news) {
                 let ids = news.breaks.iter();
-                let ids = ids.filter(|id| reason(id).is_some_and(|it| it.says == why));
+                let ids = ids.filter(|id| reason(id).is_some_and(|(cause, _)| cause == why));
                 let ids: Vec<_> = ids.map(|id| id.name()).collect();
                 by_reason
                     .entry(why)
@@ -165,7 +161,7 @@ mod tests {
 
     #[test]
     fn no_violation_is_listed_twice() {
-        let text = violations(&Vec::from_iter(Square::all()));
+        let text = violations(&Vec::from_iter(Square::grid()));
         let rows = Vec::from_iter(text.lines().filter(|it| it.starts_with("    ")));
         assert!(!rows.is_empty());
         assert_eq!(BTreeSet::from_iter(&rows).len(), rows.len());

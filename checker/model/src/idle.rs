@@ -1,13 +1,11 @@
 //! Warns of faults and actors that never acted, so that a verdict is not taken to cover them.
 
 use crate::exit::Failure;
-use crate::model::{Model, Source, Target};
-use fencepost_runs::instrumented::{self, Instrumented};
-use fencepost_search::{Checks, Options, run_bfs};
+use crate::model::{Model, Target};
+use fencepost_runs::protocol::{self, Instrumented, Search};
+use fencepost_search::Options;
 use fencepost_spec::extended::ExtendedWorld;
-use fencepost_spec::world::{Activity, Idle, World};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use fencepost_spec::world::Idle;
 
 pub(crate) const FIRST_PASS: u64 = 20_000;
 
@@ -18,60 +16,29 @@ pub fn is_possible(target: Target) -> bool {
 
 /// Finds them by a search of its own, for commands whose search records no coverage. `None` outside the protocol model.
 pub fn search(target: Target, options: &Options) -> Result<Option<Vec<Idle>>, Failure> {
-    let run = |options: &Options| -> Result<_, Failure> {
-        Ok(match target.scenario.source {
-            Source::Extended(entry) => {
-                Some(extended(&ExtendedWorld::build(entry, target), options))
-            }
-            Source::Protocol(entry) => {
-                let model = Instrumented::new(World::build(entry, target));
-                model.search(&instrumented::checks()?, options);
-                Some(model.activity().idle(&model.world))
-            }
-            _ => None,
-        })
+    let Some(entry) = target.scenario.entry() else {
+        return Ok(None);
+    };
+    let (model, checks) = (
+        &Instrumented::new(ExtendedWorld::build(entry, target)),
+        &protocol::checks()?,
+    );
+    let run = |options| {
+        Search {
+            model,
+            checks,
+            options,
+        }
+        .breadth_first();
+        model.world.idle(model.activity())
     };
     // Usually everything acts within the first few states.
     let first = Options {
         max_states: Some(options.max_states.unwrap_or(u64::MAX).min(FIRST_PASS)),
         ..options.clone()
     };
-    match run(&first)? {
-        Some(idle) if !idle.is_empty() => run(options),
-        result => Ok(result),
-    }
-}
-
-fn extended(model: &ExtendedWorld, options: &Options) -> Vec<Idle> {
-    // The bits of an `Activity`, and one for each extended fault that was injected.
-    let seen = Arc::new([AtomicU64::new(0), AtomicU64::new(0)]);
-    let bits = Arc::clone(&seen);
-    let checks = Checks::none().stepping(move |model: &ExtendedWorld, from, action, to| {
-        let is_enabled = model.take_into(from, &action, to);
-        if is_enabled {
-            let events = action.base().map(|it| Activity::of(it, &to.world));
-            bits[0].fetch_or(events.unwrap_or_default().0, Relaxed);
-            for (fault, _) in from
-                .budgets
-                .iter()
-                .filter(|it| !to.budgets.iter().any(|left| left == *it))
-            {
-                bits[1].fetch_or(1 << fault as u8, Relaxed);
-            }
-        }
-        is_enabled
-    });
-    run_bfs(model, &checks, options);
-    let [events, injected] = [0, 1].map(|it| seen[it].load(Relaxed));
-    let mut idle = Activity(events).idle(&model.world);
-    for (fault, _) in model.faults().iter() {
-        idle.extend((injected >> fault as u8 & 1 == 0).then(|| Idle {
-            kind: "fault",
-            name: fault.name().to_owned(),
-            description: format!("fault {} was never injected", fault.name()),
-        }));
-    }
-    idle
+    let idle = run(&first);
+    Ok(Some(if idle.is_empty() { idle } else { run(options) }))
 }
 
 /// One line for each, with the rule sets under which it was idle.

@@ -14,6 +14,7 @@ mod bounds;
 pub mod builtin_traces;
 mod cells;
 pub mod commands;
+pub mod defects;
 pub mod exit;
 pub mod export;
 pub mod file_kind;

@@ -9,11 +9,10 @@ use crate::traces::{Replay, Trace, replay, text};
 use crate::{address, idle, run, warnings};
 use fencepost_runs::Path;
 use fencepost_search::{Options, Reason};
-use fencepost_spec::extended::{Expect, WITH_LASSOS};
-use fencepost_spec::fault::Fault;
+use fencepost_spec::extended::{Action, Expect, ExtendedWorld, WITH_LASSOS};
+use fencepost_spec::fault::AllBudgets;
 use fencepost_spec::query::{Condition, Query, QueryModel, key_steps};
-use fencepost_spec::trace::Replayed;
-use fencepost_spec::world::{Idle, Seed, World};
+use fencepost_spec::world::{Idle, Seed};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -209,7 +208,7 @@ fn cheapest(
             let target = search.target;
             let most = limits.max_states.or(search.limit).unwrap_or(u64::MAX);
             let states = most.min(bound);
-            if let Some(run) = target.protocol().filter(|_| states == u64::MAX) {
+            if let Some(run) = target.entry().filter(|_| states == u64::MAX) {
                 run::warn_if_large(run, limits);
             }
             let cost = best.as_ref().map(Match::cost);
@@ -221,9 +220,9 @@ fn cheapest(
             options.stop_at_first = true;
             // A state is known to be terminal only one level later.
             options.max_depth = bound.map(|(.., steps)| steps as u32 + 1);
-            let (found, distinct, stopped) = match target.protocol() {
+            let (found, distinct, stopped) = match target.entry() {
                 Some((entry, _)) if search.stage == Stage::Cycles => {
-                    nearest_cycle(World::build(entry, target), search, &options)
+                    nearest_cycle(ExtendedWorld::build(entry, target), search, &options)
                 }
                 _ => with_model!(target, |model| shortest(model, search, &options)),
             }?;
@@ -261,7 +260,7 @@ fn shortest<M: Model>(model: M, search: &Search, options: &Options) -> Searched 
     Ok((found.transpose()?, result.distinct, result.incomplete))
 }
 
-fn nearest_cycle(world: World, search: &Search, options: &Options) -> Searched {
+fn nearest_cycle(world: ExtendedWorld, search: &Search, options: &Options) -> Searched {
     let query = compile(world, search)?;
     let may_rest = search.condition.names_liveness_property();
     let mut outcome = fencepost_runs::find_cycle(&query, may_rest, options);
@@ -292,7 +291,7 @@ fn annotated<M: Model>(
 ) -> Result<Match, Failure> {
     let condition = &search.condition;
     let mut trace = Trace::new::<M>(search.target, Expect::Holds, &path.actions);
-    trace.description = format!("A run in which {condition:#}.");
+    trace.description = Trace::description_for(condition);
     let mut replay = replay(&trace)?;
     if !replay.execution.violated.is_empty() {
         trace.expect = Expect::Violates(replay.execution.violated.clone());
@@ -314,20 +313,12 @@ fn annotated<M: Model>(
     })
 }
 
-/// A match in the protocol model with its actions and states, which incident analysis inspects.
+/// A match in the protocol model with its actions and faults, which incident analysis inspects.
 pub struct Found {
     pub run: Run,
-    pub way: Replayed,
+    pub actions: Vec<Action>,
+    pub injected: AllBudgets,
     pub matched: Match,
-}
-
-impl Found {
-    /// Each injected fault, with its count.
-    pub fn injections(&self) -> impl Iterator<Item = (Fault, u8)> {
-        let (before, after) = (self.way.states[0].budgets, self.way.last().budgets);
-        let spent = move |it: &Fault| (*it, before.left(*it).saturating_sub(after.left(*it)));
-        Fault::ALL.iter().map(spent).filter(|(_, times)| *times > 0)
-    }
 }
 
 /// [`find`] in the states of these runs of the protocol model.
@@ -346,16 +337,23 @@ pub fn search(
     let Some(matched) = matched else {
         return Ok((report, None));
     };
-    let path = matched.trace.protocol().and_then(|file| file.replay().ok());
-    match matched.trace.target.protocol().zip(path) {
-        Some((run, path)) => Ok((
-            report,
-            Some(Found {
-                run,
-                way: path,
-                matched,
-            }),
-        )),
-        None => Err(Failure::Internal("a match does not replay".to_owned())),
+    let target = matched.trace.target;
+    let run = target.entry().expect("a run of the protocol model");
+    let model = ExtendedWorld::build(run.0, target);
+    let (mut state, mut actions) = (model.initial(), Vec::new());
+    for choice in &matched.replay.choices {
+        let (action, next) = model.successors(&state).swap_remove(*choice);
+        actions.push(action);
+        state = next;
     }
+    let injected = model.budgets().spent(state.faults_left());
+    Ok((
+        report,
+        Some(Found {
+            run,
+            actions,
+            injected,
+            matched,
+        }),
+    ))
 }

@@ -4,13 +4,12 @@
 //! faults of a known violation is told apart by the known cause: it is new if it survives the removal of that cause.
 
 use crate::exit::Failure;
-use crate::model::{Model, Source, Target};
+use crate::model::{Model, Target};
 use crate::search::{Counterexample, Searched, search, search_without_known_causes};
 use crate::traces::{Cause, Execution, Trace, known_defect, replay};
 use fencepost_search::Options;
-use fencepost_spec::extended::Id;
-use fencepost_spec::fault::Budgets;
-use fencepost_spec::world::World;
+use fencepost_spec::extended::{ExtendedWorld, Id};
+use fencepost_spec::fault::AllBudgets;
 
 /// The properties that a search found violated, and that are known to be violated without the change too.
 #[derive(Default)]
@@ -163,16 +162,15 @@ impl Comparison {
         let mut masked = searched.violated();
         masked.retain(|id| target.known_violations().contains(id));
         let mut regressions = Vec::new();
-        if let Some((entry, options)) = target.scenario.protocol().zip(options)
+        if let Some((entry, options)) = target.scenario.entry().zip(options)
             && !target.fair
             && !masked.is_empty()
         {
             let wanted = masked.iter().copied().map(Id::bit).sum();
-            let world = World::build(entry, target);
+            let world = ExtendedWorld::build(entry, target);
             let (minimal, stopped) = fencepost_runs::minimal_faults(&world, wanted, options)?;
             let mut stopped = stopped.map(|reason| reason.to_string());
             for (id, faults) in minimal {
-                let id = Id::from(id);
                 if !regressions.contains(&id)
                     && let Some(found) =
                         regression(target, baseline, (id, faults), options, &mut stopped)?
@@ -185,19 +183,6 @@ impl Comparison {
             if let Some(reason) = stopped {
                 searched.stats.incomplete =
                     Some(format!("in the search with fewer faults, {reason}"));
-            }
-        }
-        // An edited scenario inherits known violations that it may have only with the change.
-        if let Some(options) = options
-            .filter(|_| matches!(target.scenario.source, Source::Extended(_)) && !masked.is_empty())
-        {
-            let before = search(baseline, None, options)?;
-            match &before.stats.incomplete {
-                None => regressions.extend(masked.iter().filter(|id| before.trace(**id).is_none())),
-                Some(reason) => {
-                    searched.stats.incomplete =
-                        Some(format!("in the search without the change, {reason}"))
-                }
             }
         }
         masked.retain(|id| !regressions.contains(id));
@@ -285,16 +270,14 @@ fn remedied(target: Target) -> Option<Target> {
     let (entry, rules) = target
         .entry()
         .filter(|(entry, _)| !entry.has_line("breaks"))?;
-    let remedied = target.with_lines(&entry.remedy(rules)?);
-    // An `assume` rule has no search of cycles, and that of the states has applied it already.
-    Some(remedied).filter(|remedied| !target.fair || remedied.protocol().is_some())
+    Some(target.with_lines(&entry.remedy(rules)?))
 }
 
 /// A counterexample within these fault budgets, if the baseline has none. Sets `stopped` if a limit prevents a decision.
 fn regression(
     target: Target,
     baseline: Target,
-    (id, faults): (Id, Budgets),
+    (id, faults): (Id, AllBudgets),
     options: &Options,
     stopped: &mut Option<String>,
 ) -> Result<Option<Counterexample>, Failure> {

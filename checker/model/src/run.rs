@@ -6,6 +6,7 @@ use crate::numbers::count;
 use crate::progress::{self, progress};
 use crate::select::Run;
 use fencepost_search::{Options, TooManyProperties};
+use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::mutants::Mutant;
 use fencepost_spec::scenario::Entry;
 use fencepost_spec::world::World;
@@ -44,13 +45,20 @@ pub fn options(name: &str, limits: &Limits, threads: usize, show_progress: bool)
 pub fn warn_if_large(run: Run, limits: &Limits) {
     const LARGE: f64 = 500_000.0;
     const TIMEOUT: Duration = Duration::from_secs(2);
-    let is_only_fixed = (run.0.is_fixed() || run.0.is_on_trunk())
-        && fencepost_spec::scenario::find(run.0.name)
-            .is_some_and(|it| [it.fixed().word(), it.on_trunk().word()].contains(&run.0.word()));
+    let is_only_fixed = run.0.rules_name(run.1) != run.1.name()
+        && fencepost_spec::scenario::find(run.0.name).is_some_and(|it| {
+            [
+                it.fixed().word(),
+                it.on_trunk().word(),
+                it.on_fencepost().word(),
+            ]
+            .contains(&run.0.word())
+        });
     if run.0.is_built_in() || is_only_fixed || limits.bound_anything() {
         return;
     }
-    let (estimate, finished) = fencepost_runs::estimate_within(&world(run, None), TIMEOUT);
+    let (estimate, finished) =
+        fencepost_runs::protocol::estimate_within(&ExtendedWorld::new(run.0, run.1), TIMEOUT);
     if estimate.distinct > LARGE {
         let about = if finished { "about" } else { "more than" };
         let states = count(estimate.distinct as u64);

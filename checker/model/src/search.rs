@@ -6,9 +6,8 @@ use crate::modes::{Method, Observed};
 use crate::select;
 use crate::traces::{Trace, replay};
 use fencepost_search::{Checks, Hit, HitPlace, Options, Outcome, Reason, Verdict, run_bfs};
-use fencepost_spec::extended::{Expect, Id};
+use fencepost_spec::extended::{Expect, ExtendedWorld, Id};
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::world::World;
 use serde::Serialize;
 
 pub struct Searched {
@@ -68,8 +67,8 @@ pub fn search(
     method: Option<&Method>,
     options: &Options,
 ) -> Result<Searched, Failure> {
-    match target.scenario.protocol().filter(|_| target.fair) {
-        Some(entry) => fair_cycles(&World::build(entry, target), target, options),
+    match target.scenario.entry().filter(|_| target.fair) {
+        Some(entry) => fair_cycles(&ExtendedWorld::build(entry, target), target, options),
         None => with_model!(target, |model| {
             let (outcome, observed) = model.search(target, method, options)?;
             searched(&model, target, outcome, observed)
@@ -120,7 +119,7 @@ fn searched<M: Model>(
             trace: Trace::new::<M>(target, Expect::Violates(vec![property]), &hit.trace.actions),
             terminal: hit.place == HitPlace::Terminal,
             last_action: hit.trace.actions.last().and_then(M::action_name),
-            sampled_faults: budgets.map(|it| Faults::of(it.iter().map(|(fault, _)| fault))),
+            sampled_faults: budgets.map(|it| Faults::of_any(it.iter().map(|(fault, _)| fault))),
             variants: Vec::new(),
         };
         let variants = outcome.ways.iter().filter(|it| it.bit == hit.bit);
@@ -151,8 +150,12 @@ fn searched<M: Model>(
 }
 
 /// Each lasso is checked again from the text of its steps, by code that shares nothing with the search.
-fn fair_cycles(world: &World, target: Target, options: &Options) -> Result<Searched, Failure> {
-    let outcome = fencepost_runs::cycles(world, options);
+fn fair_cycles(
+    world: &ExtendedWorld,
+    target: Target,
+    options: &Options,
+) -> Result<Searched, Failure> {
+    let outcome = fencepost_runs::protocol::cycles(world, options);
     if outcome.incomplete == Some(Reason::NotReproducible) {
         return Err(Failure::Internal("a lasso does not replay".to_owned()));
     }
@@ -160,7 +163,7 @@ fn fair_cycles(world: &World, target: Target, options: &Options) -> Result<Searc
     for lasso in &outcome.violations {
         let property = select::property(&lasso.property)?;
         let claim = Expect::Lasso(property, lasso.loop_start);
-        let trace = Trace::new::<World>(target, claim, &lasso.trace.actions);
+        let trace = Trace::new::<ExtendedWorld>(target, claim, &lasso.trace.actions);
         if !replay(&trace)?.as_expected {
             return Err(Failure::Internal(format!("not a lasso: {trace}")));
         }

@@ -6,47 +6,20 @@ use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
 use fencepost_spec::cluster;
 use fencepost_spec::consumer_group;
-use fencepost_spec::extended::{ExtendedFault, Id, PROPERTIES};
+use fencepost_spec::extended::{Id, PROPERTIES};
 use fencepost_spec::journal;
 use fencepost_spec::offsets;
 use fencepost_spec::properties;
 use fencepost_spec::replicas;
-use fencepost_spec::scenario::{self, CATALOGUE, Entry, RuleSet, pairs};
+use fencepost_spec::scenario::{self, Entry, RuleSet, pairs};
 use fencepost_spec::shards;
 use std::path::Path;
 
 /// One run: a scenario under rules.
 pub type Run = (&'static Entry, RuleSet);
 
-/// [`entry`], for a command that runs only `World`.
-pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
-    entry(name).and_then(of_world)
-}
-
-/// Fails unless `World` has all the scenario's faults and rules. It would silently ignore the others.
-pub fn of_world(entry: &'static Entry) -> Result<&'static Entry, Failure> {
-    if !entry.is_extended() {
-        return Ok(entry);
-    }
-    let faults = Vec::from_iter(ExtendedFault::ALL.iter().map(|fault| fault.name()));
-    Err(Failure::Usage(format!(
-        "this command cannot run scenario `{}`: only check, find, explore and replay support `assume` and `allow` rules; \
-         they and conform support the faults {}",
-        entry.name,
-        faults.join(", ")
-    )))
-}
-
-/// As [`of_world`], for lockstep, which has counterparts of the extended faults.
-pub fn of_lockstep(entry: &'static Entry) -> Result<&'static Entry, Failure> {
-    match entry.changes_environment() {
-        true => of_world(entry),
-        false => Ok(entry),
-    }
-}
-
 /// The scenario with this name or inline definition, such as `like: late;faults: timer 2`.
-pub fn entry(name: &str) -> Result<&'static Entry, Failure> {
+pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
     if name.contains(':') {
         return scenario::named(name).map_err(|error| Failure::Usage(error.to_string()));
     }
@@ -61,7 +34,7 @@ pub fn entry(name: &str) -> Result<&'static Entry, Failure> {
             "this command needs a scenario of the protocol model, which `{name}` is not"
         )));
     }
-    scenario::find(name).ok_or_else(|| no_scenario(name, CATALOGUE.iter().map(|e| e.name)))
+    scenario::find(name).ok_or_else(|| no_scenario(name, scenario::all().map(|e| e.name)))
 }
 
 /// The error for an invalid scenario name: either it is unknown, or it is a file, which must be passed differently.
@@ -95,15 +68,6 @@ pub fn property(name: &str) -> Result<Id, Failure> {
 /// The runs of the named scenarios under the selected rule sets. A scenario that is named alone must support every rule set that
 /// is named.
 pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
-    runs_for(of_world, names, rules)
-}
-
-/// The same for a command that runs the scenarios that `accept` returns.
-pub fn runs_for(
-    accept: fn(&'static Entry) -> Result<&'static Entry, Failure>,
-    names: &[String],
-    rules: RulesArg,
-) -> Result<Vec<Run>, Failure> {
     let mut runs = Vec::new();
     for name in names {
         // Some scenarios have the same name as a fault.
@@ -112,10 +76,10 @@ pub fn runs_for(
             None => pairs::named(name),
         };
         if combinations.is_empty() {
-            runs.extend(selected_runs(accept(entry(name)?)?, rules)?);
+            runs.extend(some_runs_of(scenario(name)?, rules)?);
         }
         for entry in combinations {
-            runs.extend(selected_runs(entry, rules)?);
+            runs.extend(some_runs_of(entry, rules)?);
         }
     }
     Ok(runs)
@@ -128,10 +92,6 @@ pub fn is_known(name: &str) -> bool {
 
 /// The runs of one scenario under the selected rule sets. Fails if there are none.
 pub fn some_runs_of(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
-    selected_runs(of_world(entry)?, rules)
-}
-
-fn selected_runs(entry: &'static Entry, rules: RulesArg) -> Result<Vec<Run>, Failure> {
     let runs: Vec<_> = runs_of(entry, rules).collect();
     if runs.is_empty() {
         return Err(not_under_these(
@@ -167,7 +127,7 @@ mod tests {
 
     #[test]
     fn a_scenario_name_takes_precedence_over_a_fault_name() {
-        for entry in scenario::CATALOGUE {
+        for entry in scenario::all() {
             let runs = runs(&[entry.name.to_owned()], RulesArg::All).expect("it runs");
             let names = runs.iter().map(|(run, _)| run.name);
             assert!(

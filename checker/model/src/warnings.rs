@@ -34,13 +34,6 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
     warnings
 }
 
-/// The property that a check of this target leaves out although a changed rule can violate it.
-pub fn omitted_property(target: Target) -> Option<String> {
-    (target.protocol().is_some() && !target.changed_rules().is_empty()).then(|| {
-        "S15 (no handler throws) is checked only with an extended fault; add one, such as `faults: paused-handler`".to_owned()
-    })
-}
-
 /// One line for each.
 pub fn text(warnings: &[String]) -> String {
     let lines = warnings.iter().map(|it| format!("Warning: {it}.\n"));

@@ -7,13 +7,12 @@
 //! Further arguments filter by cast, fault or pair (`two`, `timer`, `timer.election`); a number sets the state limit
 //! per run. The result of an incomplete search is not written.
 
-use fencepost_runs::instrumented::{self, Instrumented};
+use fencepost_runs::protocol::{self, Instrumented, Search};
 use fencepost_search::Options;
-use fencepost_spec::properties::Id;
+use fencepost_spec::extended::{ExtendedWorld, Id};
 use fencepost_spec::scenario::pairs::found::{self, Found};
 use fencepost_spec::scenario::pairs::{self, FaultCombination};
 use fencepost_spec::scenario::{Entry, RuleSet};
-use fencepost_spec::world::World;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
@@ -34,8 +33,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .all(has)
     };
     let of_entry = |entry: &'static Entry| entry.strike().map(|pair| (entry, pair));
-    let pairs = pairs::all()
-        .iter()
+    let pairs = pairs::scenarios()
         .filter_map(of_entry)
         .filter(|(_, pair)| wanted(*pair));
     let runs: Vec<Run> = pairs
@@ -47,7 +45,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         })
         .collect();
     let table = Mutex::new(
-        found::read(&std::fs::read_to_string(&file)?).ok_or("cannot parse the fault-pair table")?,
+        found::parse(&std::fs::read_to_string(&file)?)
+            .ok_or("cannot parse the fault-pair table")?,
     );
     let next = AtomicUsize::new(0);
     thread::scope(|scope| {
@@ -63,21 +62,24 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     });
     let table = table.into_inner().unwrap_or_else(PoisonError::into_inner);
-    std::fs::write(&file, found::write(&table))?;
+    std::fs::write(&file, found::print(&table))?;
     Ok(())
 }
 
 /// Searches a run; `None` if the search was incomplete.
-fn search((entry, pair, rules): Run, max_states: Option<u64>) -> Option<Found> {
-    let watched = Instrumented::new(World::new(entry.scenario(rules), entry.rules(rules)));
+fn search((entry, pair, rules): Run, max_states: Option<u64>) -> Option<Found<Id>> {
+    let watched = Instrumented::new(ExtendedWorld::new(entry, rules));
     let options = Options {
         max_states,
         ..Options::default()
     };
-    let checks = instrumented::checks().ok()?;
-    let (found, met) = watched
-        .search_meeting(&checks, &options, (pair.faults, false))
-        .ok()?;
+    let checks = protocol::checks().ok()?;
+    let search = Search {
+        model: &watched,
+        checks: &checks,
+        options: &options,
+    };
+    let (found, met) = search.interaction(pair.faults, false).ok()?;
     let ids = found
         .violations
         .iter()

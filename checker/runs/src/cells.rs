@@ -2,47 +2,39 @@
 
 use std::collections::BTreeMap;
 
-use fencepost_search::{Checks, Observer, Options, run_bfs_observed};
+use fencepost_search::{Checks, Options, run_bfs};
 use fencepost_spec::coverage::Cell;
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::world::World;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 
 use crate::Found;
-
-/// Counts the cells that deliveries hit, including those that leave their request pending.
-#[derive(Default)]
-struct Cells {
-    counts: BTreeMap<Cell, u64>,
-    candidates: Vec<Action>,
-    /// A scratch buffer for the successor state.
-    scratch: Option<State>,
-}
-
-impl Observer<World> for Cells {
-    fn fork(&self) -> Self {
-        Self::default()
-    }
-
-    fn join(&mut self, other: Self) {
-        for (cell, count) in other.counts {
-            *self.counts.entry(cell).or_default() += count;
-        }
-    }
-
-    fn state(&mut self, world: &World, state: &State) {
-        self.candidates.clear();
-        world.candidates(state, &mut self.candidates);
-        let scratch = self.scratch.get_or_insert_with(|| state.clone());
-        for action in &self.candidates {
-            if let Some(cell) = world.cell(state, action, scratch) {
-                *self.counts.entry(cell).or_default() += 1;
-            }
-        }
-    }
-}
+use crate::layer::{Layer, OutcomeOf};
 
 /// Searches a world without checking properties, and counts the states in which each cell applies.
 #[inline(never)]
 pub fn cells(world: &World, options: &Options) -> (Found, BTreeMap<Cell, u64>) {
-    let (found, cells) = run_bfs_observed(world, &Checks::none(), options, Cells::default());
-    (found, cells.counts)
+    count(world, options)
+}
+
+/// A delivery that leaves its request pending counts too.
+pub(crate) fn count<W: Layer>(model: &W, options: &Options) -> (OutcomeOf<W>, BTreeMap<Cell, u64>) {
+    let counts: Arc<[(OnceLock<Cell>, AtomicU64)]> =
+        (0..Cell::NUMBERS).map(|_| Default::default()).collect();
+    let shared = Arc::clone(&counts);
+    let checks = Checks::none().stepping(move |model: &W, from, action, to| {
+        let mut cell = None;
+        let is_enabled = model.step_into(from, &action, to, &mut cell);
+        if let Some(cell) = cell {
+            let (name, count) = &shared[cell.number()];
+            name.get_or_init(|| cell);
+            count.fetch_add(1, Relaxed);
+        }
+        is_enabled
+    });
+    let found = run_bfs(model, &checks, options);
+    let reached = counts
+        .iter()
+        .filter_map(|(cell, count)| Some((*cell.get()?, count.load(Relaxed))));
+    (found, reached.collect())
 }

@@ -1,18 +1,28 @@
 //! Liveness checking by fair-cycle detection.
 
+use crate::layer::Layer;
 use fencepost_search::{Goal, Liveness, LivenessOutcome, Options, Strength, run_liveness};
-use fencepost_spec::extended::WITH_LASSOS;
-use fencepost_spec::properties::fair::{FAIR_CLASSES, fair_class, settled};
+use fencepost_spec::extended::{self, ExtendedWorld, WITH_LASSOS};
+use fencepost_spec::properties::fair::FAIR_CLASSES;
 use fencepost_spec::query::{QueryModel, QueryState};
 use fencepost_spec::world::{Action, State, World};
 use stateright::Model;
 
 /// Looks for a fair run of the world that violates each liveness property, or the liveness clause of S1.
-#[inline(never)]
+#[inline]
 pub fn cycles(world: &World, options: &Options) -> LivenessOutcome<State, Action> {
-    let mut liveness = fairness();
-    for id in WITH_LASSOS.into_iter().filter_map(|id| id.released()) {
-        let goal = Goal::AlwaysEventually(Box::new(move |w: &World, s: &State| settled(w, s, id)));
+    lassos(world, options)
+}
+
+pub(crate) fn lassos<W: Layer>(
+    world: &W,
+    options: &Options,
+) -> LivenessOutcome<W::State, W::Action> {
+    let mut liveness = fairness::<W, _>();
+    for id in WITH_LASSOS {
+        let is_settled =
+            move |world: &W, state: &W::State| world.violated_terminally(state) & id.bit() == 0;
+        let goal = Goal::AlwaysEventually(Box::new(is_settled));
         liveness = liveness.property(id.name(), goal);
     }
     run_liveness(world, &liveness, options)
@@ -24,16 +34,16 @@ pub fn cycles(world: &World, options: &Options) -> LivenessOutcome<State, Action
 #[doc(hidden)]
 #[inline(never)]
 pub fn find_cycle(
-    query: &QueryModel,
+    query: &QueryModel<ExtendedWorld>,
     may_rest: bool,
     options: &Options,
-) -> LivenessOutcome<QueryState, Action> {
-    let mut liveness = fairness();
+) -> LivenessOutcome<QueryState<extended::State>, extended::Action> {
+    let mut liveness = fairness::<ExtendedWorld, _>();
     if !may_rest {
-        let is_fetch = |action: &Action| {
+        let is_fetch = |action: &extended::Action| {
             matches!(
-                action,
-                Action::TakeBound(_) | Action::TakeData(_) | Action::TakeAborted(_)
+                action.base(),
+                Some(Action::TakeBound(_) | Action::TakeData(_) | Action::TakeAborted(_))
             )
         };
         liveness = liveness
@@ -42,13 +52,14 @@ pub fn find_cycle(
                 is_fetch(action)
             });
     }
-    let is_false = |query: &QueryModel, state: &QueryState| !query.holds_on_cycle(state);
+    let is_false =
+        |query: &QueryModel<ExtendedWorld>, state: &QueryState<_>| !query.holds_on_cycle(state);
     let liveness = liveness.property("condition", Goal::AlwaysEventually(Box::new(is_false)));
     run_liveness(query, &liveness, options)
 }
 
 /// The protocol's fairness, without a property.
-fn fairness<M: Model<Action = Action>>() -> Liveness<M> {
+fn fairness<W: Layer, M: Model<Action = W::Action>>() -> Liveness<M> {
     let mut liveness = Liveness::new();
     for (index, class) in FAIR_CLASSES.iter().enumerate() {
         let strength = if class.strong {
@@ -57,7 +68,7 @@ fn fairness<M: Model<Action = Action>>() -> Liveness<M> {
             Strength::Weak
         };
         liveness = liveness.fair(class.name, strength, move |_: &M, _, action| {
-            fair_class(action) == Some(index)
+            W::fair_class(action) == Some(index)
         });
     }
     liveness

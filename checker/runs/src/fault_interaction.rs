@@ -3,50 +3,58 @@
 use fencepost_search::{
     Checks, Observer, Options, Simulation, TooManyProperties, run_bfs, run_bfs_observed,
 };
-use fencepost_spec::fault::{Budgets, Fault};
+use fencepost_spec::fault::AllBudgets;
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::world::{State, World};
+use fencepost_spec::world::{Action, State};
 use std::collections::HashSet;
 
+use crate::Path;
 use crate::instrumented::{self, Instrumented};
+use crate::layer::{Layer, OutcomeOf};
 use crate::sum::Sum;
-use crate::{Found, Path};
+use stateright::Model;
+
+type WithInteraction<W> = (
+    OutcomeOf<W>,
+    FaultInteraction<<W as Model>::State, <W as Model>::Action>,
+);
+type PathOf<W> = Path<<W as Model>::State, <W as Model>::Action>;
 
 /// The interaction of two faults in one search.
-pub struct FaultInteraction {
+pub struct FaultInteraction<S = State, A = Action> {
     /// The number of states in which all of the faults have been injected.
     pub struck: u64,
     /// The number of those states that are unreachable without all of the faults, ignoring remaining budgets.
     pub mattered: u64,
     /// The shortest path to such a state, if requested.
-    pub way: Option<Path>,
+    pub way: Option<Path<S, A>>,
 }
 
 /// The states of a run, ignoring budgets, partitioned by whether all of the faults have been injected.
 struct InteractionObserver {
     faults: Faults,
-    budgets: Budgets,
+    budgets: AllBudgets,
     injected: HashSet<u128>,
     others: HashSet<u128>,
 }
 
 impl InteractionObserver {
-    fn of(world: &World, faults: Faults) -> Self {
+    fn of(world: &impl Layer, faults: Faults) -> Self {
         Self {
             faults,
-            budgets: world.scenario.budgets,
+            budgets: world.budgets(),
             injected: HashSet::new(),
             others: HashSet::new(),
         }
     }
 
-    fn all_injected(&self, state: &State) -> bool {
-        let spent = |fault: Fault| state.budgets.left(fault) < self.budgets.left(fault);
-        self.faults.iter().all(spent)
+    fn all_injected(&self, left: AllBudgets) -> bool {
+        let spent = |fault| left.left(fault) < self.budgets.left(fault);
+        self.faults.members().all(spent)
     }
 }
 
-impl Observer<Instrumented> for InteractionObserver {
+impl<W: Layer> Observer<Instrumented<W>> for InteractionObserver {
     fn fork(&self) -> Self {
         Self {
             injected: HashSet::new(),
@@ -60,16 +68,16 @@ impl Observer<Instrumented> for InteractionObserver {
         self.others.extend(other.others);
     }
 
-    fn state(&mut self, _: &Instrumented, state: &State) {
-        let digest = state.digest_without_budgets().bits();
-        match self.all_injected(state) {
+    fn state(&mut self, _: &Instrumented<W>, state: &W::State) {
+        let digest = W::digest_without_budgets(state).bits();
+        match self.all_injected(W::faults_left(state)) {
             true => self.injected.insert(digest),
             false => self.others.insert(digest),
         };
     }
 }
 
-impl Instrumented {
+impl<W: Layer> Instrumented<W> {
     /// Runs a breadth-first search and reports whether the faults interact. Includes a witness path if `with_path` is set.
     ///
     /// # Errors
@@ -80,7 +88,7 @@ impl Instrumented {
         checks: &Checks<Self>,
         options: &Options,
         (faults, with_path): (Faults, bool),
-    ) -> Result<(Found, FaultInteraction), TooManyProperties> {
+    ) -> Result<WithInteraction<W>, TooManyProperties> {
         let observer = InteractionObserver::of(&self.world, faults);
         let (found, observer) = run_bfs_observed(self, checks, options, observer);
         let only: HashSet<_> = observer
@@ -101,15 +109,15 @@ impl Instrumented {
 }
 
 /// The shortest path to one of these states, ignoring remaining budgets.
-fn shortest_path(
-    world: &World,
+fn shortest_path<W: Layer>(
+    world: &W,
     states: HashSet<u128>,
     options: &Options,
-) -> Result<Option<Path>, TooManyProperties> {
+) -> Result<Option<PathOf<W>>, TooManyProperties> {
     let checks = Checks::new(
         ["met"],
-        move |_: &World, state: &State| {
-            u64::from(states.contains(&state.digest_without_budgets().bits()))
+        move |_: &W, state: &W::State| {
+            u64::from(states.contains(&W::digest_without_budgets(state).bits()))
         },
         |_, _| 0,
     )?;
@@ -127,7 +135,7 @@ fn shortest_path(
 /// The maximum multiple of the requested walks to run while no walk has injected all of the faults.
 const MAX_ROUNDS: u64 = 8;
 
-impl Instrumented {
+impl<W: Layer> Instrumented<W> {
     /// Runs random walks until one injects all of these faults, or the limit is reached. Counterexamples are minimised.
     ///
     /// # Errors
@@ -138,11 +146,12 @@ impl Instrumented {
         options: &Options,
         walks: Simulation,
         faults: Faults,
-    ) -> Result<(Found, FaultInteraction), TooManyProperties> {
+    ) -> Result<WithInteraction<W>, TooManyProperties> {
         let observer = InteractionObserver::of(&self.world, faults);
-        let checks = instrumented::checks()?.witnesses(["struck"], move |_, state: &State| {
-            u64::from(observer.all_injected(state))
-        })?;
+        let checks = instrumented::checks_of::<W>()?
+            .witnesses(["struck"], move |_, state: &W::State| {
+                u64::from(observer.all_injected(W::faults_left(state)))
+            })?;
         let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for part in 0..MAX_ROUNDS {
             let seed = walks.seed.wrapping_add(part);

@@ -6,18 +6,13 @@
 use fencepost_search::{
     Hit, HitPlace, Options, Random, Simulation, TooManyProperties, Trace, run_simulation,
 };
-use fencepost_spec::fault::{Budgets, Fault};
-use fencepost_spec::properties;
-use fencepost_spec::scenario::Scenario;
+use fencepost_spec::fault::{AllBudgets, AnyFault, Fault};
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::world::{Action, State, World};
-use stateright::Model;
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::Found;
 use crate::instrumented::{self, Instrumented};
+use crate::layer::{Layer, OutcomeOf};
 use crate::sum::Sum;
 
 /// The maximum number of distinct faults in a walk.
@@ -65,14 +60,16 @@ impl FaultCoverage {
 
     fn draw(&self, random: &mut Random) -> Faults {
         // The run's rules determine the upgrade, so it is always included.
-        let (mut drawn, mut left): (Vec<_>, Vec<_>) =
-            self.faults.iter().partition(|it| *it == Fault::Upgrade);
+        let (mut drawn, mut left): (Vec<_>, Vec<_>) = self
+            .faults
+            .members()
+            .partition(|it| *it == Fault::Upgrade.into());
         while drawn.len() < AT_ONCE
             && let Some(at) = random.below(left.len())
         {
             drawn.push(left.swap_remove(at));
         }
-        Faults::of(drawn)
+        Faults::of_any(drawn)
     }
 
     fn score(&self, chosen: Faults) -> u64 {
@@ -99,17 +96,17 @@ fn several(faults: Faults) -> impl Iterator<Item = Faults> {
 }
 
 /// A counterexample, and the world of its walk.
-struct Counterexample {
+struct Counterexample<W: Layer> {
     /// Whether the walk's faults are known to violate the property.
     known: bool,
-    world: World,
-    hit: Hit<State, Action>,
+    world: W,
+    hit: Hit<W::State, W::Action>,
 }
 
-impl Instrumented {
+impl<W: Layer> Instrumented<W> {
     /// Whether the scenario enables more faults than one walk should have.
     pub fn has_many_faults(&self) -> bool {
-        self.world.scenario.budgets.iter().count() > AT_ONCE
+        self.world.budgets().iter().count() > AT_ONCE
     }
 
     /// Runs random walks with fault sampling. `known` returns the bitmask of properties that a fault set is known to violate.
@@ -124,10 +121,11 @@ impl Instrumented {
         options: &Options,
         walks: Simulation,
         known: impl Fn(Faults) -> u32,
-    ) -> Result<(Found, FaultCoverage), TooManyProperties> {
-        let budgets = self.world.scenario.budgets;
-        let mut coverage = FaultCoverage::none(Faults::of(budgets.iter().map(|(fault, _)| fault)));
-        let mut kept: BTreeMap<u32, Counterexample> = BTreeMap::new();
+    ) -> Result<(OutcomeOf<W>, FaultCoverage), TooManyProperties> {
+        let budgets = self.world.budgets();
+        let mut coverage =
+            FaultCoverage::none(Faults::of_any(budgets.iter().map(|(fault, _)| fault)));
+        let mut kept: BTreeMap<u32, Counterexample<W>> = BTreeMap::new();
         let mut sum = Sum::new(options, self.empty_outcome(walks)?);
         for walk in 0..walks.walks {
             let mut random = Random::new(walks.seed, walk);
@@ -137,13 +135,13 @@ impl Instrumented {
                 walks: 1,
                 ..walks
             };
-            let world = with(&self.world, only(chosen, budgets));
+            let world = self.world.clone().with_budgets(only(chosen, budgets));
             let (found, injected) = self.walk_once(&world, &sum.left(), one)?;
             coverage.note(chosen, injected);
             for hit in &found.violations {
                 let known = known(chosen) >> hit.bit & 1 == 1;
                 let rank = (known, hit.trace.len());
-                let is_better = |it: &Counterexample| rank < (it.known, it.hit.trace.len());
+                let is_better = |it: &Counterexample<W>| rank < (it.known, it.hit.trace.len());
                 if kept.get(&hit.bit).is_none_or(is_better) {
                     let (world, hit) = (world.clone(), hit.clone());
                     kept.insert(hit.bit, Counterexample { known, world, hit });
@@ -165,43 +163,39 @@ impl Instrumented {
     /// Runs one walk in another world, and returns its result and the injected faults. Its coverage is merged into `self`.
     fn walk_once(
         &self,
-        world: &World,
+        world: &W,
         options: &Options,
         walk: Simulation,
-    ) -> Result<(Found, Faults), TooManyProperties> {
-        let budgets = world.scenario.budgets;
-        let seen = Arc::new(AtomicU32::new(0));
-        let noted = Arc::clone(&seen);
-        let checks = instrumented::checks()?.witnesses(["struck"], move |_, state: &State| {
-            noted.fetch_or(injected(budgets, state), Ordering::Relaxed);
+    ) -> Result<(OutcomeOf<W>, Faults), TooManyProperties> {
+        let budgets = world.budgets();
+        let left = Arc::new(Mutex::new(budgets));
+        let noted = Arc::clone(&left);
+        let checks = instrumented::checks_of::<W>()?.witnesses(["struck"], move |_, state| {
+            // Budgets only fall during a walk.
+            let mut left = noted.lock().unwrap_or_else(PoisonError::into_inner);
+            *left = W::faults_left(state).min(*left);
             0
         })?;
         let watched = Instrumented::new(world.clone());
         let found = run_simulation(&watched, &checks, options, walk);
         self.join(&watched);
-        let seen = seen.load(Ordering::Relaxed);
-        let faults = (0..).zip(budgets.iter());
-        let injected = faults.filter(|(at, _)| seen >> at & 1 == 1);
-        Ok((found, Faults::of(injected.map(|(_, (fault, _))| fault))))
+        let injected = budgets.spent(*left.lock().unwrap_or_else(PoisonError::into_inner));
+        Ok((
+            found,
+            Faults::of_any(injected.iter().map(|(fault, _)| fault)),
+        ))
     }
 }
 
-/// The injected faults, as a bitmask in budget order.
-fn injected(budgets: Budgets, state: &State) -> u32 {
-    let faults = (0..).zip(budgets.iter());
-    let injected = faults.filter(|(_, (fault, n))| state.budgets.left(*fault) < *n);
-    injected.fold(0, |bits, (at, _)| bits | 1 << at)
-}
-
-impl Counterexample {
+impl<W: Layer> Counterexample<W> {
     /// Minimises the counterexample's steps and fault budgets.
-    fn shortened(mut self) -> Result<Hit<State, Action>, TooManyProperties> {
-        let checks = instrumented::checks()?;
+    fn shortened(mut self) -> Result<Hit<W::State, W::Action>, TooManyProperties> {
+        let checks = instrumented::checks_of::<W>()?;
         self.hit = self
             .hit
             .minimised(&Instrumented::new(self.world.clone()), &checks);
         // Dependent steps, such as a restart and the subsequent recovery, can only be removed together.
-        let budgets = self.world.scenario.budgets;
+        let budgets = self.world.budgets();
         for (fault, _) in budgets.iter() {
             if let Some(without) = self.without(fault) {
                 let world = Instrumented::new(without.world.clone());
@@ -213,15 +207,15 @@ impl Counterexample {
     }
 
     /// The counterexample without this fault's steps, if it still violates the property.
-    fn without(&self, fault: Fault) -> Option<Self> {
+    fn without(&self, fault: AnyFault) -> Option<Self> {
         // The run's rules determine the upgrade, so it cannot be removed.
-        if fault == Fault::Upgrade {
+        if fault == Fault::Upgrade.into() {
             return None;
         }
-        let budgets = self.world.scenario.budgets.with(fault, 0);
-        let world = with(&self.world, budgets);
+        let budgets = self.world.budgets().with(fault, 0);
+        let world = self.world.clone().with_budgets(budgets);
         let mut trace = Trace {
-            states: vec![world.initial()],
+            states: world.init_states(),
             actions: Vec::new(),
         };
         for action in &self.hit.trace.actions {
@@ -229,7 +223,7 @@ impl Counterexample {
             let mut enabled = Vec::new();
             world.actions(state, &mut enabled);
             if let Some(next) = world
-                .take(state, action)
+                .next_state(state, *action)
                 .filter(|_| enabled.contains(action))
             {
                 trace.actions.push(*action);
@@ -238,9 +232,9 @@ impl Counterexample {
         }
         let last = trace.states.last()?;
         let broken = match self.hit.place {
-            HitPlace::State => properties::violated(&world, last),
+            HitPlace::State => world.violated(last),
             HitPlace::Terminal if world.next_states(last).is_empty() => {
-                properties::violated_terminally(&world, last)
+                world.violated_terminally(last)
             }
             HitPlace::Terminal => 0,
         };
@@ -257,25 +251,18 @@ impl Counterexample {
 }
 
 /// Small budgets for these faults only.
-fn only(faults: Faults, budgets: Budgets) -> Budgets {
-    let chosen = budgets.iter().filter(|(fault, _)| faults.contains(*fault));
-    chosen.fold(Budgets::default(), |chosen, (fault, n)| {
+fn only(faults: Faults, budgets: AllBudgets) -> AllBudgets {
+    let chosen = budgets.iter().filter(|(fault, _)| faults.has(*fault));
+    chosen.fold(AllBudgets::default(), |chosen, (fault, n)| {
         chosen.with(fault, n.min(FAULT_BUDGET))
     })
-}
-
-fn with(world: &World, budgets: Budgets) -> World {
-    let scenario = Scenario {
-        budgets,
-        ..world.scenario.clone()
-    };
-    World::new(scenario, world.rules.clone())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use fencepost_spec::scenario::{RuleSet, named};
+    use fencepost_spec::world::World;
 
     const WALKS: u64 = 60;
 
@@ -296,12 +283,13 @@ mod tests {
     /// The number of fault triples covered when walks select their faults with `choose`.
     fn covered_triples(choose: impl Fn(&FaultCoverage, &mut Random) -> Faults) -> usize {
         let crowd = watched("crowd", RuleSet::Tv2);
-        let budgets = crowd.world.scenario.budgets;
-        let mut coverage = FaultCoverage::none(Faults::of(budgets.iter().map(|(fault, _)| fault)));
+        let budgets = crowd.world.budgets();
+        let mut coverage =
+            FaultCoverage::none(Faults::of_any(budgets.iter().map(|(fault, _)| fault)));
         for walk in 0..WALKS {
             let mut random = Random::new(0, walk);
             let chosen = choose(&coverage, &mut random);
-            let world = with(&crowd.world, only(chosen, budgets));
+            let world = crowd.world.clone().with_budgets(only(chosen, budgets));
             let seed = random.number();
             let one = Simulation { seed, ..walks(1) };
             let (_, injected) = crowd

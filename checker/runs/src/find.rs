@@ -26,7 +26,7 @@ pub struct Path<S = State, A = Action> {
 ///
 /// # Errors
 /// Never returns [`TooManyProperties`]: there is only one condition.
-#[inline(never)]
+#[inline]
 pub fn find(query: &QueryModel, options: &Options) -> Result<QueryResult, TooManyProperties> {
     find_in(query, options)
 }

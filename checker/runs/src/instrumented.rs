@@ -7,13 +7,22 @@ use fencepost_search::{
 use fencepost_spec::coverage::Cell;
 use fencepost_spec::precedence::Precedence;
 use fencepost_spec::trace::vocabulary::VERBS;
-use fencepost_spec::world::{Action, Activity, State, World};
+use fencepost_spec::world::{Activity, World};
 use stateright::Model;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::{Found, property_checks};
+use crate::Found;
+use crate::layer::{Layer, OutcomeOf, property_checks};
+
+type StepInOrder<W> = fn(
+    &W,
+    &Precedence,
+    &<W as Model>::State,
+    &<W as Model>::Action,
+    &mut <W as Model>::State,
+) -> bool;
 
 /// The number of 64-bit words in a bitset of this size.
 const fn words(numbers: usize) -> usize {
@@ -21,13 +30,13 @@ const fn words(numbers: usize) -> usize {
 }
 
 /// A world that records coverage. Recording costs only a read of shared memory, unless the coverage is new.
-pub struct Instrumented {
+pub struct Instrumented<W: Layer = World> {
     /// The world.
-    pub world: World,
+    pub world: W,
     /// A guard order that overrides Kafka's.
-    order: Option<Precedence>,
-    tried: [AtomicU64; words(VERBS.len())],
-    taken: [AtomicU64; words(VERBS.len())],
+    order: Option<(Precedence, StepInOrder<W>)>,
+    tried: [AtomicU64; words(VERBS.len() + 1)],
+    taken: [AtomicU64; words(VERBS.len() + 1)],
     known: Vec<AtomicU64>,
     cells: Mutex<BTreeSet<Cell>>,
     activity: AtomicU64,
@@ -36,7 +45,7 @@ pub struct Instrumented {
 /// The coverage recorded in a world.
 #[derive(Clone, Debug, Default)]
 pub struct Observations {
-    /// The verbs that were tried, as positions in [`VERBS`].
+    /// The verbs that were tried, as positions in [`VERBS`]. The position after the last stands for `resume`.
     pub tried: BTreeSet<usize>,
     /// The verbs that were taken.
     pub taken: BTreeSet<usize>,
@@ -53,9 +62,9 @@ impl Observations {
     }
 }
 
-impl Instrumented {
+impl<W: Layer> Instrumented<W> {
     /// Wraps a world, with empty coverage.
-    pub fn new(world: World) -> Self {
+    pub fn new(world: W) -> Self {
         Self {
             world,
             order: None,
@@ -66,14 +75,6 @@ impl Instrumented {
                 .collect(),
             cells: Mutex::default(),
             activity: AtomicU64::new(0),
-        }
-    }
-
-    /// Wraps a world whose guards are evaluated in this order.
-    pub fn in_order(world: World, order: Precedence) -> Self {
-        Self {
-            order: Some(order),
-            ..Self::new(world)
         }
     }
 
@@ -97,17 +98,20 @@ impl Instrumented {
     }
 
     /// Takes a step like [`World::take_into`], and records it.
-    pub fn step(&self, state: &State, action: &Action, next: &mut State) -> bool {
-        let verb = action.verb_number();
+    pub fn step(&self, state: &W::State, action: &W::Action, next: &mut W::State) -> bool {
+        let verb = W::verb_number(action);
         set(&self.tried, verb);
-        let world = &self.world;
+        let (world, mut cell) = (&self.world, None);
         let taken = match &self.order {
-            None => world.take_into(state, action, next, |cell| self.note(cell)),
-            Some(order) => world.take_in_order(order, state, action, next),
+            None => world.step_into(state, action, next, &mut cell),
+            Some((order, step)) => step(world, order, state, action, next),
         };
+        if let Some(cell) = cell {
+            self.note(cell);
+        }
         if taken {
             set(&self.taken, verb);
-            self.add_activity(Activity::of(action, next));
+            self.add_activity(W::activity(action, next));
         }
         taken
     }
@@ -158,19 +162,19 @@ fn numbers(bits: &[AtomicU64]) -> BTreeSet<usize> {
     (0..bits.len() * 64).filter(is_set).collect()
 }
 
-impl Model for Instrumented {
-    type State = State;
-    type Action = Action;
+impl<W: Layer> Model for Instrumented<W> {
+    type State = W::State;
+    type Action = W::Action;
 
-    fn init_states(&self) -> Vec<State> {
+    fn init_states(&self) -> Vec<W::State> {
         self.world.init_states()
     }
 
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
+    fn actions(&self, state: &W::State, actions: &mut Vec<W::Action>) {
         self.world.actions(state, actions);
     }
 
-    fn next_state(&self, state: &State, action: Action) -> Option<State> {
+    fn next_state(&self, state: &W::State, action: W::Action) -> Option<W::State> {
         let mut next = state.clone();
         self.step(state, &action, &mut next).then_some(next)
     }
@@ -181,30 +185,20 @@ impl Model for Instrumented {
 /// # Errors
 /// Never returns [`TooManyProperties`]: the model is within the limit.
 pub fn checks() -> Result<Checks<Instrumented>, TooManyProperties> {
-    let checks = property_checks(|it: &Instrumented| &it.world, 0)?;
+    checks_of()
+}
+
+pub(crate) fn checks_of<W: Layer>() -> Result<Checks<Instrumented<W>>, TooManyProperties> {
+    let checks = property_checks(|it: &Instrumented<W>| &it.world, 0)?;
     // The number of verbs fits in a `u16`.
-    let checks = checks.ways(|_, action: &Action| action.verb_number() as u16);
+    let checks = checks.ways(|_, action: &W::Action| W::verb_number(action) as u16);
     Ok(checks.stepping(|watched, from, action, to| watched.step(from, &action, to)))
 }
 
-impl Instrumented {
-    /// Searches breadth first until a property outside the bitmask `known` is violated.
-    ///
-    /// # Errors
-    /// Never returns [`TooManyProperties`]: the model is within the limit.
-    pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
-        let checks = property_checks(|it: &Instrumented| &it.world, known)?;
-        let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
-        let options = Options {
-            stop_at_first: true,
-            ..options.clone()
-        };
-        Ok(self.search(&checks, &options))
-    }
-
+impl<W: Layer> Instrumented<W> {
     /// Searches breadth first.
     #[inline(never)]
-    pub fn search(&self, checks: &Checks<Self>, options: &Options) -> Found {
+    pub fn search(&self, checks: &Checks<Self>, options: &Options) -> OutcomeOf<W> {
         run_bfs(self, checks, options)
     }
 
@@ -217,8 +211,8 @@ impl Instrumented {
         &self,
         checks: &Checks<Self>,
         options: &Options,
-        storage: &Storage<State>,
-    ) -> Result<Found, StorageError> {
+        storage: &Storage<W::State>,
+    ) -> Result<OutcomeOf<W>, StorageError> {
         self.search_within(checks, options, storage, None)
     }
 
@@ -231,36 +225,44 @@ impl Instrumented {
         &self,
         checks: &Checks<Self>,
         options: &Options,
-        storage: &Storage<State>,
+        storage: &Storage<W::State>,
         visited_memory: Option<usize>,
-    ) -> Result<Found, StorageError> {
+    ) -> Result<OutcomeOf<W>, StorageError> {
         run_bfs_within(self, checks, options, storage, visited_memory)
     }
 
     /// Searches depth first, and minimises counterexamples.
     #[inline(never)]
-    pub fn search_depth_first(&self, checks: &Checks<Self>, options: &Options) -> Found {
+    pub fn search_depth_first(&self, checks: &Checks<Self>, options: &Options) -> OutcomeOf<W> {
         self.minimised(run_dfs(self, checks, options), checks)
     }
 
     /// Runs random walks, and minimises counterexamples.
     #[inline(never)]
-    pub fn simulate(&self, checks: &Checks<Self>, options: &Options, walks: Simulation) -> Found {
+    pub fn simulate(
+        &self,
+        checks: &Checks<Self>,
+        options: &Options,
+        walks: Simulation,
+    ) -> OutcomeOf<W> {
         self.minimised(run_simulation(self, checks, options, walks), checks)
     }
 
     /// The result of a simulation with no walks.
-    pub(crate) fn empty_outcome(&self, walks: Simulation) -> Result<Found, TooManyProperties> {
+    pub(crate) fn empty_outcome(
+        &self,
+        walks: Simulation,
+    ) -> Result<OutcomeOf<W>, TooManyProperties> {
         let none = Simulation { walks: 0, ..walks };
-        Ok(self.simulate(&checks()?, &Options::default(), none))
+        Ok(self.simulate(&checks_of()?, &Options::default(), none))
     }
 
     /// Minimises the counterexamples, keeping the shortest per property and last action.
-    fn minimised(&self, mut found: Found, checks: &Checks<Self>) -> Found {
-        let shorter = |hit: &Hit<State, Action>| hit.minimised(self, checks);
-        let mut by_action: BTreeMap<_, Hit<State, Action>> = BTreeMap::new();
+    fn minimised(&self, mut found: OutcomeOf<W>, checks: &Checks<Self>) -> OutcomeOf<W> {
+        let shorter = |hit: &Hit<W::State, W::Action>| hit.minimised(self, checks);
+        let mut by_action: BTreeMap<_, Hit<W::State, W::Action>> = BTreeMap::new();
         for hit in found.ways.iter().chain(&found.violations).map(shorter) {
-            let key = (hit.bit, hit.trace.actions.last().map(Action::verb_number));
+            let key = (hit.bit, hit.trace.actions.last().map(W::verb_number));
             let known = by_action
                 .get(&key)
                 .map_or(usize::MAX, |shortest| shortest.trace.len());
@@ -280,6 +282,30 @@ impl Instrumented {
             .collect();
         found.ways = by_action.into_values().collect();
         found
+    }
+}
+
+impl Instrumented {
+    /// Wraps a world whose guards are evaluated in this order.
+    pub fn in_order(world: World, order: Precedence) -> Self {
+        Self {
+            order: Some((order, World::take_in_order)),
+            ..Self::new(world)
+        }
+    }
+
+    /// Searches breadth first until a property outside the bitmask `known` is violated.
+    ///
+    /// # Errors
+    /// Never returns [`TooManyProperties`]: the model is within the limit.
+    pub fn search_news(&self, known: u32, options: &Options) -> Result<Found, TooManyProperties> {
+        let checks = property_checks(|it: &Instrumented| &it.world, known)?;
+        let checks = checks.stepping(|watched, from, action, to| watched.step(from, &action, to));
+        let options = Options {
+            stop_at_first: true,
+            ..options.clone()
+        };
+        Ok(self.search(&checks, &options))
     }
 }
 

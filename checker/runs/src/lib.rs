@@ -1,7 +1,8 @@
 //! The search engine, instantiated for the protocol model.
 //!
 //! Generic code is compiled where it is used. Calling these functions instead of the engine's compiles it once, in parallel with
-//! the binary's other dependencies.
+//! the binary's other dependencies. The commands call `protocol`. Functions on `World` that only libraries call are `#[inline]`, so
+//! that the binary's build skips them.
 
 mod cells;
 pub mod combined;
@@ -12,7 +13,10 @@ mod fault_interaction;
 mod fault_sampling;
 mod find;
 pub mod instrumented;
+mod layer;
 mod minimal_faults;
+#[doc(hidden)]
+pub mod protocol;
 mod sum;
 
 pub use cells::cells;
@@ -22,30 +26,20 @@ pub use cycles::{cycles, find_cycle};
 pub use fault_interaction::FaultInteraction;
 pub use fault_sampling::{AT_ONCE, FaultCoverage};
 pub use find::{Path, QueryResult, find, find_in};
+#[doc(hidden)]
+pub use layer::Layer;
 pub use minimal_faults::minimal_faults;
 
-use fencepost_search::{
-    Checks, Estimate, Options, Outcome, SearchModel, TooManyProperties, run_bfs,
-};
-use fencepost_spec::properties;
+use fencepost_search::{Checks, Estimate, Options, Outcome, TooManyProperties, run_bfs};
 use fencepost_spec::world::{Action, State, World};
+use layer::property_checks;
 use std::time::Duration;
+
+/// The states per level from which the size of a model is estimated.
+const SAMPLE_SIZE: usize = 1_500;
 
 /// The result of a search.
 pub type Found = Outcome<State, Action>;
-
-/// Checks every property outside the `ignored` bit mask, on a model that wraps a world.
-fn property_checks<M: SearchModel<State = State>>(
-    world: impl Fn(&M) -> &World + Copy + Send + Sync + 'static,
-    ignored: u32,
-) -> Result<Checks<M>, TooManyProperties> {
-    let checks = Checks::new(
-        properties::NAMES.iter().copied(),
-        move |it, state| u64::from(properties::violated(world(it), state) & !ignored),
-        move |it, state| u64::from(properties::violated_terminally(world(it), state) & !ignored),
-    )?;
-    Ok(checks.packing(State::encode_all, State::decode_all))
-}
 
 /// Every property, in every state and in terminal ones.
 ///
@@ -77,16 +71,14 @@ pub fn search_news(
 }
 
 /// Estimates the number of states.
-#[inline(never)]
+#[inline]
 pub fn estimate(world: &World) -> Estimate {
     estimate_within(world, Duration::MAX).0
 }
 
 /// [`estimate`] with a time limit. The flag is false if deeper levels were left uncounted.
-#[inline(never)]
+#[inline]
 pub fn estimate_within(world: &World, limit: Duration) -> (Estimate, bool) {
-    /// The sample size per level.
-    const SAMPLE_SIZE: usize = 1_500;
     fencepost_search::estimate_within(world, SAMPLE_SIZE, limit)
 }
 

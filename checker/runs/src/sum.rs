@@ -1,24 +1,22 @@
 //! Aggregates several simulations into one result.
 
-use fencepost_search::{Options, Progress, Reason};
+use fencepost_search::{Options, Outcome, Progress, Reason};
 use std::time::{Duration, Instant};
-
-use crate::Found;
 
 /// The interval between progress reports.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The combined result of simulations that share one set of limits. A state counts once per simulation that visits it.
-pub(crate) struct Sum<'a> {
+pub(crate) struct Sum<'a, S, A> {
     options: &'a Options,
     started: Instant,
     last_report: Instant,
-    found: Found,
+    found: Outcome<S, A>,
 }
 
-impl<'a> Sum<'a> {
+impl<'a, S: Clone, A: Clone> Sum<'a, S, A> {
     /// Starts from `nothing`, the result of a simulation with no walks.
-    pub(crate) fn new(options: &'a Options, nothing: Found) -> Self {
+    pub(crate) fn new(options: &'a Options, nothing: Outcome<S, A>) -> Self {
         let now = Instant::now();
         Self {
             options,
@@ -40,7 +38,7 @@ impl<'a> Sum<'a> {
     }
 
     /// Adds a simulation. Returns false if a limit was reached, in which case no more may follow.
-    pub(crate) fn add(&mut self, more: Found) -> bool {
+    pub(crate) fn add(&mut self, more: Outcome<S, A>) -> bool {
         let goes_on = more.incomplete == Some(Reason::Sampled);
         join(&mut self.found, more);
         self.report_progress();
@@ -67,9 +65,9 @@ impl<'a> Sum<'a> {
     }
 
     /// The combined result.
-    pub(crate) fn found(self) -> Found {
+    pub(crate) fn found(self) -> Outcome<S, A> {
         let seconds = self.started.elapsed().as_secs_f64();
-        Found {
+        Outcome {
             seconds,
             ..self.found
         }
@@ -77,7 +75,7 @@ impl<'a> Sum<'a> {
 }
 
 /// Keeps each property's shorter counterexample, along with its simulation's violations by kind of last action.
-fn join(all: &mut Found, more: Found) {
+fn join<S: Clone, A: Clone>(all: &mut Outcome<S, A>, more: Outcome<S, A>) {
     all.distinct += more.distinct;
     all.generated += more.generated;
     all.depth = all.depth.max(more.depth);

@@ -461,7 +461,7 @@ mod tests {
                 "paused-handler=0",
             ),
         ] {
-            let entry = select::entry(scenario).expect("a scenario");
+            let entry = select::scenario(scenario).expect("a scenario");
             let reachable_states = lockstep::reachable_states(entry, RuleSet::Tv2);
             let options = Options {
                 max_pairs,

@@ -64,9 +64,7 @@ impl Comparison {
     pub fn run(self) -> Outcome {
         let (rules, options) = (self.rules, Options::default());
         match self.scenario.source {
-            Source::Protocol(entry) | Source::Extended(entry) => {
-                Outcome::Lockstep(lockstep::run_case(entry, rules, options))
-            }
+            Source::Protocol(entry) => Outcome::Lockstep(lockstep::run_case(entry, rules, options)),
             Source::Replicas(entry) => {
                 Outcome::Lockstep(lockstep::run_replicas_case(entry, rules, options))
             }
@@ -137,8 +135,7 @@ pub(super) fn selected(args: &Conform) -> Result<Vec<Comparison>, Failure> {
     }
     for name in &args.names {
         let Some(scenario) = model::built_in(name).filter(|it| it.kind != Kind::Protocol) else {
-            let runs = select::runs_for(Ok, std::slice::from_ref(name), args.rules)
-                .map_err(of_a_broker)?;
+            let runs = select::runs(std::slice::from_ref(name), args.rules).map_err(of_a_broker)?;
             all.extend(runs.into_iter().map(Comparison::of_protocol));
             continue;
         };

@@ -17,7 +17,7 @@ pub(super) fn resolve(args: &Conform) -> Result<(Conform, Vec<String>), Failure>
         } else if Path::new(name).is_file() {
             files.push(name.into());
         } else if name.contains(':') {
-            entries.push(select::entry(name)?);
+            entries.push(select::scenario(name)?);
         } else {
             names.push(name.clone());
         }

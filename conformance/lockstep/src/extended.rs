@@ -45,7 +45,7 @@ impl From<&Lockstep> for ExtendedLockstep {
     fn from(inner: &Lockstep) -> Self {
         Self {
             inner: inner.clone(),
-            ..Self::new(ExtendedWorld::of_world(inner.world.clone()))
+            ..Self::new(ExtendedWorld::from(inner.world.clone()))
         }
     }
 }
@@ -123,9 +123,11 @@ impl ExtendedLockstep {
             (Pauses(Pause::BeforeInstall), Base::Load(broker), _) => {
                 Counterpart::Coordinator(broker, FaultInput::UnfinishedLoad)
             }
-            (LoadFails(LoadError::CorruptMessage), Base::Load(broker), _) => {
-                Counterpart::Coordinator(broker, FaultInput::CorruptLoad)
-            }
+            (
+                LoadFails(LoadError::CorruptMessage | LoadError::CorruptLaterMessage(_)),
+                Base::Load(broker),
+                _,
+            ) => Counterpart::Coordinator(broker, FaultInput::CorruptLoad),
             // The coordinator keeps waiting for the result.
             (Pauses(Pause::BeforeRemoval), ..)
             | (AppendFails(AppendError::RequestTimedOut), ..)

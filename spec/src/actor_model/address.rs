@@ -1,9 +1,11 @@
 //! The actors of a scenario, and the recipient of each message.
 
+use super::packet::Content;
+use crate::extended::{self, ExtendedFault, ExtendedWorld, delivery_variations};
 use crate::fault::Fault;
 use crate::message::Message;
 use crate::types::*;
-use crate::world::{Action, World, is_to_coordinator_role};
+use crate::world::{Action, is_to_coordinator_role};
 use stateright::actor::Id;
 
 /// An actor.
@@ -26,12 +28,13 @@ pub(super) enum Address {
 /// A scenario's actors, in the order of their stateright IDs.
 #[derive(Debug)]
 pub(super) struct Topology {
-    pub(super) world: World,
+    pub(super) model: ExtendedWorld,
     pub(super) addresses: Vec<Address>,
 }
 
 impl Topology {
-    pub(super) fn new(world: World) -> Self {
+    pub(super) fn new(model: ExtendedWorld) -> Self {
+        let world = &model.world;
         let (scenario, start) = (&world.scenario, world.initial());
         let may = |fault| scenario.budgets.left(fault) > 0;
         let two_phase = scenario.workloads.iter().any(|it| it.two_phase);
@@ -63,7 +66,7 @@ impl Topology {
         );
         addresses.extend((0..start.readers.len() as u8).map(Address::Consumer));
         addresses.extend(optional.into_iter().filter(|it| it.1).map(|it| it.0));
-        Self { world, addresses }
+        Self { model, addresses }
     }
 
     pub(super) fn id(&self, address: Address) -> Id {
@@ -81,7 +84,7 @@ impl Topology {
             Address::Producer(p) => p.to_string(),
             Address::Coordinator(b) => format!("coordinator/{}", b.0),
             Address::Log => "log".to_owned(),
-            Address::Partition(p) if self.world.is_offsets(p) => format!("group (p{})", p.0),
+            Address::Partition(p) if self.model.world.is_offsets(p) => format!("group (p{})", p.0),
             Address::Partition(p) => format!("p{}", p.0),
             Address::Consumer(i) => format!("reader/{i}"),
             Address::Manager => "manager".to_owned(),
@@ -92,19 +95,39 @@ impl Topology {
 
     /// The alternative deliveries of `message`: to each broker that could receive it, and under each fault of the scenario
     /// that could affect it.
-    pub(super) fn deliveries(&self, message: Message) -> Vec<Action> {
-        let scenario = &self.world.scenario;
+    pub(super) fn deliveries(&self, message: Message) -> Vec<(Address, Content)> {
+        let scenario = &self.model.world.scenario;
         let deliver = |broker| Action::Deliver { message, broker };
-        let mut deliveries = if is_to_coordinator_role(&message) {
+        let mut deliveries: Vec<_> = if is_to_coordinator_role(&message) {
             (0..scenario.brokers)
                 .map(|b| deliver(Some(BrokerId(b))))
                 .collect()
         } else {
             vec![deliver(None)]
         };
-        self.world
+        let (faults, mut varied) = (self.model.faults(), Vec::new());
+        for base in &deliveries {
+            delivery_variations(
+                &message,
+                faults.has(ExtendedFault::OffsetsFailOver),
+                |variation| {
+                    let fault = extended::Action::Varied(*base, variation).fault();
+                    if fault.is_none_or(|fault| faults.has(fault)) {
+                        varied.push((
+                            self.recipient(base),
+                            Content::VariedDelivery(*base, variation),
+                        ));
+                    }
+                },
+            );
+        }
+        self.model
+            .world
             .message_faults(&scenario.budgets, &message, &mut deliveries);
-        deliveries
+        let addressed = deliveries
+            .into_iter()
+            .map(|delivery| (self.recipient(&delivery), Content::Delivery(delivery)));
+        addressed.chain(varied).collect()
     }
 
     /// The actor that handles a delivery.
@@ -124,7 +147,7 @@ impl Topology {
     }
 
     fn addressee(&self, message: &Message) -> Address {
-        let scenario = &self.world.scenario;
+        let scenario = &self.model.world.scenario;
         let client = |producer: ProducerIndex| {
             if usize::from(producer.0) < scenario.workloads.len() {
                 Address::Producer(producer)
@@ -164,6 +187,22 @@ pub(super) fn carried(action: &Action) -> Option<Message> {
             Some(Message::WriteTxnMarkers(m))
         }
         Action::SkipTest(m) => Some(Message::WriteTxnMarkersAnswer(m)),
+        _ => None,
+    }
+}
+
+/// The actor that takes a step which it cannot arm as a timer, because the step depends on the state of others: an arbitrary
+/// request, or a timer that a fault varies.
+pub(super) fn injected_into(action: &extended::Action) -> Option<Address> {
+    use extended::Action::{Step, Varied};
+    match *action {
+        Step(Action::Stranger { .. }) => Some(Address::ArbitraryClient),
+        Varied(Action::Elect(_), _) => Some(Address::Controller),
+        Varied(Action::CrashCoordinator(broker) | Action::Timeout(broker, _), _) => {
+            Some(Address::Coordinator(broker))
+        }
+        Varied(Action::Load(_), _) => Some(Address::Log),
+        Varied(Action::FailOver(partition), _) => Some(Address::Partition(partition)),
         _ => None,
     }
 }

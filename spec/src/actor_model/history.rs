@@ -1,15 +1,14 @@
 //! The model's auxiliary variable, which no actor reads.
 
-use crate::fault::Budgets;
-use crate::properties::{self, Id};
+use crate::extended::{ExtendedWorld, Id, State};
+use crate::fault::AllBudgets;
 use crate::types::ProducerIndex;
-use crate::world::{State, World};
 use std::fmt;
 
 /// The remaining fault budgets, and what the properties need to know about the path to a state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct History {
-    pub(super) budgets: Budgets,
+    pub(super) budgets: AllBudgets,
     /// [`State::ghost_newest`](crate::world::State::ghost_newest).
     pub(super) newest_instance: [Option<ProducerIndex>; 2],
     /// The properties that a step has violated.
@@ -22,9 +21,9 @@ pub struct History {
 
 impl History {
     /// Evaluates the properties of a state that no synchronous message is about to change.
-    pub(super) fn evaluate(&mut self, world: &World, state: &State) {
-        self.violated = properties::violated(world, state);
-        self.violated_if_terminal = properties::violated_terminally(world, state);
+    pub(super) fn evaluate(&mut self, model: &ExtendedWorld, state: &State) {
+        self.violated = model.violated(state);
+        self.violated_if_terminal = model.violated_terminally(state);
     }
 }
 

@@ -1,7 +1,7 @@
 //! The protocol as stateright actors, searched by stateright's own checker and browsable in its Explorer.
 //!
 //! Each producer, coordinator, partition leader and consumer is a [`Node`]: a [`stateright::actor::Actor`] that owns its state,
-//! exchanges [`Packet`]s and arms [`Timer`]s. Its handlers call the same step functions as [`World`](crate::world::World).
+//! exchanges [`Packet`]s and arms [`Timer`]s. Its handlers call the same step functions as [the global model](crate::extended).
 //! [`ActorSystem`] holds the resulting [`ActorModel`](stateright::actor::ActorModel) and adds what no single actor can know:
 //!
 //! - **Fault budgets and assumptions.** A fault is enabled only while its budget lasts, and a client never contacts a coordinator
@@ -13,17 +13,16 @@
 //! - **Properties.** A [`History`] variable records the violations.
 //!
 //! Every delivery is a step and no message is pruned, whatever the scenario specifies, so this model checks the reductions of
-//! `World`. It has no liveness properties, because stateright does not search for cycles.
+//! the global one. It has no liveness properties, because stateright does not search for cycles.
 //!
 //! ```
 //! use fencepost_spec::actor_model::ActorSystem;
-//! use fencepost_spec::properties::Id;
+//! use fencepost_spec::extended::{ExtendedWorld, Id};
 //! use fencepost_spec::scenario::{RuleSet, named};
-//! use fencepost_spec::world::World;
 //!
 //! let entry = named("operator").unwrap();
-//! let world = World::new(entry.scenario(RuleSet::Tv2), entry.rules(RuleSet::Tv2));
-//! let report = ActorSystem::new(&world).check(1, None);
+//! let model = ExtendedWorld::new(entry, RuleSet::Tv2);
+//! let report = ActorSystem::of(&model).search(1, None);
 //! assert_eq!(report.violated(), [Id::S1, Id::S3]);
 //! ```
 

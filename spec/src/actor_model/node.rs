@@ -2,10 +2,11 @@
 
 use super::actors::*;
 use super::address::{Address, Topology};
-use super::packet::{Content, Packet, Timer};
+use super::packet::{Packet, Timer};
+use crate::extended::Action;
 use crate::step::Step;
 use crate::trace::FactList;
-use crate::world::{Action, Manager, Part};
+use crate::world::{Manager, Part};
 use stateright::actor::{Actor, Id, Out, model_timeout};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -57,7 +58,7 @@ impl Kind {
         match self {
             Self::Producer(it) => it.producer.seal(),
             Self::Coordinator(it) => it.coordinator.seal(),
-            Self::Log(it) => it.0.seal(),
+            Self::Log(it) => it.log.seal(),
             Self::Partition(it) => {
                 it.partition.seal();
                 it.group.iter_mut().for_each(Part::seal);
@@ -72,7 +73,7 @@ impl Kind {
 
 impl Node {
     fn initial(&self) -> Kind {
-        let world = &self.topology.world;
+        let world = &self.topology.model.world;
         let start = world.initial();
         let version = start.version;
         match self.address {
@@ -83,12 +84,19 @@ impl Node {
             }),
             Address::Coordinator(b) => Kind::Coordinator(CoordinatorActor {
                 coordinator: start.coordinators[usize::from(b.0)].clone(),
+                paused: Vec::new(),
+                stale_at: None,
+                ghost_has_thrown: false,
                 version,
             }),
-            Address::Log => Kind::Log(LogActor(start.log)),
+            Address::Log => Kind::Log(LogActor {
+                log: start.log,
+                timed_out: 0,
+            }),
             Address::Partition(p) => Kind::Partition(Box::new(PartitionLeader {
                 partition: start.partitions[usize::from(p.0)].clone(),
                 group: start.group.filter(|_| world.is_offsets(p)),
+                deposed_group: None,
                 fetches: BTreeMap::new(),
                 version,
             })),
@@ -105,6 +113,14 @@ impl Node {
     fn timers(&self, state: &Kind) -> Vec<Action> {
         let mut timers = Vec::new();
         with_actor!(state, actor => actor.timers(&self.topology, &mut timers));
+        let mut timers = Vec::from_iter(timers.into_iter().map(Action::Step));
+        if let Kind::Coordinator(actor) = state {
+            timers.extend(
+                (0..)
+                    .zip(&actor.paused)
+                    .map(|(at, thread)| Action::Resume(thread.broker, at)),
+            );
+        }
         timers
     }
 
@@ -131,9 +147,7 @@ impl Node {
     fn enter(&self, mut state: Kind, outbox: Outbox, o: &mut Out<Self>) -> NodeState {
         let topology = &self.topology;
         let protocol = outbox.protocol.messages.into_iter();
-        let deliveries = protocol
-            .flat_map(|it| topology.deliveries(it))
-            .map(|it| (topology.recipient(&it), Content::Delivery(it)));
+        let deliveries = protocol.flat_map(|it| topology.deliveries(it));
         for (to, content) in deliveries.chain(outbox.addressed) {
             o.send(topology.id(to), Packet(content));
         }
@@ -176,7 +190,12 @@ impl Actor for Node {
     }
 
     fn on_timeout(&self, _: Id, state: &mut Cow<'_, NodeState>, timer: &Timer, o: &mut Out<Self>) {
-        let step = self.step(state, o, |kind, outbox| with_actor!(kind, actor => actor.on_timer(&self.topology, timer.0, outbox)));
+        let step = self.step(state, o, |kind, outbox| match timer.0 {
+            Action::Step(timer) => {
+                with_actor!(kind, actor => actor.on_timer(&self.topology, timer, outbox))
+            }
+            fault => with_actor!(kind, actor => actor.on_fault(&self.topology, fault, outbox)),
+        });
         if step == Step::NotEnabled {
             // stateright ignores a timeout only if it does nothing but renew its timer.
             o.set_timer(*timer, model_timeout());

@@ -1,21 +1,33 @@
 //! The message and timer types of the actors. Their `Debug` output is what stateright's Explorer shows.
 
 use crate::coordinator::TransactionLog;
-use crate::message::WriteTxnMarkers;
+use crate::extended::{self, AppendError, LoadError, Variation};
+use crate::message::{AppendTxnRecord, WriteTxnMarkers};
 use crate::partition::Record;
 use crate::trace::Line;
 use crate::types::*;
 use crate::world::{Action, Manager};
 use itertools::Itertools;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 /// A message between two actors.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Packet(pub(super) Content);
 
 /// A step that an actor takes on its own initiative, or a fault that happens to it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Timer(pub(super) Action);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Timer(pub(super) extended::Action);
+
+/// stateright orders an actor's timers by their hashes, and Explorer URLs depend on that order.
+impl Hash for Timer {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        match &self.0 {
+            extended::Action::Step(base) => base.hash(hasher),
+            other => other.hash(hasher),
+        }
+    }
+}
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Content {
@@ -28,7 +40,7 @@ pub(super) enum Content {
         isolation: IsolationLevel,
     },
 
-    // The rest are synchronous.
+    // These are synchronous.
     /// Partition leader to consumer: the records in `from..to` that its isolation level lets it deliver.
     FetchResponse {
         from: Offset,
@@ -53,19 +65,35 @@ pub(super) enum Content {
     FinalizedVersion(TransactionVersion),
     /// An [`Action::Stranger`], from the arbitrary client.
     ArbitraryRequest(Action),
+    /// As `Elect`, and the broker has this many unreplicated records.
+    ElectWithTail(BrokerId, u8),
+    /// As `LogRecords`, for a load that pauses.
+    SlowLogRecords(Box<TransactionLog>),
+    /// Transaction log to its leader's coordinator.
+    LoadFailed(LoadError),
+    /// Transaction log to its leader's coordinator.
+    AppendFailed(AppendTxnRecord, AppendError),
+    /// Partition leader to coordinator: an error that the coordinator does not list.
+    MarkerFailed(WriteTxnMarkers),
+
+    /// As `Delivery`, changed by a fault.
+    VariedDelivery(Action, Variation),
 }
 
 impl Packet {
     /// Whether it completes its sender's step, and so is delivered before any other step.
     pub(super) fn is_synchronous(&self) -> bool {
-        !matches!(self.0, Content::Delivery(_) | Content::Fetch { .. })
+        !matches!(
+            self.0,
+            Content::Delivery(_) | Content::VariedDelivery(..) | Content::Fetch { .. }
+        )
     }
 }
 
 /// Its trace line without the actor, which the diagram shows.
 impl fmt::Debug for Timer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let line = Line::from(&self.0);
+        let line = self.0.line();
         f.write_str(&line.verb)?;
         line.fields
             .iter()
@@ -87,11 +115,24 @@ impl fmt::Debug for Packet {
                 write!(f, "Fetch response {{{offsets}}}, next {}", to.0)
             }
             Content::Elect(broker) => write!(f, "new_leader broker={}", broker.0),
+            Content::VariedDelivery(base, variation) => {
+                f.write_str(&extended::Action::Varied(*base, *variation).line().label())
+            }
+            Content::ElectWithTail(broker, records) => {
+                write!(f, "new_leader broker={} keeps={records}", broker.0)
+            }
+            Content::LoadFailed(error) => write!(f, "load_failed error={error:?}"),
+            Content::AppendFailed(_, error) => write!(f, "append_failed error={error:?}"),
+            Content::MarkerFailed(marker) => {
+                write!(f, "marker_failed partition=p{}", marker.partition.0)
+            }
             Content::Elected(epoch) => write!(f, "elected epoch={}", epoch.0),
             Content::Deposed(leader, epoch) => {
                 write!(f, "deposed leader={} epoch={}", leader.0, epoch.0)
             }
-            Content::LogRecords(log) => write!(f, "log_records epoch={}", log.epoch.0),
+            Content::LogRecords(log) | Content::SlowLogRecords(log) => {
+                write!(f, "log_records epoch={}", log.epoch.0)
+            }
             Content::Disconnected(marker) => {
                 write!(f, "disconnected partition=p{}", marker.partition.0)
             }

@@ -1,14 +1,17 @@
 //! A search by stateright's breadth-first checker, and its results in the terms of this crate.
 
 use super::system::{ActorSystem, SystemAction, SystemState};
+use crate::extended;
+use crate::message::Message;
 use crate::properties::Id;
+use crate::scenario::Granularity;
 use crate::world::Action;
 use stateright::{Checker, Model, Path};
 
-/// The result of [`ActorSystem::check`].
+/// The result of [`ActorSystem::search`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Report {
+pub struct Report<I = Id, A = Action> {
     /// The number of distinct states.
     pub distinct: u64,
     /// The number of states generated, including duplicates.
@@ -18,27 +21,27 @@ pub struct Report {
     /// False if the search reached its limit, so that more properties may be violated.
     pub is_complete: bool,
     /// One for each violated property, in the order of their IDs.
-    pub counterexamples: Vec<Counterexample>,
+    pub counterexamples: Vec<Counterexample<I, A>>,
 }
 
 /// A path that ends at its first violation of a property. It is not necessarily the shortest: stateright keeps the last path
 /// that it finds.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Counterexample {
+pub struct Counterexample<I = Id, A = Action> {
     /// The violated property.
-    pub property: Id,
+    pub property: I,
     /// Each delivery or timeout as a line of text.
     pub steps: Vec<String>,
-    /// The same path in [`ActorSystem::world`], for traces and replay.
-    pub actions: Vec<Action>,
+    /// The same path in [`ActorSystem::model`], for traces and replay.
+    pub actions: Vec<A>,
     /// The URL fragment that opens the path in stateright's Explorer: `#/steps/0/2/1`.
     pub explorer_fragment: String,
 }
 
-impl Report {
+impl<I: Copy, A> Report<I, A> {
     /// The violated properties.
-    pub fn violated(&self) -> Vec<Id> {
+    pub fn violated(&self) -> Vec<I> {
         self.counterexamples.iter().map(|it| it.property).collect()
     }
 }
@@ -46,14 +49,18 @@ impl Report {
 impl ActorSystem {
     /// Searches with stateright's checker until every state is visited or every property is violated. `max_generated` limits
     /// the states generated; stateright tests it after every 1,500 states that a thread visits.
-    pub fn check(&self, threads: usize, max_generated: Option<usize>) -> Report {
+    pub fn search(
+        &self,
+        threads: usize,
+        max_generated: Option<usize>,
+    ) -> Report<extended::Id, extended::Action> {
         let mut builder = self.clone().checker().threads(threads.max(1));
         if let Some(limit) = max_generated {
             builder = builder.target_state_count(limit.max(1));
         }
         let checker = builder.spawn_bfs().join();
         let discoveries = checker.discoveries().into_iter().map(|(name, path)| {
-            let property = Id::parse(name).expect("a property is named by its ID");
+            let property = extended::Id::parse(name).expect("a property is named by its ID");
             self.counterexample(property, path)
         });
         let mut counterexamples: Vec<_> = discoveries.collect();
@@ -67,23 +74,111 @@ impl ActorSystem {
         }
     }
 
+    /// [`search`](Self::search) in the terms of [`world`](Self::world), for a system built by [`new`](Self::new).
+    pub fn check(&self, threads: usize, max_generated: Option<usize>) -> Report {
+        let report = self.search(threads, max_generated);
+        let released = report.counterexamples.into_iter().filter_map(|found| {
+            Some(Counterexample {
+                property: found.property.released()?,
+                steps: found.steps,
+                actions: found
+                    .actions
+                    .iter()
+                    .filter_map(|action| action.base().copied())
+                    .collect(),
+                explorer_fragment: found.explorer_fragment,
+            })
+        });
+        Report {
+            distinct: report.distinct,
+            generated: report.generated,
+            depth: report.depth,
+            is_complete: report.is_complete,
+            counterexamples: released.collect(),
+        }
+    }
+
+    /// The actors' path through a counterexample of the model with reductions, as the index of each action among those of its state.
+    /// `None` if a message that the reductions drop changes the result.
+    #[doc(hidden)]
+    pub fn follow(
+        &self,
+        lines: &[String],
+        granularity: Granularity,
+        property: extended::Id,
+    ) -> Option<Vec<usize>> {
+        let (mut state, mut choices) = (self.init_states().pop()?, Vec::new());
+        let mut take = |is_wanted: &dyn Fn(Option<extended::Action>) -> bool| {
+            let mut actions = Vec::new();
+            self.actions(&state, &mut actions);
+            let mut wanted = actions
+                .into_iter()
+                .enumerate()
+                .filter(|(_, action)| is_wanted(Self::model_action(action)));
+            let (choice, next) =
+                wanted.find_map(|(at, action)| Some((at, self.next_state(&state, action)?)))?;
+            choices.push(choice);
+            state = next;
+            Some(())
+        };
+        let is_merged = |action: extended::Action| match action {
+            _ if granularity == Granularity::E0 => false,
+            extended::Action::Step(Action::Deliver { message, .. }) => {
+                message.is_answer_to_producer()
+                    || matches!(message, Message::WriteTxnMarkersAnswer(_))
+            }
+            _ => matches!(action, extended::Action::Step(Action::SendMarker(..))),
+        };
+        for line in lines {
+            // Only the reduced model numbers the attempts of a request.
+            let words = || line.split(' ').filter(|word| !word.starts_with("attempt="));
+            take(&|action| {
+                action.is_some_and(|action| words().eq(action.line().to_string().split(' ')))
+            })?;
+            while take(&|action| action.is_none_or(is_merged)).is_some() {}
+        }
+        self.violates_any(&state, property.bit()).then_some(choices)
+    }
+
+    /// A path of the actors as one of the model, which numbers paused threads across brokers.
+    fn model_actions(&self, path: &[SystemAction]) -> Vec<extended::Action> {
+        let mut actions = Vec::from_iter(path.iter().filter_map(Self::model_action));
+        let mut state = self.model().initial();
+        for action in &mut actions {
+            if let extended::Action::Resume(broker, at) = action {
+                let mut own = (0..)
+                    .zip(&state.paused)
+                    .filter(|(_, thread)| thread.broker == *broker);
+                *at = own
+                    .nth(usize::from(*at))
+                    .expect("the model has the same threads")
+                    .0;
+            }
+            state = self
+                .model()
+                .take(&state, action)
+                .expect("the model has every step of the actors");
+        }
+        actions
+    }
+
     fn counterexample(
         &self,
-        property: Id,
+        property: extended::Id,
         path: Path<SystemState, SystemAction>,
-    ) -> Counterexample {
+    ) -> Counterexample<extended::Id, extended::Action> {
         let path = path.into_vec();
         let start = path[0].0.clone();
         let before_violation = path
             .into_iter()
-            .take_while(|(state, _)| !self.violates(state, property));
+            .take_while(|(state, _)| !self.violates_any(state, property.bit()));
         let actions: Vec<_> = before_violation.filter_map(|(_, action)| action).collect();
         let prefix =
             Path::from_actions(self, start, &actions).expect("a prefix of a path is a path");
         Counterexample {
             property,
             steps: actions.iter().map(|it| self.format_action(it)).collect(),
-            actions: actions.iter().filter_map(Self::world_action).collect(),
+            actions: self.model_actions(&actions),
             explorer_fragment: format!("#/steps/{}", prefix.encode(self)),
         }
     }

@@ -3,8 +3,9 @@
 use super::history::History;
 use super::node::{Kind, Node, NodeState};
 use super::packet::{Content, Packet};
+use crate::extended::{self, ExtendedWorld};
 use crate::types::{BrokerId, List};
-use crate::world::{Action, Manager, State, World};
+use crate::world::{Action, Manager, State};
 use stateright::actor::{ActorModelState, Envelope, Network};
 use std::sync::Arc;
 
@@ -20,10 +21,32 @@ pub(super) fn in_flight(
         .map(|(envelope, copies)| (envelope, *copies))
 }
 
-pub(super) fn snapshot(world: &World, system: &ActorModelState<Node, History>) -> State {
+/// No actor knows in which order the threads of different brokers have paused, so they are listed by broker.
+pub(super) fn snapshot(
+    model: &ExtendedWorld,
+    system: &ActorModelState<Node, History>,
+) -> extended::State {
+    let mut state = model.around(world_state(model, system));
+    state.budgets = system.history.budgets.extended;
+    for actor in &system.actor_states {
+        match &actor.0 {
+            Kind::Coordinator(actor) => {
+                state.paused.extend_from_slice(&actor.paused);
+                state.has_stale_cache |= actor.stale_at == Some(state.world.log.epoch);
+                state.ghost_has_thrown |= actor.ghost_has_thrown;
+            }
+            Kind::Log(actor) => state.timed_out = actor.timed_out,
+            Kind::Partition(actor) => state.deposed_group.clone_from(&actor.deposed_group),
+            _ => {}
+        }
+    }
+    state
+}
+
+fn world_state(model: &ExtendedWorld, system: &ActorModelState<Node, History>) -> State {
     let actors = || system.actor_states.iter().map(|it| &it.0);
     let log = actors().find_map(|it| match it {
-        Kind::Log(log) => Some(log.0.clone()),
+        Kind::Log(actor) => Some(actor.log.clone()),
         _ => None,
     });
     let mut state = State {
@@ -35,8 +58,8 @@ pub(super) fn snapshot(world: &World, system: &ActorModelState<Node, History>) -
         readers: List::new(),
         manager: Manager::default(),
         network: List::new(),
-        version: world.rules.transaction_version,
-        budgets: system.history.budgets,
+        version: model.world.rules.transaction_version,
+        budgets: system.history.budgets.base,
         ghost_newest: system.history.newest_instance,
         ghost_broken: system.history.violated_by_steps,
     };

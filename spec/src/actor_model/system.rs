@@ -1,15 +1,18 @@
 //! The [`ActorModel`] in its environment: fault budgets, assumptions and properties.
 
-use super::address::{Address, Topology, carried};
+use super::address::{Address, Topology, carried, injected_into};
 use super::history::History;
 use super::node::Node;
 use super::packet::{Content, Packet, Timer};
 use super::snapshot::{copy_known_coordinators, in_flight, snapshot};
-use crate::fault::{Budgets, Fault};
+use crate::coordinator::Role;
+use crate::extended::{self, ExtendedWorld, PROPERTIES};
+use crate::fault::AllBudgets;
 use crate::message::Message;
-use crate::properties::{Id, Kind, PROPERTIES};
-use crate::scenario::{Granularity, Scenario};
-use crate::trace::{changes, facts};
+use crate::properties::{Id, Kind};
+use crate::scenario::Granularity;
+use crate::trace::changes;
+use crate::types::BrokerId;
 use crate::world::{Action, State, World};
 use itertools::Itertools;
 use stateright::actor::{ActorModel, ActorModelAction, ActorModelState, Envelope, Network};
@@ -39,9 +42,15 @@ pub struct ActorSystem {
 pub struct UnsupportedProperty(pub Id);
 
 impl ActorSystem {
-    /// The actors of `world`, with every safety property and no reduction.
+    /// The actors of `world`, with every safety property that has an [`Id`], and no reduction.
     pub fn new(world: &World) -> Self {
-        let scenario = &world.scenario;
+        Self::of(&world.clone().into()).checking(Id::in_mask(u32::MAX).map(Id::bit).sum())
+    }
+
+    /// The actors of any scenario, with every safety property and no reduction.
+    pub fn of(model: &ExtendedWorld) -> Self {
+        let mut model = model.clone();
+        let scenario = &mut model.world.scenario;
         let reductions = [
             (
                 scenario.granularity == Granularity::E2,
@@ -49,21 +58,17 @@ impl ActorSystem {
             ),
             (scenario.prune, "pruning of messages that no actor awaits"),
         ];
-        let unreduced = Scenario {
-            granularity: Granularity::E0,
-            prune: false,
-            ..scenario.clone()
-        };
-        let topology = Arc::new(Topology::new(World::new(unreduced, world.rules.clone())));
-        let start = topology.world.initial();
+        (scenario.granularity, scenario.prune) = (Granularity::E0, false);
+        let topology = Arc::new(Topology::new(model));
+        let start = topology.model.initial();
         let mut history = History {
-            budgets: start.budgets,
-            newest_instance: start.ghost_newest,
+            budgets: start.faults_left(),
+            newest_instance: start.world.ghost_newest,
             violated_by_steps: 0,
             violated: 0,
             violated_if_terminal: 0,
         };
-        history.evaluate(&topology.world, &start);
+        history.evaluate(&topology.model, &start);
         let nodes = topology.addresses.iter().map(|address| Node {
             topology: topology.clone(),
             address: *address,
@@ -92,7 +97,13 @@ impl ActorSystem {
             return Err(UnsupportedProperty(*id));
         }
         let checked = ids.iter().fold(0, |mask, id| mask | id.bit());
-        Ok(Self { checked, ..self })
+        Ok(self.checking(checked))
+    }
+
+    /// The same with only the safety properties of this bit mask.
+    #[doc(hidden)]
+    pub fn checking(self, checked: u32) -> Self {
+        Self { checked, ..self }
     }
 
     /// The reductions that the scenario specifies and this model does not apply.
@@ -100,26 +111,43 @@ impl ActorSystem {
         &self.disabled_reductions
     }
 
-    /// The scenario without reductions. It reaches exactly the [snapshots](Self::snapshot) of this model.
-    pub fn world(&self) -> &World {
-        &self.topology.world
+    /// The scenario without reductions. It reaches exactly the [snapshots](Self::model_state) of the actors.
+    pub fn model(&self) -> &ExtendedWorld {
+        &self.topology.model
     }
 
-    /// `state` as a state of [`world`](Self::world); `None` while a synchronous message is in flight.
-    pub fn snapshot(&self, state: &SystemState) -> Option<State> {
+    /// The inner layer of [`model`](Self::model).
+    pub fn world(&self) -> &World {
+        &self.model().world
+    }
+
+    /// `state` as a state of [`model`](Self::model), with the paused threads in the order of their brokers; `None` while a
+    /// synchronous message is in flight.
+    pub fn model_state(&self, state: &SystemState) -> Option<extended::State> {
         next_synchronous(state)
             .is_none()
-            .then(|| snapshot(self.world(), state))
+            .then(|| snapshot(self.model(), state))
     }
 
-    /// `action` as an action of [`world`](Self::world); `None` for the delivery of a synchronous message, which completes
-    /// the previous action.
+    /// The same as a state of [`world`](Self::world).
+    pub fn snapshot(&self, state: &SystemState) -> Option<State> {
+        Some(self.model_state(state)?.world)
+    }
+
+    /// The action of [`world`](Self::world) that `action` takes or varies; `None` if it completes an earlier action.
     pub fn world_action(action: &SystemAction) -> Option<Action> {
+        Self::model_action(action)?.base().copied()
+    }
+
+    /// `None` for the delivery of a synchronous message. A resumed thread has its position among those of its own broker.
+    pub(super) fn model_action(action: &SystemAction) -> Option<extended::Action> {
+        use extended::Action::{Step, Varied};
         match action {
             ActorModelAction::Timeout(_, timer) => Some(timer.0),
             ActorModelAction::Deliver { msg, .. } => match msg.0 {
-                Content::Delivery(action) => Some(action),
-                Content::Fetch { consumer, .. } => Some(Action::TakeBound(consumer)),
+                Content::Delivery(action) => Some(Step(action)),
+                Content::VariedDelivery(action, variation) => Some(Varied(action, variation)),
+                Content::Fetch { consumer, .. } => Some(Step(Action::TakeBound(consumer))),
                 _ => None,
             },
             _ => None,
@@ -128,70 +156,118 @@ impl ActorSystem {
 
     /// Whether `state` violates the safety property `id`.
     pub fn violates(&self, state: &SystemState, id: Id) -> bool {
+        self.violates_any(state, id.bit())
+    }
+
+    /// The same for the properties of a bit mask.
+    #[doc(hidden)]
+    pub fn violates_any(&self, state: &SystemState, mask: u32) -> bool {
         let is_terminal = || {
             let mut actions = Vec::new();
             self.actions(state, &mut actions);
             actions.iter().all(|it| self.step(state, it).is_none())
         };
-        state.history.violated & id.bit() != 0
-            || state.history.violated_if_terminal & id.bit() != 0 && is_terminal()
+        state.history.violated & mask != 0
+            || state.history.violated_if_terminal & mask != 0 && is_terminal()
     }
 
     /// The budgets after `action`; `None` if the environment does not allow it.
-    fn admit(&self, state: &State, action: &Action) -> Option<Budgets> {
-        let world = self.world();
-        let mut budgets = state.budgets;
-        let is_paid = action.fault().is_none_or(|fault| budgets.spend(fault));
-        let is_free =
-            || matches!(*action, Action::Timeout(b, id) if world.must_time_out(state, b, id));
-        ((is_paid || is_free()) && world.assumptions_allow(state, action)).then_some(budgets)
+    fn admit(&self, state: &extended::State, action: &extended::Action) -> Option<AllBudgets> {
+        let (model, world) = (self.model(), self.world());
+        let mut budgets = state.faults_left();
+        let is_free = || matches!(action.base(), Some(Action::Timeout(b, id)) if world.must_time_out(&state.world, *b, *id));
+        let is_paid = action
+            .base_fault()
+            .is_none_or(|fault| budgets.base.spend(fault) || is_free())
+            && action
+                .fault()
+                .is_none_or(|fault| budgets.extended.spend(fault));
+        let is_assumed_away = match action {
+            extended::Action::Step(Action::DeleteTopic(_)) if model.rules.early_topic_deletion => {
+                false
+            }
+            extended::Action::Step(base) => {
+                !world.assumptions_allow(&state.world, base) && self.lost(state, action).is_none()
+            }
+            _ => false,
+        };
+        (is_paid && !is_assumed_away && model.allows(state, action)).then_some(budgets)
+    }
+
+    /// The message that an `assume` rule drops instead of this delivery.
+    fn lost(&self, state: &extended::State, action: &extended::Action) -> Option<Message> {
+        let extended::Action::Step(Action::Deliver { message, broker }) = *action else {
+            return None;
+        };
+        let is_held = |broker: BrokerId| {
+            self.world().scenario.blocking
+                && state.world.coordinators[usize::from(broker.0)].role == Role::Follower
+        };
+        (self.model().is_lost(state, &message) && !broker.is_some_and(is_held)).then_some(message)
     }
 
     /// Runs an actor's handler, with the environment's part of the step around it.
     fn step(&self, last: &SystemState, action: &SystemAction) -> Option<SystemState> {
-        let world = self.world();
-        let before = snapshot(world, last);
-        let own = Self::world_action(action);
+        let model = self.model();
+        let before = snapshot(model, last);
+        let own = Self::model_action(action);
         let budgets = match &own {
             Some(own) => self.admit(&before, own)?,
-            None => before.budgets,
+            None => before.faults_left(),
         };
-        let mut next = match own.and_then(|it| self.with_shared_routing(last, &before, &it)) {
-            Some(shared) => self.actors.next_state(&shared, action.clone()),
-            None => self.actors.next_state(last, action.clone()),
+        let mut next = match (action, own.and_then(|own| self.lost(&before, &own))) {
+            (ActorModelAction::Deliver { src, .. }, Some(lost)) => {
+                self.withdraw(last.clone(), *src, lost, None)
+            }
+            (_, _) => self.handle(last, &before.world, action),
         }?;
-        match (action, own) {
-            (ActorModelAction::Deliver { src, .. }, Some(own)) => {
-                let others = carried(&own)
-                    .into_iter()
-                    .flat_map(|it| self.topology.deliveries(it));
-                for other in others.filter(|it| *it != own) {
-                    next = self.withdraw(&next, *src, other)?;
-                }
-            }
-            // A batch that its producer's EndTxn overtakes was never written to the connection.
-            (ActorModelAction::Timeout(src, _), Some(Action::End(p, _))) => {
-                let client = world.client_context(&before, p);
-                for batch in before.producers[usize::from(p.0)].unwritten(&client) {
-                    next = self.withdraw_unsent(&next, *src, batch)?;
-                }
-            }
-            (_, _) => {}
-        }
         next.history.budgets = budgets;
-        let mut after = snapshot(world, &next);
-        if world.wastes_producer_id(&before, &after) {
+        let mut after = snapshot(model, &next);
+        if model.world.wastes_producer_id(&before.world, &after.world) {
             return None;
         }
-        self.monitor(&before, action, &mut after);
-        next.history.newest_instance = after.ghost_newest;
-        next.history.violated_by_steps = after.ghost_broken;
+        self.monitor(&before.world, action, &mut after.world);
+        next.history.newest_instance = after.world.ghost_newest;
+        next.history.violated_by_steps = after.world.ghost_broken;
+        if model.rules.older_coordinator {
+            ExtendedWorld::forget_coordinators(&mut after);
+            copy_known_coordinators(&after.world, &mut next.actor_states);
+        }
         match next_synchronous(&next) {
             // The step is enabled only if its synchronous messages are accepted.
             Some(rest) => drop(self.step(&next, &rest)?),
-            None => next.history.evaluate(world, &after),
+            None => next.history.evaluate(model, &after),
         }
         Some(next)
+    }
+
+    /// Runs the handler, and withdraws the envelopes that the step rules out.
+    fn handle(
+        &self,
+        last: &SystemState,
+        before: &State,
+        action: &SystemAction,
+    ) -> Option<SystemState> {
+        let own = Self::world_action(action);
+        let shared = own.and_then(|own| self.with_shared_routing(last, before, &own));
+        let next = self
+            .actors
+            .next_state(shared.as_ref().unwrap_or(last), action.clone())?;
+        match (action, own) {
+            (ActorModelAction::Deliver { src, msg, .. }, Some(own)) => match carried(&own) {
+                Some(message) => self.withdraw(next, *src, message, Some(&msg.0)),
+                None => Some(next),
+            },
+            // A batch that its producer's EndTxn overtakes was never written to the connection.
+            (ActorModelAction::Timeout(src, _), Some(Action::End(p, _))) => {
+                let client = self.world().client_context(before, p);
+                let mut batches = before.producers[usize::from(p.0)]
+                    .unwritten(&client)
+                    .into_iter();
+                batches.try_fold(next, |next, batch| self.withdraw(next, *src, batch, None))
+            }
+            (_, _) => Some(next),
+        }
     }
 
     /// `last` after the sender and the recipient of a delivery have shared their view of the coordinator; `None` if all
@@ -215,30 +291,26 @@ impl ActorSystem {
         })
     }
 
+    /// Drops the alternative deliveries of one copy of a message, except the one that has been `taken`.
     fn withdraw(
         &self,
-        state: &SystemState,
-        src: stateright::actor::Id,
-        delivery: Action,
-    ) -> Option<SystemState> {
-        let envelope = Envelope {
-            src,
-            dst: self.topology.id(self.topology.recipient(&delivery)),
-            msg: Packet(Content::Delivery(delivery)),
-        };
-        in_flight(&state.network).find(|(it, _)| **it == envelope)?;
-        self.actors
-            .next_state(state, ActorModelAction::Drop(envelope))
-    }
-
-    fn withdraw_unsent(
-        &self,
-        state: &SystemState,
+        state: SystemState,
         src: stateright::actor::Id,
         message: Message,
+        taken: Option<&Content>,
     ) -> Option<SystemState> {
-        let mut deliveries = self.topology.deliveries(message).into_iter();
-        deliveries.try_fold(state.clone(), |state, it| self.withdraw(&state, src, it))
+        let deliveries = self.topology.deliveries(message).into_iter();
+        let mut others = deliveries.filter(|(_, content)| Some(content) != taken);
+        others.try_fold(state, |state, (to, content)| {
+            let envelope = Envelope {
+                src,
+                dst: self.topology.id(to),
+                msg: Packet(content),
+            };
+            in_flight(&state.network).find(|(sent, _)| **sent == envelope)?;
+            self.actors
+                .next_state(&state, ActorModelAction::Drop(envelope))
+        })
     }
 
     /// Evaluates the properties that apply to steps.
@@ -258,7 +330,7 @@ impl ActorSystem {
         }
         after.ghost_broken |= match Self::world_action(action) {
             Some(own) => world.broken_by(before, &own, after),
-            None => world.broken_between(before, after),
+            None => world.broken_by_thread(before, after),
         };
     }
 }
@@ -288,18 +360,14 @@ impl Model for ActorSystem {
             return;
         }
         self.actors.actions(state, actions);
-        let now = snapshot(self.world(), state);
-        if now.budgets.left(Fault::Stranger) > 0 {
-            let (client, mut requests) = (self.topology.id(Address::ArbitraryClient), Vec::new());
-            self.world().arbitrary_requests(&now, &mut requests);
-            actions.extend(
-                requests
-                    .into_iter()
-                    .map(|it| ActorModelAction::Timeout(client, Timer(it))),
-            );
-        }
+        let (now, mut candidates) = (snapshot(self.model(), state), Vec::new());
+        self.model().candidates(&now, &mut candidates);
+        actions.extend(candidates.into_iter().filter_map(|action| {
+            let actor = self.topology.id(injected_into(&action)?);
+            Some(ActorModelAction::Timeout(actor, Timer(action)))
+        }));
         actions.retain(|it| {
-            Self::world_action(it).is_some_and(|own| self.admit(&now, &own).is_some())
+            Self::model_action(it).is_some_and(|own| self.admit(&now, &own).is_some())
         });
     }
 
@@ -308,17 +376,10 @@ impl Model for ActorSystem {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        // stateright takes a function pointer, which cannot capture the ID.
-        macro_rules! invariants {
-            ($($id:ident)+) => {
-                [$((Id::$id, Property::always(Id::$id.name(), |system: &Self, state| !system.violates(state, Id::$id)))),+]
-            };
-        }
-        let all = invariants!(S1 S2 S3 S4 S5 S6 S7 S8 S9 S10 S11 S12 S13 S14);
-        let checked = all
-            .into_iter()
-            .filter(|(id, _)| self.checked & id.bit() != 0);
-        checked.map(|(_, property)| property).collect()
+        extended::invariants!(Self, violates_any)
+            .filter(|(id, _)| self.checked & id.bit() != 0)
+            .map(|(_, property)| property)
+            .collect()
     }
 
     fn format_action(&self, action: &SystemAction) -> String {
@@ -334,10 +395,10 @@ impl Model for ActorSystem {
 
     fn format_step(&self, last: &SystemState, action: SystemAction) -> Option<String> {
         let next = self.step(last, &action)?;
-        let [before, after] = [last, &next].map(|it| facts(&snapshot(self.world(), it)));
+        let [before, after] = [last, &next].map(|it| snapshot(self.model(), it).facts());
         let violated = PROPERTIES
             .iter()
-            .filter(|it| it.kind == Kind::Safety && self.violates(&next, it.id));
+            .filter(|it| it.kind == Kind::Safety && self.violates_any(&next, it.id.bit()));
         let violated = violated.map(|it| format!("violates {}: {}", it.id.name(), it.name));
         let changes = changes(&before, &after);
         Some(

@@ -14,6 +14,7 @@ impl Producer {
         let acked = self.in_flight.is_empty() || !rules.end_waits_for_acks;
         let sent = acked && self.request.is_none() && self.current_item(ctx).is_none();
         self.phase == Phase::InTransaction
+            && !self.has_aborted()
             && ctx.workload.transactional_id.is_some()
             && (self.ends_unregistered(ctx)
                 || (sent && !ctx.workload.two_phase)
@@ -34,11 +35,7 @@ impl Producer {
             self.end_locally(ctx, result, out);
             return Step::Handled;
         }
-        let unwritten = !self.unwritten(ctx).is_empty();
-        if unwritten && result == TransactionResult::Abort {
-            return Step::NotEnabled;
-        }
-        if !unwritten {
+        if self.unwritten(ctx).is_empty() {
             self.in_flight.clear();
         }
         self.send_end(ctx, result, out);
@@ -46,7 +43,7 @@ impl Producer {
     }
 
     /// The first batches of a transaction, if its EndTxn may overtake them. Empty except with the TV2 race in
-    /// kafka-clients 4.4.0: the sender thread checks for remaining batches, the application then sends and commits the
+    /// kafka-clients 4.4.0: the sender thread checks for remaining batches, the application then sends and ends the
     /// transaction, and EndTxn becomes the next request (docs/results/kafka-violations.md). Under TV2 the first batch adds its
     /// partition.
     pub fn unwritten(&self, ctx: &ClientContext<'_>) -> Vec<Message> {
@@ -71,12 +68,34 @@ impl Producer {
 
     /// An EndTxn that overtook its batches got a retriable error. The sender has seen them by now, so the race cannot recur.
     pub(super) fn write_first(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+        if self.phase == Phase::Ending(TransactionResult::Abort) {
+            // `RecordAccumulator.abortUndrainedBatches`.
+            self.in_flight.clear();
+            self.resent = true;
+            return self.emit_request(ctx, out);
+        }
         self.set_outcome(Outcome::Open);
         self.phase = Phase::InTransaction;
         self.request = None;
         self.resent = true;
         self.item = self.in_flight.len() as u8;
         (0..self.in_flight.len()).for_each(|at| self.emit_batch(ctx, at, out));
+    }
+
+    /// Sends the batches that an abort has overtaken. The sender assigns the epoch only now, so they join the next transaction. The
+    /// model's application begins that once they are acknowledged.
+    fn write_after_abort(&mut self, ctx: &ClientContext<'_>, batches: &[InFlight], out: &mut Out) {
+        self.phase = Phase::InTransaction;
+        for batch in batches {
+            self.send_record(ctx, batch.partition, out);
+            self.item += 1;
+        }
+        self.item = ctx.workload.items.len() as u8;
+    }
+
+    /// Whether the current transaction is aborted, and only batches that the abort has overtaken remain.
+    pub(super) fn has_aborted(&self) -> bool {
+        self.outcome.get(usize::from(self.txn)) == Some(&Outcome::AbortTold)
     }
 
     /// SeaTunnel's bug: it reads the transaction as not started before AddPartitionsToTxn returns.
@@ -190,7 +209,7 @@ impl Producer {
         self.request = None;
         self.attempt = 0;
         self.resent = false;
-        self.in_flight.clear();
+        let overtaken = std::mem::take(&mut self.in_flight);
         if let Some(identity) = identity {
             self.adopt(identity);
         }
@@ -203,7 +222,10 @@ impl Producer {
             self.begin(ctx, out);
         } else {
             self.set_outcome(outcome);
-            self.next_txn(ctx, out);
+            match result == TransactionResult::Abort && !overtaken.is_empty() {
+                true => self.write_after_abort(ctx, &overtaken, out),
+                false => self.next_txn(ctx, out),
+            }
         }
     }
 
@@ -234,7 +256,9 @@ impl Producer {
     }
 
     pub(super) fn set_outcome(&mut self, outcome: Outcome) {
-        if let Some(slot) = self.outcome.get_mut(usize::from(self.txn)) {
+        if !self.has_aborted()
+            && let Some(slot) = self.outcome.get_mut(usize::from(self.txn))
+        {
             *slot = outcome;
         }
     }

@@ -201,7 +201,10 @@ impl Producer {
                 return;
             }
             let Some(item) = self.current_item(ctx) else {
-                self.finish_if_idempotent(ctx);
+                match self.has_aborted() && self.in_flight.is_empty() {
+                    true => self.next_txn(ctx, out),
+                    false => self.finish_if_idempotent(ctx),
+                }
                 return;
             };
             match item {
@@ -246,7 +249,12 @@ impl Producer {
             && !self.registered.contains(partition)
     }
 
-    fn send_record(&mut self, ctx: &ClientContext<'_>, partition: PartitionIndex, out: &mut Out) {
+    pub(super) fn send_record(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        partition: PartitionIndex,
+        out: &mut Out,
+    ) {
         let Some(identity) = self.identity else {
             return;
         };

@@ -1,7 +1,9 @@
 //! The actions.
 
-use crate::fault::ExtendedFault;
-use crate::types::BrokerId;
+use crate::fault::{ExtendedFault, Fault};
+use crate::message::Message;
+use crate::properties::fair::fair_class;
+use crate::types::{BrokerId, Identity};
 use crate::world;
 
 /// One step.
@@ -80,7 +82,7 @@ pub enum MarkerError {
     UnknownTopicId,
 }
 
-/// The two ways in which `loadTransactionsForTxnTopicPartition` ends without having read the log.
+/// The ways in which `loadTransactionsForTxnTopicPartition` ends without having read the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum LoadError {
@@ -88,6 +90,8 @@ pub enum LoadError {
     CorruptMessage,
     /// On trunk, the partition fails while the load waits for the high watermark. Nothing retries the load.
     KafkaStorageError,
+    /// As `CorruptMessage`, for the record after the one that gave an instance this producer ID and epoch.
+    CorruptLaterMessage(Identity),
 }
 
 impl Action {
@@ -96,6 +100,39 @@ impl Action {
         match self {
             Self::Step(base) | Self::Varied(base, _) => Some(base),
             Self::Resume(..) => None,
+        }
+    }
+
+    /// Its index in [`FAIR_CLASSES`](crate::properties::fair::FAIR_CLASSES); `None` if a fair run need not take it.
+    #[doc(hidden)]
+    pub fn fair_class(&self) -> Option<usize> {
+        match self {
+            Self::Step(base) => fair_class(base),
+            Self::Varied(..) => None,
+            // Neither lies on a cycle, so neither can starve the other.
+            Self::Resume(broker, _) => fair_class(&world::Action::Load(*broker)),
+        }
+    }
+
+    /// The broker whose coordinator runs a handler, append callback, timer or load in it.
+    pub(super) fn broker(&self) -> Option<BrokerId> {
+        use world::Action::{Deliver, Load, Stranger, Timeout};
+        match *self.base()? {
+            Deliver {
+                message: Message::AppendTxnRecordAnswer(result),
+                ..
+            } => Some(result.broker),
+            Deliver { broker, .. } | Stranger { broker, .. } => broker,
+            Timeout(broker, _) | Load(broker) => Some(broker),
+            _ => None,
+        }
+    }
+
+    /// The fault of `World` whose budget it spends.
+    pub(crate) fn base_fault(&self) -> Option<Fault> {
+        match self {
+            Self::Varied(_, Variation::MovesGroup) => None,
+            _ => self.base()?.fault(),
         }
     }
 

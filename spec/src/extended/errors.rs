@@ -5,32 +5,69 @@
 
 use super::ExtendedWorld;
 use super::action::{AppendError, LoadError, MarkerError};
+use super::broker::Broker;
 use super::state::State;
-use super::tail::has_tail;
-use crate::coordinator::{Then, TransactionLog};
+use crate::coordinator::{Then, TransactionLog, TransactionMetadata};
 use crate::error_code::ErrorCode;
-use crate::message::{AppendTxnRecordAnswer, Message};
+use crate::message::{AppendTxnRecord, AppendTxnRecordAnswer, Message, WriteTxnMarkers};
 use crate::partition::marker_response;
 use crate::step::{Out, Step};
-use crate::world::{Action as Base, take_message};
+use crate::types::Identity;
 
 impl ExtendedWorld {
-    /// Fails an append of the current coordinator, and runs its callback.
-    pub(super) fn fail_append(
+    /// The log's part of a failed append of its current coordinator. [`Broker::append_failed`] follows.
+    pub(crate) fn fail_append(
         &self,
-        state: &mut State,
-        base: &Base,
+        (log, timed_out): (&mut TransactionLog, &mut u8),
+        record: AppendTxnRecord,
+        error: AppendError,
+    ) {
+        if error == AppendError::RequestTimedOut {
+            *timed_out |= u8::from(!self.rules.retries_internal_errors()) << log.appended.len();
+            log.appended.push(record);
+        }
+    }
+
+    /// The first producer IDs and epochs of the fenced instances. The state keeps only the last record of the log, but these identify
+    /// earlier ones. With several transactional IDs, their order is unknown.
+    pub(super) fn fenced_identities(&self, state: &State) -> impl Iterator<Item = Identity> {
+        let newest = state.world.ghost_newest[0].filter(|_| self.world.scenario.ids == 1);
+        let fenced = state.world.producers.iter().filter(move |producer| {
+            let script = self.world.workload(producer.index);
+            newest.is_some_and(|newest| newest != producer.index)
+                && script.transactional_id.is_some()
+                && !script.two_phase
+        });
+        fenced.filter_map(|producer| producer.first_identity)
+    }
+
+    /// The response of a partition that rejects a marker. If no message can carry the error, [`Broker::marker_failed`] follows.
+    pub(crate) fn marker_rejection(
+        &self,
+        marker: &WriteTxnMarkers,
+        error: MarkerError,
+    ) -> Option<Message> {
+        // The released error codes lack KAFKA_STORAGE_ERROR, and the coordinator treats this one alike.
+        let retriable = ErrorCode::NotLeaderOrFollower;
+        let error = match error {
+            _ if self.rules.errors_are_retried => retriable,
+            MarkerError::KafkaStorageError => retriable,
+            MarkerError::InvalidProducerEpoch => ErrorCode::InvalidProducerEpoch,
+            MarkerError::UnknownTopicId if self.rules.retries_internal_errors() => retriable,
+            MarkerError::UnknownTopicId => return None,
+        };
+        Some(marker_response(marker, error))
+    }
+}
+
+impl Broker<'_> {
+    /// Runs the callback of a failed append.
+    pub(crate) fn append_failed(
+        &mut self,
+        record: &AppendTxnRecord,
         error: AppendError,
         out: &mut Out,
     ) -> Step {
-        let Base::Deliver {
-            message: message @ Message::AppendTxnRecord(record),
-            ..
-        } = *base
-        else {
-            return Step::NotEnabled;
-        };
-        let ctx = self.world.context(state.world.version);
         let response = AppendTxnRecordAnswer {
             broker: record.broker,
             coordinator_epoch: record.coordinator_epoch,
@@ -38,107 +75,66 @@ impl ExtendedWorld {
             value: record.value,
             error: ErrorCode::None,
         };
-        let awaiting = state
-            .world
-            .leader()
-            .and_then(|leader| leader.awaiting(&ctx, &response));
-        let Some((pending, then)) = awaiting else {
+        let Some((pending, then)) = self.coordinator.awaiting(&self.ctx, &response) else {
             return Step::NotEnabled;
         };
-        take_message(&mut state.world, &message);
-        if error == AppendError::RequestTimedOut {
-            state.world.log.appended.push(record);
-            if self.rules.retries_internal_errors() {
-                return Step::Handled;
-            }
-            state.timed_out |= 1 << (state.world.log.appended.len() - 1);
-        }
-        let error = match error {
-            _ if self.rules.errors_are_retried => ErrorCode::CoordinatorNotAvailable,
-            _ if then == Then::Complete && self.rules.retries_internal_errors() => {
-                ErrorCode::CoordinatorNotAvailable
-            }
-            AppendError::RequestTimedOut => ErrorCode::CoordinatorNotAvailable,
-            AppendError::KafkaStorageError => ErrorCode::NotCoordinator,
-            AppendError::MessageTooLarge => ErrorCode::UnknownServerError,
+        let is_retried = match error == AppendError::RequestTimedOut || then == Then::Complete {
+            true => self.rules.retries_internal_errors(),
+            false => self.rules.errors_are_retried,
         };
-        // The callback of a completion lists only the coordinator's three retriable errors.
-        state.ghost_has_thrown |= then == Then::Complete && error == ErrorCode::UnknownServerError;
+        let error = match (error, is_retried) {
+            (AppendError::RequestTimedOut, true) => return Step::Handled,
+            (AppendError::RequestTimedOut, false) | (_, true) => ErrorCode::CoordinatorNotAvailable,
+            (AppendError::KafkaStorageError, false) => ErrorCode::NotCoordinator,
+            (AppendError::MessageTooLarge, false) => ErrorCode::UnknownServerError,
+        };
+        // The callback of a completion lists only the coordinator's retriable errors.
+        if then == Then::Complete && !error.is_retriable() {
+            self.throw();
+        }
         out.coordinator_epoch = record.coordinator_epoch;
-        let coordinator = state.coordinator(record.broker);
-        coordinator.append_failed(&ctx, record.transactional_id, &pending, then, error, out);
+        self.coordinator.append_failed(
+            &self.ctx,
+            record.transactional_id,
+            &pending,
+            then,
+            error,
+            out,
+        );
         Step::Handled
     }
 
-    /// Rejects a marker without writing it.
-    pub(super) fn fail_marker(
-        &self,
-        state: &mut State,
-        base: &Base,
-        error: MarkerError,
-        out: &mut Out,
-    ) -> Step {
-        let Base::Deliver {
-            message: message @ Message::WriteTxnMarkers(marker),
-            ..
-        } = *base
-        else {
-            return Step::NotEnabled;
-        };
-        take_message(&mut state.world, &message);
-        // The released error codes lack KAFKA_STORAGE_ERROR, and the coordinator treats this one alike.
-        let retriable = marker_response(&marker, ErrorCode::NotLeaderOrFollower);
-        match error {
-            _ if self.rules.errors_are_retried => out.send(retriable),
-            MarkerError::KafkaStorageError => out.send(retriable),
-            MarkerError::InvalidProducerEpoch => {
-                out.send(marker_response(&marker, ErrorCode::InvalidProducerEpoch))
-            }
-            MarkerError::UnknownTopicId if self.rules.retries_internal_errors() => {
-                out.send(retriable)
-            }
-            // `NetworkClient` logs the exception, and nothing sends the marker again.
-            MarkerError::UnknownTopicId => {
-                state.ghost_has_thrown |= state
-                    .coordinator(marker.broker)
-                    .leads_at(marker.coordinator_epoch);
-            }
+    /// Handles a marker's error that the handler does not list. `NetworkClient` logs the exception, and nothing sends the marker again.
+    pub(crate) fn marker_failed(&mut self, marker: &WriteTxnMarkers) {
+        if self.coordinator.leads_at(marker.coordinator_epoch) {
+            self.throw();
         }
-        Step::Handled
     }
 
     /// Ends a load without the log's records.
-    pub(super) fn fail_load(
-        &self,
-        state: &mut State,
-        base: &Base,
-        error: LoadError,
-        out: &mut Out,
-    ) -> Step {
-        let Base::Load(broker) = *base else {
-            return Step::NotEnabled;
-        };
-        let is_possible = match error {
-            LoadError::CorruptMessage => !self.must_wait_to_load(state, broker),
-            LoadError::KafkaStorageError => {
-                self.rules.load_waits_for_high_watermark && has_tail(&state.world.log)
+    pub(crate) fn load_failed(&mut self, error: LoadError, out: &mut Out) -> Step {
+        match error {
+            // The coordinator serves nothing until a later load succeeds.
+            _ if self.rules.retries_internal_errors() => {}
+            LoadError::KafkaStorageError => self.lose_cache(out),
+            LoadError::CorruptMessage | LoadError::CorruptLaterMessage(_) => {
+                let mut read = TransactionLog::new(self.coordinator.slots.len());
+                read.epoch = self.coordinator.epoch;
+                if let LoadError::CorruptLaterMessage(identity) = error {
+                    read.committed[0] = Some(TransactionMetadata {
+                        producer_epoch: identity.producer_epoch,
+                        ..TransactionMetadata::created(identity.producer_id, false)
+                    });
+                }
+                return self.coordinator.load(&self.ctx, &read, out);
             }
-        };
-        if !is_possible {
-            return Step::NotEnabled;
         }
-        // The coordinator serves nothing until a later load succeeds.
-        if self.rules.retries_internal_errors() {
-            return Step::Handled;
-        }
-        let ctx = self.world.context(state.world.version);
-        if error == LoadError::KafkaStorageError {
-            state.coordinator(broker).resign(&ctx, out);
-            state.has_stale_cache = true;
-            return Step::Handled;
-        }
-        let mut read = TransactionLog::new(state.world.log.committed.len());
-        read.epoch = state.world.log.epoch;
-        state.coordinator(broker).load(&ctx, &read, out)
+        Step::Handled
+    }
+
+    /// Stops serving until the next election.
+    pub(super) fn lose_cache(&mut self, out: &mut Out) {
+        self.coordinator.resign(&self.ctx, out);
+        *self.stale_at = Some(self.coordinator.epoch);
     }
 }

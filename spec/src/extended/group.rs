@@ -7,72 +7,52 @@
 use super::state::{DeposedGroup, State};
 use super::{ExtendedFault, ExtendedWorld};
 use crate::error_code::ErrorCode;
-use crate::group::MemberSet;
-use crate::message::Message;
+use crate::group::{Group, MemberSet};
+use crate::message::Correlation;
 use crate::partition::{Partition, RecordKind, marker_response};
-use crate::step::{Out, Step};
+use crate::step::{Out, RequestContext, Step};
 use crate::types::ProducerIndex;
-use crate::world::{Action as Base, take_message};
 
 impl ExtendedWorld {
     /// The new leader has only the replicated records, and loads the group from them.
-    pub(super) fn move_group(&self, state: &mut State, out: &mut Out) -> Step {
-        let world = &mut state.world;
-        let (Some(group), Some(partition)) = (world.group.as_mut(), world.partitions.last_mut())
-        else {
-            return Step::NotEnabled;
-        };
+    pub(crate) fn move_group(
+        &self,
+        (partition, group): (&mut Partition, &mut Group),
+        deposed: &mut Option<Box<DeposedGroup>>,
+        out: &mut Out,
+    ) -> Step {
         let has_pending_write =
             partition.high_watermark < partition.log_end || !group.unapplied.is_empty();
         let keeps_responding = !has_pending_write && !self.rules.group_confirms_leadership;
-        state.deposed_group = keeps_responding.then(|| {
+        *deposed = keeps_responding.then(|| {
             Box::new(DeposedGroup {
-                group: (**group).clone(),
+                group: group.clone(),
                 has_moved: MemberSet::default(),
             })
         });
-        if self.rules.deposed_group_acknowledges {
+        let error = if self.rules.deposed_group_acknowledges {
             // As a follower, its high watermark passes the offsets at which its own records were.
             out.messages
                 .extend(partition.waiting.drain(..).map(|waiting| waiting.answer));
-            let markers = group.unapplied.iter();
-            out.messages
-                .extend(markers.map(|marker| marker_response(marker, ErrorCode::None)));
-            group.unload(&mut Out::default());
+            ErrorCode::None
         } else {
-            group.unload(out);
-        }
-        partition.fail_over(out)
-    }
-
-    pub(super) fn fetch_from_deposed(&self, state: &mut State, base: &Base, out: &mut Out) -> Step {
-        let Base::Deliver {
-            message: message @ Message::OffsetFetch(correlation),
-            ..
-        } = *base
-        else {
-            return Step::NotEnabled;
+            ErrorCode::NotLeaderOrFollower
         };
-        let ctx = self.world.context(state.world.version);
-        take_message(&mut state.world, &message);
-        match (
-            state.deposed_group.as_deref_mut(),
-            state.world.offsets_partition(),
-        ) {
-            (Some(deposed), Some(new)) if !deposed.has_moved.contains(correlation.producer) => {
-                // Its own replica is not recovering.
-                let own = Partition::new(new.index, new.pace);
-                deposed.group.offset_fetch(&own, &ctx, &correlation, out)
-            }
-            (_, _) => Step::NotEnabled,
-        }
-    }
-
-    /// A consumer does not return to the deposed coordinator. Its producer finds the coordinator on its own, so only fetches count.
-    pub(super) fn note_fetch_from_successor(state: &mut State, member: ProducerIndex) {
-        if let Some(deposed) = &mut state.deposed_group {
-            deposed.has_moved = deposed.has_moved.with(member);
-        }
+        out.messages.extend(
+            group
+                .unapplied
+                .iter()
+                .map(|marker| marker_response(marker, error)),
+        );
+        // A marker that is about to be truncated does not overwrite a tombstone.
+        group.unapplied.truncate(
+            group
+                .unapplied
+                .len()
+                .saturating_sub(unreplicated_markers(partition)),
+        );
+        group.unload(&mut Out::default());
+        partition.fail_over(out)
     }
 
     /// Kafka acknowledges a marker only once it is replicated. `World` omits that wait, because it never truncates this partition.
@@ -81,12 +61,41 @@ impl ExtendedWorld {
         else {
             return false;
         };
-        let unreplicated = partition.log.iter().filter(|record| {
-            record.offset >= partition.high_watermark
-                && matches!(record.kind, RecordKind::Marker(_))
-        });
         // The queued markers are the last ones in the log.
         self.faults.has(ExtendedFault::OffsetsFailOver)
-            && unreplicated.count() >= group.unapplied.len()
+            && unreplicated_markers(partition) >= group.unapplied.len()
+    }
+}
+
+fn unreplicated_markers(partition: &Partition) -> usize {
+    let unreplicated = partition
+        .log
+        .iter()
+        .filter(|record| record.offset >= partition.high_watermark);
+    unreplicated
+        .filter(|record| matches!(record.kind, RecordKind::Marker(_)))
+        .count()
+}
+
+impl DeposedGroup {
+    /// Responds to OffsetFetch from memory.
+    pub(crate) fn offset_fetch(
+        &mut self,
+        successor: &Partition,
+        ctx: &RequestContext<'_>,
+        request: &Correlation,
+        out: &mut Out,
+    ) -> Step {
+        if self.has_moved.contains(request.producer) {
+            return Step::NotEnabled;
+        }
+        // Its own replica is not recovering.
+        let own = Partition::new(successor.index, successor.pace);
+        self.group.offset_fetch(&own, ctx, request, out)
+    }
+
+    /// A consumer does not return to the deposed coordinator. Its producer finds the coordinator on its own, so only fetches count.
+    pub(crate) fn note_fetch_from_successor(&mut self, member: ProducerIndex) {
+        self.has_moved = self.has_moved.with(member);
     }
 }

@@ -4,7 +4,6 @@ use super::ExtendedWorld;
 use super::state::{State, Work};
 use crate::message::{AppendTxnRecordAnswer, Message};
 use crate::types::{CoordinatorEpoch, TransactionalId};
-use crate::world::World;
 
 /// A callback that `late-callback` has delayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -32,20 +31,10 @@ impl State {
 }
 
 impl ExtendedWorld {
-    /// The model with only the faults and rules of `world`.
-    #[doc(hidden)]
-    pub fn of_world(world: World) -> Self {
-        Self {
-            world,
-            faults: Default::default(),
-            rules: Default::default(),
-        }
-    }
-
     /// Whether an `assume` rule drops this message instead of delivering it.
     #[doc(hidden)]
     pub fn drops(&self, state: &State, message: &Message) -> bool {
-        self.rules.changes_environment() && self.is_lost(state, message)
+        self.is_lost(state, message)
     }
 
     /// Whether `repair.errors_are_retried` is on.

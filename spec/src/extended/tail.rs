@@ -5,54 +5,34 @@
 //!
 //! SOURCE: `TransactionStateManager.loadTransactionMetadata`, which reads up to the log end offset; KAFKA-21349.
 
-use super::ExtendedWorld;
-use super::state::{State, Work};
 use crate::coordinator::TransactionLog;
 use crate::step::{Out, Step};
 use crate::types::BrokerId;
-use crate::world::Action as Base;
 
-impl ExtendedWorld {
-    /// An election or restart after which the leader has the oldest unreplicated records.
-    pub(super) fn keep_tail(
-        &self,
-        state: &mut State,
-        election: &Base,
-        records: u8,
-        out: &mut Out,
-    ) -> Step {
-        let mut tail = state.world.log.appended.clone();
-        tail.truncate(records.into());
-        let step = self.step(state, election, out);
-        state.world.log.appended = tail;
-        step
-    }
+/// An election or restart after which the leader has the oldest unreplicated records.
+pub(crate) fn elect(
+    (log, timed_out): (&mut TransactionLog, &mut u8),
+    leader: BrokerId,
+    records: u8,
+) {
+    let mut tail = std::mem::take(&mut log.appended);
+    tail.truncate(records.into());
+    log.elect(leader);
+    (log.appended, *timed_out) = (tail, 0);
+}
 
-    /// Replicates the oldest record. No callback waits for one of an earlier epoch, or for one whose append has timed out.
-    pub(super) fn commit_record(state: &mut State, out: &mut Out) -> Step {
-        let is_awaited = !has_tail(&state.world.log) && state.timed_out & 1 == 0;
-        state.timed_out >>= 1;
-        let step = state.world.log.commit(out);
-        if !is_awaited {
-            out.messages.clear();
-        }
-        step
+/// Replicates the oldest record. No callback waits for one of an earlier epoch, or for one whose append has timed out.
+pub(crate) fn commit_record(
+    (log, timed_out): (&mut TransactionLog, &mut u8),
+    out: &mut Out,
+) -> Step {
+    let is_awaited = !has_tail(log) && *timed_out & 1 == 0;
+    *timed_out >>= 1;
+    let step = log.commit(out);
+    if !is_awaited {
+        out.messages.clear();
     }
-
-    pub(super) fn must_wait_to_load(&self, state: &State, broker: BrokerId) -> bool {
-        let is_under_way = state
-            .paused_on(broker)
-            .any(|work| matches!(work, Work::Install(log) if log.epoch == state.world.log.epoch));
-        is_under_way
-            || self.is_scheduler_busy(state, broker)
-            || self.rules.load_waits_for_high_watermark && has_tail(&state.world.log)
-    }
-
-    pub(super) fn load(&self, state: &mut State, broker: BrokerId, out: &mut Out) -> Step {
-        let ctx = self.world.context(state.world.version);
-        let log = as_loaded(&state.world.log);
-        state.coordinator(broker).load(&ctx, &log, out)
-    }
+    step
 }
 
 /// Whether the leader has inherited a record that is not replicated yet.
@@ -62,7 +42,7 @@ pub(super) fn has_tail(log: &TransactionLog) -> bool {
 }
 
 /// The log as a load reads it, which does not tell inherited records from replicated ones.
-pub(super) fn as_loaded(log: &TransactionLog) -> TransactionLog {
+pub(crate) fn as_loaded(log: &TransactionLog) -> TransactionLog {
     let mut log = log.clone();
     while has_tail(&log) {
         log.commit(&mut Out::default());

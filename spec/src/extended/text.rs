@@ -1,7 +1,9 @@
 //! Actions and states as text. A varied step is its line in `World` with one more field.
 
 use super::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
-use super::state::{State, Work};
+use super::state::{State, Thread, Work};
+use crate::coordinator::Coordinator;
+use crate::trace::vocabulary::VERBS;
 use crate::trace::{self, Fact, FactList, Line};
 
 impl Action {
@@ -13,6 +15,10 @@ impl Action {
                 let (key, value, _) = variation.text();
                 let mut line = Line::from(base);
                 line.fields.push((key.to_owned(), value));
+                if let Variation::LoadFails(LoadError::CorruptLaterMessage(identity)) = variation {
+                    line.fields
+                        .push(("identity".to_owned(), identity.to_string()));
+                }
                 line
             }
             Self::Resume(broker, at) => Line {
@@ -21,6 +27,13 @@ impl Action {
                 fields: Vec::from_iter((*at > 0).then(|| ("thread".to_owned(), at.to_string()))),
             },
         }
+    }
+
+    /// The position of its verb in [`VERBS`]. That of `resume` is the end of the list.
+    #[doc(hidden)]
+    #[inline]
+    pub fn verb_number(&self) -> usize {
+        self.base().map_or(VERBS.len(), |base| base.verb_number())
     }
 
     /// What happens, as a sentence whose subject is the actor; `brief` omits the minor fields.
@@ -88,7 +101,7 @@ impl Variation {
             | Self::MarkerFails(MarkerError::KafkaStorageError) => fails("KAFKA_STORAGE_ERROR"),
             Self::MarkerFails(MarkerError::InvalidProducerEpoch) => fails("INVALID_PRODUCER_EPOCH"),
             Self::MarkerFails(MarkerError::UnknownTopicId) => fails("UNKNOWN_TOPIC_ID"),
-            Self::LoadFails(LoadError::CorruptMessage) => (
+            Self::LoadFails(LoadError::CorruptMessage | LoadError::CorruptLaterMessage(_)) => (
                 "fails",
                 "CORRUPT_MESSAGE",
                 "it stops at an unreadable record (#)",
@@ -113,35 +126,10 @@ impl State {
             facts.add("cluster", format!("faults left: {}", fault.name()), left);
         }
         for (at, thread) in self.paused.iter().enumerate() {
-            let actor = format!("coordinator/{}", thread.broker.0);
-            let (id, work) = match thread.work {
-                Work::Fence(id, _) => (Some(id), "fence an overdue transaction"),
-                Work::Abort(fence) if fence.is_pending => (Some(fence.id), "abort after its fence"),
-                Work::Abort(_) => (None, "abort, although its fence is cleared"),
-                Work::Respond(id, _) => (Some(id), "begin the completion"),
-                Work::QueueMarkers(id, ..) => (Some(id), "queue the markers"),
-                Work::Remove(_) => (None, "remove an expired ID"),
-                Work::Install(_) => (None, "install the loaded cache"),
-            };
-            let coordinator = &self.world.coordinators[usize::from(thread.broker.0)];
-            if let Some(id) = id.filter(|_| coordinator.leads_at(thread.epoch)) {
-                let field = format!("id {} ", id.0);
-                let own = facts
-                    .0
-                    .iter_mut()
-                    .filter(|fact| fact.actor == actor && fact.field.starts_with(&field));
-                for fact in own.filter(|fact| fact.value.contains("abandoned")) {
-                    "held by the paused thread".clone_into(&mut fact.value);
-                }
-            }
-            facts.add(
-                actor,
-                if at == 0 {
-                    "paused thread".to_owned()
-                } else {
-                    format!("paused thread {at}")
-                },
-                format!("will {work}, from coordinator epoch {}", thread.epoch.0),
+            thread.describe(
+                at,
+                &self.world.coordinators[usize::from(thread.broker.0)],
+                &mut facts,
             );
         }
         if self.timed_out != 0 {
@@ -165,5 +153,40 @@ impl State {
             facts.add("property", "S15", "broken by a step");
         }
         facts.0
+    }
+}
+
+impl Thread {
+    /// Adds its facts, as the thread at this position.
+    pub(crate) fn describe(&self, at: usize, coordinator: &Coordinator, facts: &mut FactList) {
+        let actor = format!("coordinator/{}", self.broker.0);
+        let (id, work) = match self.work {
+            Work::Fence(id, _) => (Some(id), "fence an overdue transaction"),
+            Work::Abort(fence) if fence.is_pending => (Some(fence.id), "abort after its fence"),
+            Work::Abort(_) => (None, "abort, although its fence is cleared"),
+            Work::Respond(id, _) => (Some(id), "begin the completion"),
+            Work::QueueMarkers(id, ..) => (Some(id), "queue the markers"),
+            Work::Remove(_) => (None, "remove an expired ID"),
+            Work::Install(_) => (None, "install the loaded cache"),
+        };
+        if let Some(id) = id.filter(|_| coordinator.leads_at(self.epoch)) {
+            let field = format!("id {} ", id.0);
+            let own = facts
+                .0
+                .iter_mut()
+                .filter(|fact| fact.actor == actor && fact.field.starts_with(&field));
+            for fact in own.filter(|fact| fact.value.contains("abandoned")) {
+                "held by the paused thread".clone_into(&mut fact.value);
+            }
+        }
+        facts.add(
+            actor,
+            if at == 0 {
+                "paused thread".to_owned()
+            } else {
+                format!("paused thread {at}")
+            },
+            format!("will {work}, from coordinator epoch {}", self.epoch.0),
+        );
     }
 }

@@ -5,52 +5,51 @@
 //! SOURCE: `TransactionCoordinator`, `TransactionStateManager` and `TransactionMarkerChannelManager`, at each point where
 //! `txnMetadata.inLock` or `stateLock` is released before the thread's work is done.
 
-use super::ExtendedWorld;
 use super::action::Pause;
-use super::state::{Fence, State, Thread, Work};
-use super::tail::as_loaded;
+use super::broker::Broker;
+use super::state::{Fence, Thread, Work};
 use crate::coordinator::{
     Coordinator, Pending, Role, Stage, Then, TransactionLog, TransactionMetadata, TransactionState,
     reject_then, respond,
 };
 use crate::error_code::ErrorCode;
-use crate::fault::Fault;
-use crate::message::{AppendTxnRecordAnswer, EndTxn, InitProducerId, Message, RequestKind};
-use crate::property_id::Id;
+use crate::message::{AppendTxnRecordAnswer, InitProducerId, Message, RequestKind};
 use crate::step::{Context, Out, Step};
 use crate::types::*;
-use crate::world::{Action as Base, take_message};
 
-impl ExtendedWorld {
-    /// Takes a step up to `point`.
-    pub(super) fn pause(
-        &self,
-        state: &mut State,
-        base: &Base,
-        point: Pause,
-        out: &mut Out,
-    ) -> Step {
-        let paused = match *base {
-            Base::Timeout(broker, id) => self.pause_timer(state, (broker, id), point),
-            Base::Load(broker) => {
-                let work = Work::Install(as_loaded(&state.world.log));
-                may_outlive_epoch(state, broker).then_some((broker, work))
-            }
-            Base::Deliver {
-                message: Message::InitProducerId(request),
-                broker: Some(broker),
-            } => self.pause_init(state, base, (broker, request)),
-            Base::Deliver {
-                message: Message::AppendTxnRecordAnswer(response),
-                ..
-            } => self.pause_callback(state, response, point, out),
+impl Broker<'_> {
+    /// Runs the timer up to `point`.
+    pub(crate) fn pause_timer(&mut self, id: TransactionalId, point: Pause) -> Step {
+        let overdue = self.coordinator.find_overdue(self.ctx.rules, id);
+        let work = overdue.and_then(|overdue| match point == Pause::AfterScan {
+            true => Some(Work::Fence(id, overdue.producer_id)),
+            false => begin_fence(self.coordinator, id, None),
+        });
+        self.pause(work)
+    }
+
+    /// Reads the log, and stops before it installs the cache.
+    pub(crate) fn pause_load(&mut self, log: TransactionLog) -> Step {
+        self.pause(Some(Work::Install(log)))
+    }
+
+    /// Runs the handler of a message up to `point`.
+    pub(crate) fn pause_handler(&mut self, message: &Message, point: Pause, out: &mut Out) -> Step {
+        let work = match *message {
+            Message::InitProducerId(request) => self.begin_init(request),
+            Message::AppendTxnRecordAnswer(response) => self.begin_callback(response, point, out),
             _ => None,
         };
-        let Some((broker, work)) = paused else {
+        self.pause(work)
+    }
+
+    /// `work` is `None` if the thread has not reached the point.
+    fn pause(&mut self, work: Option<Work>) -> Step {
+        let Some(work) = work else {
             return Step::NotEnabled;
         };
-        let epoch = state.coordinator(broker).epoch;
-        state.paused.push(Thread {
+        let Coordinator { broker, epoch, .. } = *self.coordinator;
+        self.paused.push(Thread {
             broker,
             epoch,
             work,
@@ -58,62 +57,34 @@ impl ExtendedWorld {
         Step::Handled
     }
 
-    fn pause_timer(
-        &self,
-        state: &mut State,
-        (broker, id): (BrokerId, TransactionalId),
-        point: Pause,
-    ) -> Option<(BrokerId, Work)> {
-        // `World` offers a timeout without a budget only if it must happen.
-        state.world.budgets.spend(Fault::Timer);
-        let coordinator = state.coordinator(broker);
-        let overdue = coordinator.find_overdue(&self.world.rules, id)?;
-        let work = match point == Pause::AfterScan {
-            true => Work::Fence(id, overdue.producer_id),
-            false => begin_fence(coordinator, id, None)?,
-        };
-        Some((broker, work))
-    }
-
     /// Only an InitProducerId that finds an open transaction releases the lock.
-    fn pause_init(
-        &self,
-        state: &mut State,
-        base: &Base,
-        (broker, request): (BrokerId, InitProducerId),
-    ) -> Option<(BrokerId, Work)> {
+    fn begin_init(&mut self, request: InitProducerId) -> Option<Work> {
         let id = request.transactional_id?;
-        let mut whole = state.clone();
-        let was_idle = whole.coordinator(broker).slot(id).pending.is_none();
-        self.apply_base(&mut whole, base, &mut Out::default());
-        let stage = whole.coordinator(broker).slot(id).pending?.stage;
+        let mut whole = self.coordinator.clone();
+        let was_idle = whole.slot(id).pending.is_none();
+        whole.receive(
+            &self.ctx,
+            &Message::InitProducerId(request),
+            &mut Out::default(),
+        );
+        let stage = whole.slot(id).pending?.stage;
         if !was_idle || !matches!(stage, Stage::Appending(Then::Fence { .. })) {
             return None;
         }
-        take_message(&mut state.world, &Message::InitProducerId(request));
-        Some((
-            broker,
-            begin_fence(state.coordinator(broker), id, Some(request))?,
-        ))
+        begin_fence(self.coordinator, id, Some(request))
     }
 
-    fn pause_callback(
-        &self,
-        state: &mut State,
+    fn begin_callback(
+        &mut self,
         response: AppendTxnRecordAnswer,
         point: Pause,
         out: &mut Out,
-    ) -> Option<(BrokerId, Work)> {
-        let ctx = self.world.context(state.world.version);
-        let (broker, id) = (response.broker, response.transactional_id);
-        if point != Pause::AfterPrepare && !may_outlive_epoch(state, broker) {
-            return None;
-        }
-        take_message(&mut state.world, &Message::AppendTxnRecordAnswer(response));
-        let coordinator = state.coordinator(broker);
+    ) -> Option<Work> {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+        let id = response.transactional_id;
         let (pending, then) = coordinator.awaiting(&ctx, &response)?;
         if point == Pause::BeforeRemoval {
-            return (then == Then::Expire).then_some((broker, Work::Remove(response)));
+            return (then == Then::Expire).then_some(Work::Remove(response));
         }
         if response.error != ErrorCode::None || !then.writes_markers() {
             return None;
@@ -123,36 +94,27 @@ impl ExtendedWorld {
             hold(coordinator, id);
         }
         if point == Pause::AfterPrepare {
-            return Some((broker, Work::Respond(id, then)));
+            return Some(Work::Respond(id, then));
         }
         out.coordinator_epoch = coordinator.epoch;
         coordinator.respond_then(&ctx, then, &prepared, out);
-        Some((broker, Work::QueueMarkers(id, then, prepared)))
+        Some(Work::QueueMarkers(id, then, prepared))
     }
 
     /// Runs a paused thread to its end.
-    pub(super) fn resume(&self, state: &mut State, at: usize, out: &mut Out) -> Step {
-        if at >= state.paused.len() {
+    pub(crate) fn resume(&mut self, at: usize, out: &mut Out) -> Step {
+        if at >= self.paused.len() {
             return Step::NotEnabled;
         }
-        let Thread {
-            broker,
-            epoch,
-            work,
-        } = state.paused.remove(at);
-        let ctx = self.world.context(state.world.version);
-        let coordinator = state.coordinator(broker);
+        let Thread { epoch, work, .. } = self.paused.remove(at);
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
         let is_in_time = coordinator.leads_at(epoch);
         out.coordinator_epoch = coordinator.epoch;
         match work {
-            Work::Fence(id, producer_id) => {
-                self.fence_scanned(state, (broker, id), producer_id, out)
-            }
+            Work::Fence(id, producer_id) => self.fence_scanned(id, producer_id, out),
             Work::Abort(fence) => {
                 let is_pending = fence.is_pending && is_in_time;
                 self.abort_fenced(
-                    state,
-                    broker,
                     Fence {
                         is_pending,
                         ..fence
@@ -183,22 +145,15 @@ impl ExtendedWorld {
             Work::QueueMarkers(id, _, prepared) => {
                 queue_late_markers(&ctx, coordinator, epoch, (id, prepared), out)
             }
-            Work::Remove(response) => remove_late(state, broker, response.transactional_id, out),
-            Work::Install(log) => install_late(&ctx, state, broker, &log, out),
+            Work::Remove(response) => self.remove_late(response.transactional_id, out),
+            Work::Install(log) => self.install_late(&log, out),
         }
         Step::Handled
     }
 
     /// `abortTimedOutTransactions` checks the producer ID again, but neither the epoch, the state nor the time.
-    fn fence_scanned(
-        &self,
-        state: &mut State,
-        (broker, id): (BrokerId, TransactionalId),
-        producer_id: ProducerId,
-        out: &mut Out,
-    ) {
-        let ctx = self.world.context(state.world.version);
-        let coordinator = state.coordinator(broker);
+    fn fence_scanned(&mut self, id: TransactionalId, producer_id: ProducerId, out: &mut Out) {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
         let slot = *coordinator.slot(id);
         let Some(metadata) = slot
             .metadata
@@ -215,21 +170,16 @@ impl ExtendedWorld {
         {
             return;
         }
-        if !is_open {
+        match is_open {
+            true => coordinator.abort_overdue(&ctx, id, out),
             // Only Ongoing may become PrepareEpochFence.
-            state.ghost_has_thrown = true;
-            return;
-        }
-        coordinator.abort_overdue(&ctx, id, out);
-        if metadata.two_phase {
-            state.world.ghost_broken |= Id::S13.bit();
+            false => self.throw(),
         }
     }
 
     /// `endTransaction` looks the ID up again, in the cache of whichever epoch is current.
-    fn abort_fenced(&self, state: &mut State, broker: BrokerId, fence: Fence, out: &mut Out) {
-        let ctx = self.world.context(state.world.version);
-        let coordinator = state.coordinator(broker);
+    fn abort_fenced(&mut self, fence: Fence, out: &mut Out) {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
         if fence.is_pending {
             coordinator.slot(fence.id).pending = None;
             match fence.request {
@@ -262,32 +212,29 @@ impl ExtendedWorld {
         }
     }
 
-    /// A client's EndTxn. Its check for a pending transition exempts PrepareEpochFence, whoever calls it.
-    pub(super) fn end_txn(
-        &self,
-        state: &mut State,
-        base: &Base,
-        (broker, request): (BrokerId, &EndTxn),
-        out: &mut Out,
-    ) -> Step {
+    /// Handles a message. EndTxn's check for a pending transition exempts PrepareEpochFence, whoever calls it.
+    pub(crate) fn receive(&mut self, message: &Message, out: &mut Out) -> Step {
+        let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
+        let Message::EndTxn(request) = message else {
+            return coordinator.receive(&ctx, message, out);
+        };
         let id = request.transactional_id;
-        let fencing = state.paused.iter().position(|thread| {
-            thread.broker == broker
-                && state.world.coordinators[usize::from(broker.0)].leads_at(thread.epoch)
+        let fencing = self.paused.iter().position(|thread| {
+            thread.broker == coordinator.broker
+                && coordinator.leads_at(thread.epoch)
                 && matches!(thread.work, Work::Abort(fence) if fence.is_pending && fence.id == id)
         });
         let Some(fencing) = fencing.filter(|_| !self.rules.fence_is_exclusive) else {
-            return self.apply_base(state, base, out);
+            return coordinator.receive(&ctx, message, out);
         };
-        let held = state.coordinator(broker).slot(id).pending.take();
-        let step = self.apply_base(state, base, out);
-        let slot = state.coordinator(broker).slot(id);
+        let held = coordinator.slot(id).pending.take();
+        let step = coordinator.receive(&ctx, message, out);
+        let slot = coordinator.slot(id);
         match (slot.pending, request.result) {
             (None, _) => slot.pending = held,
             // Only an abort clears the fence, so `prepareTransitionTo` finds it pending.
             (Some(_), TransactionResult::Commit) => {
                 slot.pending = held;
-                state.ghost_has_thrown = true;
                 out.messages.clear();
                 out.cell
                     .iter_mut()
@@ -300,7 +247,7 @@ impl ExtendedWorld {
                 );
             }
             (Some(_), TransactionResult::Abort) => {
-                if let Work::Abort(fence) = &mut state.paused[fencing].work {
+                if let Work::Abort(fence) = &mut self.paused[fencing].work {
                     fence.is_pending = false;
                 }
             }
@@ -308,69 +255,61 @@ impl ExtendedWorld {
         step
     }
 
-    /// `completeTransitionTo` throws if no transition is pending.
-    pub(super) fn check_append_callback(state: &mut State, response: &AppendTxnRecordAnswer) {
-        let coordinator = &state.world.coordinators[usize::from(response.broker.0)];
-        state.ghost_has_thrown |= response.error == ErrorCode::None
-            && coordinator.leads_at(response.coordinator_epoch)
-            && coordinator.slots[usize::from(response.transactional_id.0)]
-                .pending
-                .is_none();
-    }
-
-    /// One thread runs a broker's loads, timeouts and expiries. A load that waits for the high watermark does not occupy it.
-    pub(super) fn is_scheduler_busy(&self, state: &State, broker: BrokerId) -> bool {
-        state.paused_on(broker).any(|work| match work {
-            Work::Fence(..) => true,
-            Work::Abort(fence) => fence.request.is_none(),
-            Work::Install(_) => !self.rules.load_waits_for_high_watermark,
-            Work::Respond(..) | Work::QueueMarkers(..) | Work::Remove(_) => false,
-        })
-    }
-
-    /// Raises the leader's epoch, as a reassignment does. The leader would keep unreplicated records, so there must be none.
-    pub(super) fn elect_in_place(state: &mut State) -> Step {
-        if !state.world.log.appended.is_empty() || !state.world.budgets.spend(Fault::Election) {
-            return Step::NotEnabled;
-        }
-        let leader = state.world.log.leader;
-        state.world.log.elect(leader);
-        Step::Handled
-    }
-
     /// Becoming a follower cancels one load, even if several are under way. A broker that leads again by the time it learns of a new
     /// epoch never becomes one.
-    pub(super) fn cancel_load(state: &mut State, broker: BrokerId) {
+    pub(crate) fn resign(&mut self, leader: BrokerId, out: &mut Out) {
+        let broker = self.coordinator.broker;
         let is_load =
             |thread: &Thread| thread.broker == broker && matches!(thread.work, Work::Install(_));
-        if state.world.log.leader != broker
-            && let Some(at) = state.paused.iter().position(is_load)
+        if leader != broker
+            && let Some(at) = self.paused.iter().position(is_load)
         {
-            state.paused.remove(at);
+            self.paused.remove(at);
         }
+        self.coordinator.resign(&self.ctx, out);
     }
 
-    /// Ends the threads of a broker that has crashed. Their clients look for the coordinator again.
-    pub(super) fn end_threads(&self, state: &mut State, broker: BrokerId, out: &mut Out) {
-        while let Some(at) = state
+    /// Ends the broker's threads too. Their clients look for the coordinator again.
+    pub(crate) fn crash(&mut self, out: &mut Out) {
+        self.coordinator.resign(&self.ctx, out);
+        self.coordinator.crash();
+        let broker = self.coordinator.broker;
+        while let Some(at) = self
             .paused
             .iter()
             .position(|thread| thread.broker == broker)
         {
-            match state.paused[at].work {
-                Work::Abort(_) | Work::Respond(..) => _ = self.resume(state, at, out),
+            match self.paused[at].work {
+                Work::Abort(_) | Work::Respond(..) => _ = self.resume(at, out),
                 Work::Fence(..) | Work::QueueMarkers(..) | Work::Remove(_) | Work::Install(_) => {
-                    _ = state.paused.remove(at)
+                    _ = self.paused.remove(at)
                 }
             }
         }
     }
-}
 
-/// Whether the broker's coordinator epoch has ended, or still can. Otherwise a late callback is merely a slow one.
-fn may_outlive_epoch(state: &State, broker: BrokerId) -> bool {
-    state.world.budgets.left(Fault::Election) > 0
-        || state.world.coordinators[usize::from(broker.0)].epoch != state.world.log.epoch
+    /// `removeFromCacheCallback` takes the ID from the current cache without checking that it is there, and clears its pending
+    /// transition if the epoch differs.
+    fn remove_late(&mut self, id: TransactionalId, out: &mut Out) {
+        if self.coordinator.role != Role::Leader {
+            return;
+        }
+        stop_completion(self.coordinator, id, out);
+        let slot = self.coordinator.slot(id);
+        slot.pending = None;
+        if slot.metadata.is_none() && slot.created.is_none() {
+            self.throw();
+        }
+    }
+
+    /// A load checks only that its own epoch is still listed as loading. If a later load has already finished, this one replaces
+    /// its cache.
+    fn install_late(&mut self, log: &TransactionLog, out: &mut Out) {
+        send_markers_of(&self.ctx, self.coordinator.broker, log, out);
+        if self.coordinator.role == Role::Leader {
+            self.lose_cache(out);
+        }
+    }
 }
 
 /// Sets a transition pending that only the paused thread can continue.
@@ -426,40 +365,6 @@ fn stop_completion(coordinator: &mut Coordinator, id: TransactionalId, out: &mut
             coordinator.send_marker(id, partition, out);
         }
         coordinator.abandon(id);
-    }
-}
-
-/// `removeFromCacheCallback` takes the ID from the current cache without checking that it is there, and clears its pending
-/// transition if the epoch differs.
-fn remove_late(state: &mut State, broker: BrokerId, id: TransactionalId, out: &mut Out) {
-    let coordinator = state.coordinator(broker);
-    if coordinator.role != Role::Leader {
-        return;
-    }
-    stop_completion(coordinator, id, out);
-    let slot = coordinator.slot(id);
-    slot.pending = None;
-    let is_missing = slot.metadata.is_none() && slot.created.is_none();
-    state.ghost_has_thrown |= is_missing;
-}
-
-/// A load checks only that its own epoch is still listed as loading. If a later load has already finished, this one replaces
-/// its cache.
-fn install_late(
-    ctx: &Context<'_>,
-    state: &mut State,
-    broker: BrokerId,
-    log: &TransactionLog,
-    out: &mut Out,
-) {
-    send_markers_of(ctx, broker, log, out);
-    if state
-        .world
-        .leader()
-        .is_some_and(|leader| leader.broker == broker)
-    {
-        state.coordinator(broker).resign(ctx, out);
-        state.has_stale_cache = true;
     }
 }
 

@@ -125,9 +125,7 @@ guards! {
         ["M85"]
     "log.load_replaces_cache" ["M57"] ["M57"]
     "log.serve_only_after_load" ["M70"] ["M70"]
-    "log.tolerate_clock_back"
-        [cannot "M60" Tv1 "clock" "a stalled transition changes no state"]
-        ["M60"]
+    "log.tolerate_clock_back" ["M60"] ["M60"]
     "log.timer_bumps_epoch" ["M08"] ["M08"]
     "log.timer_skips_2pc" ["X13"]
         [cannot "X13" Tv2 "two-phase" "a wrong abort still ends the transaction"]

@@ -1,9 +1,11 @@
 //! Explains a query's result: the values that it compared, or why it cannot be searched for.
 
+use super::condition::extended_events;
 use super::condition::{Condition, Fact, Fate, Number, Order, Stage, Txn};
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query, Term};
+use crate::extended::ExtendedWorld;
 use crate::fault::Fault;
 use crate::property_id::{Id, Kind};
 use crate::trace::vocabulary::VERBS;
@@ -67,6 +69,18 @@ impl Query {
         };
         let mut atoms = self.0.atoms().into_iter();
         atoms.any(|it| matches!(it, Atom::Fact(Fact::Happened(word)) if is_step(word)))
+    }
+
+    /// Whether it names an exception, a fault inside a broker, or a step of such a fault.
+    #[doc(hidden)]
+    pub fn names_internal_event(&self) -> bool {
+        let mut words = extended_events().chain(ExtendedWorld::WORDS.iter().copied());
+        let atoms = self.0.atoms();
+        words.any(|word| {
+            atoms
+                .iter()
+                .any(|atom| matches!(atom, Atom::Fact(Fact::Happened(named)) if *named == word))
+        })
     }
 
     /// Whether it names one of the properties in this mask.

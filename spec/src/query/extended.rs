@@ -6,7 +6,7 @@ use super::responses;
 use super::term::Term;
 use crate::coverage::Cell;
 use crate::extended::{Action, ExtendedWorld, Id, State};
-use crate::world::World;
+use crate::world::{Action as Base, World};
 
 impl Observable for ExtendedWorld {
     /// The released `ErrorCode` lacks these errors, so no response condition can name them.
@@ -62,6 +62,12 @@ impl Observable for ExtendedWorld {
             return next.is_some_and(|next| self.violated(&next) & id.bit() != 0);
         }
         match (fact, action) {
+            // Repeating the step costs as much as taking it, and producers never respond.
+            (Fact::Answered(..), Action::Step(Base::Deliver { message, .. }))
+                if message.is_answer_to_producer() =>
+            {
+                false
+            }
             (Fact::Answered(who, request, error), _) => {
                 let pattern = (who, request, error);
                 let sent = self.output(from, action).messages;
@@ -78,8 +84,8 @@ impl Observable for ExtendedWorld {
         from: &State,
         action: &Action,
         to: &mut State,
-        _: &mut Option<Cell>,
+        cell: &mut Option<Cell>,
     ) -> bool {
-        self.take_into(from, action, to)
+        self.take_noting(from, action, to, cell)
     }
 }

@@ -4,6 +4,7 @@ use super::compile::{Compiled, Watch};
 use super::condition::{Condition, Fact, Txn};
 use super::observable::Observable;
 use super::term::{Atom, Query};
+use crate::extended::{self, ExtendedWorld};
 use crate::properties::Id;
 use crate::properties::fair::{ON_CYCLES, settled};
 use crate::types::ProducerIndex;
@@ -133,17 +134,17 @@ impl<M: Observable> QueryModel<M> {
     }
 }
 
-impl QueryModel {
+impl QueryModel<ExtendedWorld> {
     /// Whether the condition holds in a state of a cycle that the run never leaves. Liveness is evaluated as at the end of a run.
     #[doc(hidden)]
-    pub fn holds_on_cycle(&self, moment: &QueryState) -> bool {
+    pub fn holds_on_cycle(&self, moment: &QueryState<extended::State>) -> bool {
         let in_state = self.atoms(&moment.state);
         let is = |atom| match atom {
             Atom::Fact(Fact::Broken(id)) if ON_CYCLES.contains(&id) => {
-                !settled(&self.world, &moment.state, id)
+                !settled(&self.world.world, &moment.state.world, id)
             }
             Atom::Fact(Fact::Broken(Id::S1)) => {
-                in_state(atom) || !settled(&self.world, &moment.state, Id::S1)
+                in_state(atom) || !settled(&self.world.world, &moment.state.world, Id::S1)
             }
             _ => in_state(atom),
         };

@@ -5,6 +5,8 @@
 //! therefore interned for the life of the process, and the field holds its key: a cell that no request reaches, because
 //! TV1 has no retry epoch. There are a few hundred keys.
 //!
+//! Assigning that field discards the interned repairs, so only this module does. Other code calls `Setting::apply`.
+//!
 //! Rules with at most one override and no repair, which include every built-in scenario and mutant, never touch the interned
 //! tables. A table is written once, so other searches take no lock either.
 

@@ -37,6 +37,8 @@ switches! {
     repair.internal_errors_are_retried = "KAFKA-9749",
     /// A group coordinator confirms its leadership before it responds to OffsetFetch.
     repair.group_confirms_leadership = "KIP-447",
+    /// A transaction coordinator confirms its leadership before it handles a request, so a deposed one handles none.
+    repair.coordinator_confirms_leadership = "KAFKA-21181",
     /// A new coordinator loads only once the high watermark has reached the end of its log.
     later.load_waits_for_high_watermark = "KAFKA-21349",
     /// A deposed group coordinator acknowledges writes that the new leader has truncated, as before Kafka 4.4.0.

@@ -3,21 +3,11 @@
 use super::Scenario;
 use super::combination::FaultCombination;
 use super::fixes::Variant;
-use crate::fault::{ExtendedBudgets, ExtendedFault, Fault};
+pub use super::rule_set::RuleSet;
+use crate::fault::{AllBudgets, ExtendedBudgets, ExtendedFault, Fault};
 use crate::property_id::{Id, extended};
 use crate::rules::{ExtendedRules, Rules, Setting};
 use crate::types::*;
-
-/// The rule set of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum RuleSet {
-    /// `transaction.version` 0 and 1.
-    Tv1,
-    /// `transaction.version` 2.
-    Tv2,
-    /// From TV1 to TV2 inside the run.
-    Upgrade,
-}
 
 /// The profile that searches a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -144,6 +134,15 @@ impl Entry {
         budgets
     }
 
+    /// The budgets of all its faults.
+    #[doc(hidden)]
+    pub fn budgets(&self, rules: RuleSet) -> AllBudgets {
+        AllBudgets {
+            base: self.scenario(rules).budgets,
+            extended: self.extended_faults(),
+        }
+    }
+
     /// Whether it has a fault or rule that [`World`](crate::world::World) lacks, and so needs [`crate::extended`].
     pub fn is_extended(&self) -> bool {
         self.extended_faults() != ExtendedBudgets::default() || self.changes_environment()
@@ -200,9 +199,15 @@ impl Entry {
         self.variant() == Variant::Trunk
     }
 
+    /// Whether it runs under [`fencepost`](Self::on_fencepost).
+    #[doc(hidden)]
+    pub fn is_on_fencepost(&self) -> bool {
+        self.variant() == Variant::Fencepost
+    }
+
     /// The value of `--rules` that selects this run.
     pub fn rules_name(&self, rules: RuleSet) -> &'static str {
-        self.variant().name().unwrap_or(rules.name())
+        self.variant().name(rules)
     }
 
     /// Its rule changes.
@@ -242,25 +247,5 @@ impl Entry {
     /// Whether it is an unmodified catalogue entry or fault combination.
     pub fn is_built_in(&self) -> bool {
         !matches!(self.build, Build::Defined(_)) || self.strike().is_some()
-    }
-}
-
-impl RuleSet {
-    /// Every rule set.
-    pub const ALL: [Self; 3] = [Self::Tv1, Self::Tv2, Self::Upgrade];
-
-    /// Its name on the command line.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Tv1 => "tv1",
-            Self::Tv2 => "tv2",
-            Self::Upgrade => "upgrade",
-        }
-    }
-
-    /// The rule set of this name, ignoring case.
-    pub fn parse(name: &str) -> Option<Self> {
-        let is_it = |set: &Self| set.name().eq_ignore_ascii_case(name);
-        Self::ALL.into_iter().find(is_it)
     }
 }

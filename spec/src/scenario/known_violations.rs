@@ -259,7 +259,7 @@ fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
             "rule: repair.errors_are_retried=on",
         ),
         ("sender-race", TRUNK) => (
-            "EndTxn overtakes the first batch, and commits an empty transaction",
+            "EndTxn overtakes the first batch, and ends an empty transaction",
             None,
             "rule: client.end_waits_for_registration=on",
         ),
@@ -276,7 +276,7 @@ fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
 /// The known violations under `trunk`, where they differ from those under TV2.
 pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
     match scenario {
-        "sender-race" => Some(&[S1]),
+        "sender-race" => Some(&[S1, S2, S4]),
         "late-load" => Some(&[L1, L2, L4]),
         "leaderless" | "bump-retry" | "uncommitted-load" | "uncommitted-add" => Some(&[]),
         _ => None,
@@ -312,7 +312,7 @@ impl Entry {
         }
         // A fault that the user has added is no known cause.
         let built_in = find(self.origin()?)?;
-        reasons::remedy(built_in.scenario(rules).budgets, rules)
+        reasons::remedy(built_in.budgets(rules), rules)
     }
 }
 
@@ -355,7 +355,7 @@ mod tests {
 
     #[test]
     fn every_known_violation_has_a_remedy() {
-        for entry in CATALOGUE.iter().chain(EXTENDED).chain(pairs::all()) {
+        for entry in CATALOGUE.iter().chain(EXTENDED).chain(pairs::scenarios()) {
             for (rules, _) in entry.runs.iter().filter(|(_, known)| !known.is_empty()) {
                 let remedy = entry.remedy(*rules).expect(entry.name);
                 let text = format!("like: {};{remedy}", entry.name);

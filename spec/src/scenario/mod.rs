@@ -10,6 +10,7 @@ mod fixes;
 mod known_violations;
 mod lookup;
 pub mod pairs;
+mod rule_set;
 pub(crate) mod seed;
 
 pub use catalogue::CATALOGUE;
@@ -21,7 +22,7 @@ pub use fixes::{TRUNK, TRUNK_NOTE, TV2_FIXED};
 #[doc(hidden)]
 pub use known_violations::Cause;
 pub use known_violations::{KNOWN_BREAKS, KnownBreak};
-pub use lookup::find;
+pub use lookup::{all, find};
 
 /// The scenarios that are too large to search, and are only walked at random.
 #[doc(hidden)]

@@ -4,7 +4,7 @@
 use super::Replayed;
 use crate::properties::Id;
 use crate::properties::fair::{FAIR_CLASSES, fair_class, settled};
-use crate::world::{Action, State, World};
+use crate::world::{State, World};
 use std::collections::BTreeSet;
 use thiserror::Error;
 
@@ -37,42 +37,55 @@ impl Replayed {
     /// # Errors
     /// [`NoLasso`] with the reason.
     pub fn lasso(&self, world: &World, id: Id, from: usize) -> Result<(), NoLasso> {
-        let cycle = self.states.get(from..).ok_or(NoLasso::NoSuchStep(from))?;
-        let first = cycle.first().ok_or(NoLasso::NoSuchStep(from))?;
-        if first != self.last() {
-            return Err(NoLasso::NotClosed(from));
-        }
-        if let Some(at) = cycle.iter().position(|state| settled(world, state, id)) {
-            return Err(NoLasso::Satisfied {
-                id,
-                step: from + at,
-            });
-        }
-        let steps = cycle.windows(2).zip(&self.actions[from..]);
-        let taken: BTreeSet<usize> = steps
-            .filter(|(pair, _)| pair[0] != pair[1])
-            .filter_map(|(_, action)| fair_class(action))
-            .collect();
-        let enabled: Vec<BTreeSet<usize>> = cycle.iter().map(|s| enabled(world, s)).collect();
-        for (class, fair) in FAIR_CLASSES.iter().enumerate() {
-            let again = if fair.strong {
-                enabled.iter().any(|classes| classes.contains(&class))
-            } else {
-                enabled.iter().all(|classes| classes.contains(&class))
-            };
-            if again && !taken.contains(&class) {
-                return Err(NoLasso::NotFair(fair.name));
-            }
-        }
-        Ok(())
+        let is_settled = |state: &State| settled(world, state, id);
+        check_lasso(
+            (&self.states, &self.actions),
+            (id, from),
+            is_settled,
+            fair_class,
+            |state| world.enabled(state),
+        )
     }
 }
 
-/// The classes of the actions that change a state.
-fn enabled(world: &World, state: &State) -> BTreeSet<usize> {
-    let changes = |(_, next): &(Action, State)| next != state;
-    let enabled = world.enabled(state).into_iter().filter(changes);
-    enabled
-        .filter_map(|(action, _)| fair_class(&action))
-        .collect()
+pub(crate) fn check_lasso<S: PartialEq, A>(
+    (states, actions): (&[S], &[A]),
+    (id, from): (Id, usize),
+    is_settled: impl Fn(&S) -> bool,
+    fair_class: fn(&A) -> Option<usize>,
+    successors: impl Fn(&S) -> Vec<(A, S)>,
+) -> Result<(), NoLasso> {
+    let cycle = states.get(from..).ok_or(NoLasso::NoSuchStep(from))?;
+    let first = cycle.first().ok_or(NoLasso::NoSuchStep(from))?;
+    if Some(first) != states.last() {
+        return Err(NoLasso::NotClosed(from));
+    }
+    if let Some(at) = cycle.iter().position(is_settled) {
+        return Err(NoLasso::Satisfied {
+            id,
+            step: from + at,
+        });
+    }
+    let steps = cycle.windows(2).zip(&actions[from..]);
+    let taken: BTreeSet<usize> = steps
+        .filter(|(pair, _)| pair[0] != pair[1])
+        .filter_map(|(_, action)| fair_class(action))
+        .collect();
+    let enabled = Vec::from_iter(cycle.iter().map(|state| {
+        let changing = successors(state)
+            .into_iter()
+            .filter(|(_, next)| next != state);
+        BTreeSet::from_iter(changing.filter_map(|(action, _)| fair_class(&action)))
+    }));
+    for (class, fair) in FAIR_CLASSES.iter().enumerate() {
+        let again = if fair.strong {
+            enabled.iter().any(|classes| classes.contains(&class))
+        } else {
+            enabled.iter().all(|classes| classes.contains(&class))
+        };
+        if again && !taken.contains(&class) {
+            return Err(NoLasso::NotFair(fair.name));
+        }
+    }
+    Ok(())
 }

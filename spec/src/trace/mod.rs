@@ -23,6 +23,7 @@ pub(crate) use facts::FactList;
 pub use facts::{Fact, facts};
 pub use file::{Expect, Parts, TraceFile};
 pub use lasso::NoLasso;
+pub(crate) use lasso::check_lasso;
 pub use line::Line;
 pub use parse::actors;
 pub use replay::{NotEnabled, Replayed, replay, violated_at_end};

@@ -2,7 +2,7 @@
 
 use super::{Action, State, World};
 use crate::client::{Item, Outcome, Phase};
-use crate::fault::Fault;
+use crate::fault::{AllBudgets, AnyFault, ExtendedFault, Fault};
 use crate::message::Message;
 use crate::scenario::seed::Seed;
 use crate::types::*;
@@ -14,7 +14,7 @@ pub struct Activity(pub u64);
 
 #[derive(Clone, Copy)]
 enum Event {
-    Injected(Fault),
+    Injected(AnyFault),
     Started(ProducerIndex),
     Wrote(ProducerIndex),
     TookOver(ProducerIndex),
@@ -24,7 +24,7 @@ enum Event {
 impl Event {
     fn bit(self) -> u64 {
         1 << match self {
-            Self::Injected(fault) => fault as u8,
+            Self::Injected(fault) => fault.index(),
             Self::Started(producer) => 48 + producer.0,
             Self::Wrote(producer) => 52 + producer.0,
             Self::TookOver(producer) => 56 + producer.0,
@@ -61,9 +61,13 @@ impl Activity {
                 }
                 _ => None,
             },
-            _ => action.fault().map(Event::Injected),
+            _ => action.fault().map(|fault| Event::Injected(fault.into())),
         };
         Self(event.map_or(0, Event::bit))
+    }
+
+    pub(crate) fn of_faults(faults: impl Iterator<Item = AnyFault>) -> Self {
+        Self(faults.map(|fault| Event::Injected(fault).bit()).sum())
     }
 
     fn contains(self, event: Event) -> bool {
@@ -71,7 +75,7 @@ impl Activity {
     }
 
     /// The faults and actors of `world` that took no part.
-    pub fn idle(self, world: &World) -> Vec<Idle> {
+    pub(crate) fn idle(self, world: &World, budgets: AllBudgets) -> Vec<Idle> {
         let scenario = &world.scenario;
         let mut idle = Vec::new();
         let mut note = |kind, name: String, what: String| {
@@ -82,8 +86,9 @@ impl Activity {
                 description,
             });
         };
-        for (fault, _) in scenario.budgets.iter() {
-            if fault == Fault::Upgrade && world.rules.transaction_version == TransactionVersion::Tv2
+        for (fault, _) in budgets.iter() {
+            if fault == Fault::Upgrade.into()
+                && world.rules.transaction_version == TransactionVersion::Tv2
             {
                 note(
                     "fault",
@@ -173,7 +178,16 @@ impl Activity {
     }
 }
 
-fn precondition(fault: Fault) -> &'static str {
+fn precondition(fault: AnyFault) -> &'static str {
+    use ExtendedFault::*;
+    let fault = match fault {
+        AnyFault::Base(fault) => fault,
+        AnyFault::Extended(UnreplicatedTail) => return "an election or restart during an append",
+        AnyFault::Extended(PausedHandler) => return "a transaction that ends",
+        AnyFault::Extended(LateCallback) => return "an election",
+        AnyFault::Extended(OffsetsFailOver) => return "a group",
+        AnyFault::Extended(UnexpectedError) => return "an append, a marker or a load",
+    };
     match fault {
         Fault::ResendRequest => "a request of the kind that `resend` allows",
         Fault::ResendBatch | Fault::GiveUp => "a write in flight",

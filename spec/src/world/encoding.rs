@@ -79,7 +79,17 @@ impl State {
 
     /// Decodes the output of [`Self::encode_all`] over the start of `slots`, which holds any states of the same world and grows
     /// if necessary. Returns the number of states; `None` if the bytes are invalid or have trailing data.
-    pub fn decode_all(mut bytes: &[u8], slots: &mut Vec<Self>) -> Option<usize> {
+    pub fn decode_all(bytes: &[u8], slots: &mut Vec<Self>) -> Option<usize> {
+        Self::decode_within(bytes, slots, |state| state, |state| state)
+    }
+
+    /// The same for slots that each contain a state.
+    pub(crate) fn decode_within<S>(
+        mut bytes: &[u8],
+        slots: &mut Vec<S>,
+        wrap: impl Fn(Self) -> S,
+        inner: impl Fn(&mut S) -> &mut Self,
+    ) -> Option<usize> {
         let bytes = &mut bytes;
         let count = take(bytes).filter(|count| *count <= bytes.len())?;
         if count == 0 {
@@ -87,9 +97,9 @@ impl State {
         }
         let mut first: Self = take(bytes)?;
         first.seal();
-        slots.resize_with(slots.len().max(count), || first.clone());
-        slots[0] = first;
-        let others = &mut slots[1..count];
+        slots.resize_with(slots.len().max(count), || wrap(first.clone()));
+        slots[0] = wrap(first);
+        let mut others = Vec::from_iter(slots[1..count].iter_mut().map(inner));
         take_parts(others.iter_mut().flat_map(|it| &mut it.producers), bytes)?;
         take_parts(others.iter_mut().flat_map(|it| &mut it.coordinators), bytes)?;
         take_parts(others.iter_mut().map(|it| &mut it.log), bytes)?;

@@ -4,7 +4,7 @@
 use super::exemptions::spent;
 use super::rejection::Rejection;
 use super::{Action, State, World};
-use crate::coordinator::{TransactionMetadata, TransactionState};
+use crate::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use crate::fault::Fault;
 use crate::message::Message;
 use crate::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
@@ -16,7 +16,7 @@ impl World {
     pub(super) fn monitor(&self, before: &State, action: Option<&Action>, after: &mut State) {
         after.ghost_broken |= match action {
             Some(action) => self.broken_by(before, action, after),
-            None => self.broken_between(before, after),
+            None => self.broken_by_thread(before, after),
         };
     }
 
@@ -35,6 +35,25 @@ impl World {
             _ => {}
         }
         broken
+    }
+
+    /// The same for a step that completes an earlier action, and may find another transaction than that did.
+    pub(crate) fn broken_by_thread(&self, before: &State, after: &State) -> u32 {
+        let mut slots = after
+            .coordinators
+            .iter()
+            .flat_map(|coordinator| &coordinator.slots);
+        let times_out_two_phase = slots.any(|slot| {
+            slot.pending
+                .is_some_and(|pending| pending.stage == Stage::Appending(Then::Timeout))
+                && slot.metadata.is_some_and(|metadata| metadata.two_phase)
+        });
+        self.broken_between(before, after)
+            | if times_out_two_phase {
+                Id::S13.bit()
+            } else {
+                0
+            }
     }
 
     /// The part of [`World::broken_by`] that does not depend on the action.
@@ -161,7 +180,7 @@ impl World {
         broken
     }
 
-    fn may_follow(&self, old: &TransactionMetadata, new: &TransactionMetadata) -> bool {
+    pub(crate) fn may_follow(&self, old: &TransactionMetadata, new: &TransactionMetadata) -> bool {
         // KAFKA-21181 allows an empty commit wherever an empty abort is allowed.
         let is_empty_commit = || {
             new.state == TransactionState::PrepareCommit

@@ -1,11 +1,11 @@
 //! The actor model against `World`: the same states without reductions, and the same verdicts with them.
 
-use super::extended::search_extended;
+use super::extended::{model, search_extended};
 use super::search::{checks, search, world};
 use fencepost_search::{Fingerprint, Options, run_bfs};
 use fencepost_spec::actor_model::{ActorSystem, Report};
 use fencepost_spec::extended::{self, ExtendedWorld};
-use fencepost_spec::fault::Fault;
+use fencepost_spec::fault::{AnyFault, ExtendedFault, Fault};
 use fencepost_spec::mutants::{Expect, MUTANTS};
 use fencepost_spec::properties::{self, Id, Kind, PROPERTIES};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet, find};
@@ -194,14 +194,14 @@ fn visit_all<M: Model<State: Hash>>(model: &M, mut visit: impl FnMut(&M::State))
 }
 
 /// Asserts that both models reach the same states and agree on the properties in each. Returns the faults that acted.
-fn assert_same_states(name: &str, world: &World) -> BTreeSet<Fault> {
-    let system = ActorSystem::new(world);
+fn assert_same_states(name: &str, model: &ExtendedWorld) -> BTreeSet<AnyFault> {
+    let system = ActorSystem::of(model);
     let (mut expected, mut reached, mut acted) = (HashSet::new(), HashSet::new(), BTreeSet::new());
-    visit_all(system.world(), |state| {
+    visit_all(system.model(), |state| {
         expected.insert(Fingerprint::of(state));
     });
     visit_all(&system, |actors| {
-        let Some(state) = system.snapshot(actors) else {
+        let Some(state) = system.model_state(actors) else {
             return;
         };
         assert!(
@@ -209,18 +209,19 @@ fn assert_same_states(name: &str, world: &World) -> BTreeSet<Fault> {
             "{name}: {actors:#?}"
         );
         reached.insert(Fingerprint::of(&state));
-        let violated = violated_in(system.world(), &state);
-        assert!(
-            PROPERTIES
-                .iter()
-                .all(|it| system.violates(actors, it.id) == (violated & it.id.bit() != 0)),
-            "{name}"
-        );
-        let budgets = world.scenario.budgets.iter();
+        for bit in extended::PROPERTIES.iter().map(|row| row.id.bit()) {
+            assert_eq!(
+                system.violates_any(actors, bit),
+                system.model().violates(&state, bit),
+                "{name}"
+            );
+        }
         acted.extend(
-            budgets
-                .filter(|(fault, n)| state.budgets.left(*fault) < *n)
-                .map(|it| it.0),
+            model
+                .budgets()
+                .spent(state.faults_left())
+                .iter()
+                .map(|(fault, _)| fault),
         );
     });
     assert_eq!(reached.len(), expected.len(), "{name}");
@@ -246,9 +247,52 @@ fn every_fault_acts_and_reaches_the_same_states() {
                 .into(),
         };
         for (text, set) in runs {
-            let acted = assert_same_states(&text, &world(&text, set));
-            assert_eq!(acted, BTreeSet::from([fault]), "{text}");
+            let acted = assert_same_states(&text, &model(&text, set));
+            assert_eq!(acted, BTreeSet::from([fault.into()]), "{text}");
         }
+    }
+}
+
+#[test]
+fn every_fault_inside_a_broker_acts_and_reaches_the_same_states() {
+    let scenarios = [
+        "P: id 0;faults: election, coordinator-crash, unreplicated-tail",
+        "P: id 0;faults: election, unreplicated-tail, unexpected-error;rules: trunk",
+        "P: send p0;faults: timer, paused-handler",
+        "P: send p0;Q: id 0;faults: paused-handler",
+        "P: send p0;faults: coordinator-crash, paused-handler",
+        "P: send p0;faults: election, late-callback",
+        "P: id 0;faults: election, id-expiry, late-callback",
+        "P: no id;ids: 1;faults: election 2, late-callback;rules: trunk",
+        "P: fetch offset, commit offset, 1 input;faults: offsets-fail-over;replication: in steps",
+        "P: send p0;faults: unexpected-error",
+        "P: id 0;Q: id 0;faults: coordinator-crash, unexpected-error",
+    ];
+    let acted = BTreeSet::from_iter(
+        scenarios
+            .iter()
+            .flat_map(|text| assert_same_states(text, &model(text, RuleSet::Tv2))),
+    );
+    assert!(
+        ExtendedFault::ALL
+            .iter()
+            .all(|fault| acted.contains(&(*fault).into())),
+        "{acted:?}"
+    );
+}
+
+#[test]
+fn every_rule_of_the_environment_reaches_the_same_states() {
+    for (fault, rule) in [
+        ("resent-request", "assume.no_late_coordinator_request"),
+        ("given-up-produce", "assume.no_late_write"),
+        ("resent-marker, id-expiry", "assume.no_late_marker"),
+        ("election", "allow.older_coordinator"),
+        ("election", "repair.coordinator_confirms_leadership"),
+        ("topic-deletion", "allow.early_topic_deletion"),
+    ] {
+        let text = format!("P: send p0;faults: {fault};rule: {rule}=on");
+        assert_same_states(&text, &model(&text, RuleSet::Tv1));
     }
 }
 
@@ -265,7 +309,7 @@ fn every_kind_of_actor_reaches_the_same_states() {
         "sequence-wrap",
     ];
     for text in scenarios {
-        assert_same_states(text, &world(text, RuleSet::Tv2));
+        assert_same_states(text, &model(text, RuleSet::Tv2));
     }
 }
 

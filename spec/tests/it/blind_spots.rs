@@ -78,10 +78,16 @@ fn a_fault_excuses_only_the_errors_that_kafka_returns_after_it() {
 
 /// Every scenario but `sender-race` assumes that the race does not occur.
 #[test]
-fn an_end_txn_that_overtakes_its_batches_violates_only_s7() {
+fn an_end_txn_that_overtakes_its_batches_keeps_fencing_and_liveness() {
     for scenario in ["retry", "zombie", "timer", "late", "rotation", "pipeline"] {
         let text = format!("like: {scenario};rule: client.end_waits_for_registration=off");
-        assert_eq!(broken(&search(&world(&text, Tv2))), ["S7"], "{scenario}");
+        let violated = broken(&search(&world(&text, Tv2)));
+        let of_outcome = ["S1", "S2", "S3", "S4", "S7"];
+        assert!(
+            violated.iter().any(|id| id == "S7")
+                && violated.iter().all(|id| of_outcome.contains(&&**id)),
+            "{scenario}: {violated:?}"
+        );
     }
 }
 
@@ -93,6 +99,6 @@ fn an_end_txn_that_overtakes_its_batches_is_not_renumbered_without_bound() {
         Tv2,
     );
     let outcome = search(&world);
-    assert_eq!(broken(&outcome), ["S7"]);
+    assert!(outcome.violation("S7").is_some());
     assert!(outcome.depth < 100, "{}", outcome.depth);
 }

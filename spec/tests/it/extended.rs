@@ -6,18 +6,26 @@ use fencepost_spec::extended::{Action, CATALOGUE, ExtendedFault, ExtendedWorld, 
 use fencepost_spec::scenario::RuleSet::{self, Tv1, Tv2};
 use fencepost_spec::scenario::named;
 use stateright::{Checker, Model};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-fn model(scenario: &str, rules: RuleSet) -> ExtendedWorld {
+pub(crate) fn model(scenario: &str, rules: RuleSet) -> ExtendedWorld {
     ExtendedWorld::new(named(scenario).expect("a scenario"), rules)
 }
 
 pub(crate) fn search_extended(model: &ExtendedWorld) -> Outcome<State, Action> {
+    run_bfs(model, &checks(), &Options::default())
+}
+
+pub(crate) fn checks() -> Checks<ExtendedWorld> {
     let checks = Checks::new(
         NAMES.iter().copied(),
         |model: &ExtendedWorld, state| u64::from(model.violated(state)),
         |model: &ExtendedWorld, state| u64::from(model.violated_terminally(state)),
     );
-    run_bfs(model, &checks.expect("few properties"), &Options::default())
+    checks
+        .expect("few properties")
+        .stepping(|model, from, action, to| model.take_into(from, &action, to))
 }
 
 fn violated(scenario: &str, rules: RuleSet) -> Vec<String> {
@@ -45,8 +53,8 @@ fn without_an_extended_fault_it_has_the_states_and_verdicts_of_world() {
                 search_extended(&model(name, *rules)),
             );
             assert_eq!(
-                (plain.distinct, plain.generated, plain.terminal),
-                (extended.distinct, extended.generated, extended.terminal),
+                (plain.digest, plain.generated, plain.terminal),
+                (extended.digest, extended.generated, extended.terminal),
                 "{name}"
             );
             let names = Vec::from_iter(extended.violations.into_iter().map(|hit| hit.name));
@@ -107,7 +115,7 @@ fn a_single_rule_decides_each_of_these_violations() {
         ),
         // KAFKA-21181 turns the race from an error into a lost commit, and closes the window of a failed completion.
         (
-            "like: sender-race",
+            "like: sender-race;P: send p0",
             Tv2,
             "later.empty_commit",
             ("S1", false, true),
@@ -138,6 +146,12 @@ fn a_single_rule_decides_each_of_these_violations() {
             Tv2,
             "allow.older_coordinator",
             ("S7", false, true),
+        ),
+        (
+            "P: send p0, 2 transactions;faults: election;rule: allow.older_coordinator=on",
+            Tv2,
+            "repair.coordinator_confirms_leadership",
+            ("S7", true, false),
         ),
         // KAFKA-15591.
         (
@@ -184,4 +198,45 @@ fn several_threads_are_paused_at_once() {
     });
     let outcome = run_bfs(&model, &checks.expect("one witness"), &Options::default());
     assert_eq!(outcome.witnesses.len(), 1);
+}
+
+#[test]
+fn a_spilled_frontier_decodes_over_any_earlier_one() {
+    let throws = "like: failed-append;rule: log.completion_stays_pending=off";
+    for scenario in ["late-callback", "offsets-fail-over", throws] {
+        let (outcome, mut slots) = (search_extended(&model(scenario, Tv2)), Vec::new());
+        let mut states =
+            Vec::from_iter(outcome.violations.iter().flat_map(|hit| &hit.trace.states));
+        for _ in 0..2 {
+            let mut bytes = Vec::new();
+            State::encode_all(&states, &mut bytes);
+            assert_eq!(State::decode_all(&bytes, &mut slots), Some(states.len()));
+            assert!(
+                !states.is_empty() && slots.iter().eq(states.iter().copied()),
+                "{scenario}"
+            );
+            states.rotate_left(1);
+        }
+    }
+}
+
+#[test]
+fn the_orbits_of_states_with_paused_threads_partition_the_state_space() {
+    for scenario in [
+        "P: send p0;Q: send p0;faults: paused-handler, timer;answers: at once",
+        "P: id 0;Q: id 1;faults: election, id-expiry, late-callback;answers: at once",
+    ] {
+        let model = model(scenario, Tv2);
+        let (symmetries, total) = (model.world.symmetries(), Arc::new(AtomicU64::new(0)));
+        let (shared, counted) = (symmetries.clone(), Arc::clone(&total));
+        let checks = Checks::none().symmetry(move |_, state: &State| state.canonical(&shared).0);
+        let checks = checks.witnesses(["never"], move |_, state: &State| {
+            counted.fetch_add(state.canonical(&symmetries).1 as u64, Relaxed);
+            0
+        });
+        let reduced = run_bfs(&model, &checks.expect("one witness"), &Options::default()).distinct;
+        let whole = search_extended(&model).distinct;
+        assert_eq!(total.load(Relaxed), whole, "{scenario}");
+        assert!(reduced < whole);
+    }
 }

@@ -32,7 +32,7 @@ const REVERTED: [(&str, &str, &[&str]); 7] = [
         &["S2", "S4", "S10", "L1"],
     ),
     ("rule: client.drain_before_bump=off", "idempotent", &["S6"]),
-    (RACE, "sender-race", &["S7"]),
+    (RACE, "sender-race", &["S1", "S2", "S4", "S7"]),
 ];
 
 /// Scenarios other than `sender-race` assume this fix under every rule set.

@@ -3,6 +3,7 @@
 
 mod action_text;
 mod actor_model;
+mod assumptions;
 mod bare_actor_model;
 mod blind_spots;
 mod catalogue;

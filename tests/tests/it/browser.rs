@@ -24,7 +24,7 @@ fn on_path(name: &str) -> Option<PathBuf> {
 }
 
 /// Installs the test's packages and returns the browser's path.
-fn set_up() -> Result<PathBuf, Missing> {
+pub(crate) fn set_up() -> Result<PathBuf, Missing> {
     let named = env::var_os("CHROMIUM").map(PathBuf::from);
     let chromium = named.or_else(|| BROWSERS.into_iter().find_map(on_path));
     let advice = "install Chromium (Debian: chromium), or set CHROMIUM to its path";

@@ -165,8 +165,7 @@ fn every_property_has_a_description_a_source_a_witness_and_mutants() {
             "{row}"
         );
         let mutants = row["mutants"].as_array().expect("mutants is a list");
-        // Kafka's own rules violate S15, which is its witness.
-        assert_eq!(mutants.is_empty(), row["id"] == "S15", "{row}");
+        assert!(!mutants.is_empty(), "{row}");
     }
 }
 

@@ -57,12 +57,15 @@ impl From<Target> for Form {
 }
 
 impl Form {
-    pub(crate) const RULE_SETS: [(&str, RulesArg); 5] = [
+    pub(crate) const RULE_SETS: [(&str, RulesArg); 8] = [
         ("tv1", RulesArg::Tv1),
         ("tv2", RulesArg::Tv2),
         ("tv2-fixed", RulesArg::Tv2Fixed),
         ("trunk", RulesArg::Trunk),
         ("upgrade", RulesArg::Upgrade),
+        ("fencepost", RulesArg::Fencepost),
+        ("fencepost-tv1", RulesArg::FencepostTv1),
+        ("fencepost-upgrade", RulesArg::FencepostUpgrade),
     ];
 
     /// The scenario without the mutant and the rule changes of the other fields.
@@ -71,7 +74,11 @@ impl Form {
         let (_, rules) = (Self::RULE_SETS.into_iter())
             .find(|(name, _)| *name == self.rules)
             .ok_or_else(|| Failure::unknown("rule set", &self.rules, known))?;
-        let targets = model::named_targets(&[self.scenario_argument()], &[], rules)?;
+        let mut targets = model::named_targets(&[self.scenario_argument()], &[], rules)?;
+        // On the command line `fencepost` selects every transaction version, and here only TV2.
+        if targets.iter().any(|it| it.rules_name() == self.rules) {
+            targets.retain(|it| it.rules_name() == self.rules);
+        }
         let [target] = targets[..] else {
             let names = Vec::from_iter(targets.iter().map(|it| it.scenario.name));
             return Err(Failure::Usage(format!(

@@ -35,7 +35,6 @@ pub(super) fn of_check(target: Target, results: &[Checked]) -> Result<Markup, Fa
             found.entry(it.property).or_insert((it, comparison));
         }
     }
-    warnings.extend(warnings::omitted_property(target));
     let skipped =
         Vec::from_iter(results.iter().flat_map(|result| &result.skipped).copied()).join("; ");
     let violated = Vec::from_iter(found.keys().map(|id| id.name()));

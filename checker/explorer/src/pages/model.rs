@@ -91,7 +91,7 @@ fn tools(model: Target, violated: Option<Id>) -> Markup {
     html! {
         p.tools {
             a #ask href=(path_under("/ask", model)) title="Edit the scenario, change a rule or state a condition" { "Edit and search" }
-            @if model.scenario.protocol().is_some() {
+            @if model.scenario.entry().is_some() {
                 span {
                     a #stateright href=(stateright) title="This scenario's actor model in stateright's own Explorer" { "stateright" }
                     @if let Some(id) = violated.filter(|id| actor_model::is_checked(*id)) {

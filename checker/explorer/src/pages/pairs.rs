@@ -6,14 +6,15 @@ use fencepost_model::address;
 use fencepost_model::model::Target;
 use fencepost_model::program;
 use fencepost_model::select::Run;
-use fencepost_spec::fault::Fault;
+use fencepost_spec::extended::Id;
+use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::pairs::{APART, ClientSet, Faults, News, Square, reasons};
 use fencepost_spec::scenario::{RuleSet, find};
 use maud::{Markup, html};
 
 /// The page.
 pub(crate) fn pairs() -> Html<String> {
-    let squares: Vec<_> = Square::all().collect();
+    let squares: Vec<_> = Square::grid().collect();
     let body = html! {
         body.start {
             header {
@@ -25,12 +26,12 @@ pub(crate) fn pairs() -> Html<String> {
             main {
                 section {
                     table.pairs {
-                        thead { tr { th {} @for number in 1..=Fault::ALL.len() { th { (number) } } } }
-                        tbody { @for (number, fault) in (1..).zip(Fault::ALL) {
+                        thead { tr { th {} @for number in 1..=AnyFault::COUNT { th { (number) } } } }
+                        tbody { @for (number, fault) in (1..).zip(AnyFault::all()) {
                             tr {
                                 th scope="row" { (number) " " (fault.name()) }
-                                @for other in &Fault::ALL[..number] {
-                                    (square(&squares, Faults::of([*fault, *other])))
+                                @for other in AnyFault::all().take(number) {
+                                    (square(&squares, Faults::of_any([fault, other])))
                                 }
                             }
                         } }
@@ -54,7 +55,7 @@ pub(crate) fn pairs() -> Html<String> {
     page("Pairs of faults", &[], &body)
 }
 
-fn square(squares: &[Square], faults: Faults) -> Markup {
+fn square(squares: &[Square<Id>], faults: Faults) -> Markup {
     let Some(square) = squares.iter().find(|it| it.faults == faults) else {
         return html! { td {} };
     };
@@ -79,7 +80,7 @@ fn model(faults: Faults, (cast, rules): (ClientSet, RuleSet)) -> Option<Target> 
 }
 
 /// The violations that a fault pair causes and neither fault causes alone.
-fn violations(squares: &[Square]) -> Markup {
+fn violations(squares: &[Square<Id>]) -> Markup {
     let of_two = squares.iter().filter(|square| square.faults.count() == 2);
     let news: Vec<_> = of_two
         .flat_map(|it| it.news.iter().map(move |news| (it.faults, news)))
@@ -95,19 +96,19 @@ fn violations(squares: &[Square]) -> Markup {
     }
 }
 
-fn news_row(faults: Faults, news: &News) -> Markup {
+fn news_row(faults: Faults, news: &News<Id>) -> Markup {
     let why = news
         .breaks
         .iter()
-        .find_map(|id| reasons::of(news.strike(faults), news.rules, *id));
+        .find_map(|id| reasons::cause(news.strike(faults), news.rules, *id));
     html! {
         tr {
             th scope="row" { (news.strike(faults).to_string()) }
             td { (rules(news.rules)) }
             td.links { @if let Some(model) = model(faults, (news.cast, news.rules)) {
-                @for id in &news.breaks { (property(model, (*id).into())) }
+                @for id in &news.breaks { (property(model, *id)) }
             } }
-            td { (why.map_or("", |it| it.says)) }
+            td { (why.map_or("", |(cause, _)| cause)) }
         }
     }
 }

@@ -46,7 +46,7 @@ pub(crate) fn start(saved: &[Listed]) -> Html<String> {
 
 /// How many pairs of faults there are.
 fn pairs() -> usize {
-    Faults::sets(2).len()
+    Faults::every().subsets(2).len()
 }
 
 fn tour() -> Markup {

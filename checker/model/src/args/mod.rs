@@ -33,7 +33,7 @@ pub enum Command {
     /// Model-check scenarios against every property, within their bounds.
     #[command(after_help = example("check leaderless --rules tv2"))]
     Check(Check),
-    /// Prove atomicity and fencing under transaction.version 2. Needs z3.
+    /// Prove atomicity, fencing and exactly-once offsets under transaction.version 2. Needs z3.
     #[command(after_help = format!("{}\n\n{PROVE_HELP}", example("prove --mutant M19b")))]
     Prove(Prove),
     /// List the scenarios and their bounds, or print one as a file.
@@ -75,6 +75,12 @@ pub enum RulesArg {
     Tv2Fixed,
     /// TV2 with the changes merged into Kafka since 4.4.0.
     Trunk,
+    /// The rules of Fencepost's broker with its default settings, under TV1, TV2 and an upgrade.
+    Fencepost,
+    /// The same under TV1 only.
+    FencepostTv1,
+    /// The same in an upgrade only.
+    FencepostUpgrade,
     /// From TV1 to TV2 inside the run.
     Upgrade,
     /// All of Kafka's: tv1, tv2 and upgrade.
@@ -82,22 +88,33 @@ pub enum RulesArg {
 }
 
 impl RulesArg {
-    /// The scenario under `tv2-fixed` or `trunk`, if one is selected.
+    /// The scenario under a variant of Kafka's rules, if one is selected.
     pub fn applied_to(self, entry: &'static Entry) -> &'static Entry {
         match self {
             Self::Tv2Fixed => entry.fixed(),
             Self::Trunk => entry.on_trunk(),
+            Self::Fencepost | Self::FencepostTv1 | Self::FencepostUpgrade => entry.on_fencepost(),
             Self::Tv1 | Self::Tv2 | Self::Upgrade | Self::All => entry,
+        }
+    }
+
+    /// The name of the variant of Kafka 4.4.0's rules, if it selects one.
+    pub fn variant(self) -> Option<&'static str> {
+        match self {
+            Self::Tv2Fixed => Some("tv2-fixed"),
+            Self::Trunk => Some("trunk"),
+            Self::Fencepost | Self::FencepostTv1 | Self::FencepostUpgrade => Some("fencepost"),
+            Self::Tv1 | Self::Tv2 | Self::Upgrade | Self::All => None,
         }
     }
 
     /// The rule sets meant.
     pub fn sets(self) -> Vec<RuleSet> {
         match self {
-            Self::Tv1 => vec![RuleSet::Tv1],
+            Self::Tv1 | Self::FencepostTv1 => vec![RuleSet::Tv1],
             Self::Tv2 | Self::Tv2Fixed | Self::Trunk => vec![RuleSet::Tv2],
-            Self::Upgrade => vec![RuleSet::Upgrade],
-            Self::All => RuleSet::ALL.to_vec(),
+            Self::Upgrade | Self::FencepostUpgrade => vec![RuleSet::Upgrade],
+            Self::All | Self::Fencepost => RuleSet::ALL.to_vec(),
         }
     }
 }

@@ -10,8 +10,9 @@ use crate::program;
 use crate::select::{self, Run};
 use crate::{grid, progress, run, tables, warnings};
 use fencepost_spec::coverage::Cell;
+use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::scenario::CROWDS;
-use fencepost_spec::scenario::{CATALOGUE, Profile};
+use fencepost_spec::scenario::{self, Profile};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -66,8 +67,8 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
     for run in selected {
         let name = run::name(run, None);
         let options = run::options(&name, &args.limits, args.limits.thread_count(), progress);
-        let world = run::world(run, None);
-        let (found, seen) = fencepost_runs::cells(&world, &options);
+        let model = ExtendedWorld::new(run.0, run.1);
+        let (found, seen) = fencepost_runs::protocol::cells(&model, &options);
         for (cell, count) in seen {
             *cells.entry(cell).or_default() += count;
         }
@@ -97,12 +98,11 @@ pub(super) fn run(args: &Coverage, json: bool, progress: bool) -> Result<Exit, F
 fn selected(args: &Coverage) -> Result<Vec<Run>, Failure> {
     let mut runs = select::runs(&args.scenarios, RulesArg::All)?;
     for entry in args.inputs.entries()? {
-        runs.extend(select::runs_of(select::of_world(entry)?, RulesArg::All));
+        runs.extend(select::runs_of(entry, RulesArg::All));
     }
     warnings::print(runs.iter().copied().map(Target::from));
     if runs.is_empty() {
-        let entries = CATALOGUE
-            .iter()
+        let entries = scenario::all()
             .filter(|entry| entry.profile != Profile::Nightly)
             // Crowds are too large to search.
             .filter(|entry| !CROWDS.contains(&entry.name));

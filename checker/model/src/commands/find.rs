@@ -2,6 +2,7 @@
 
 use crate::args::UserInputs;
 use crate::args::{Find, RulesArg};
+use crate::defects::Defect;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target, with_model};
 use crate::numbers::{count, several};
@@ -12,7 +13,7 @@ use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
 use crate::{idle, program, warnings};
 use fencepost_spec::query::{EXAMPLES, ParseError, Query};
-use fencepost_spec::scenario::{CATALOGUE, Profile};
+use fencepost_spec::scenario::{self, Profile};
 use fencepost_spec::world::Idle;
 use serde::Serialize;
 use std::fmt::Write;
@@ -141,9 +142,7 @@ pub fn runs(scenarios: &[String], rules: RulesArg, own: &UserInputs) -> Result<V
     }
     warnings::print(runs.iter().copied().map(Target::from));
     if scenarios.is_empty() && files.is_empty() {
-        let entries = CATALOGUE
-            .iter()
-            .filter(|entry| entry.profile == Profile::Default);
+        let entries = scenario::all().filter(|entry| entry.profile == Profile::Default);
         runs.extend(entries.flat_map(|entry| select::runs_of(entry, rules)));
     }
     let settings = own.settings()?;
@@ -212,6 +211,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         false => text::brief(run, None),
     };
     text.extend(found.ending().map(|it| format!("  {it}\n")));
+    text.extend(Defect::found_in(trace).map(|it| format!("  {it}\n")));
     if !verbose {
         let (program, arguments) = (program::name(), &found.arguments);
         let _ = writeln!(text, "\nAll steps:  {program} find {arguments} --verbose");

@@ -2,14 +2,13 @@
 
 use crate::args::Properties;
 use crate::exit::{Exit, Failure};
-use crate::model::Target;
+use crate::model::{self, MUTANTS, Target};
 use crate::output::{bold, print_json, print_text};
 use crate::plan::properties::violations;
 use crate::traces::Trace;
 use crate::{run, select};
 use fencepost_search::{Checks, Options};
-use fencepost_spec::extended::{self, Id, PROPERTIES, Row};
-use fencepost_spec::mutants::{Expect, FAIR_PLANS, FairPlan, MUTANTS};
+use fencepost_spec::extended::{self, Action, ExtendedWorld, Id, PROPERTIES, Row};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
 use fencepost_spec::properties::{self, Kind};
 use fencepost_spec::world::{State, World};
@@ -56,12 +55,11 @@ pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
         .map(|row| property(row, args.traces.as_deref()))
         .collect::<Result<Vec<_>, _>>()?;
     let ok = properties.iter().all(|property| {
-        let needs_mutant = Id::parse(property.id).and_then(extended::witness).is_none();
         property
             .witness
             .as_ref()
             .is_some_and(|witness| witness.steps.is_some())
-            && !(needs_mutant && property.mutants.is_empty())
+            && !property.mutants.is_empty()
     });
     let report = Report { properties };
     if json {
@@ -104,7 +102,7 @@ fn property(row: &Row, save: Option<&Path>) -> Result<Property, Failure> {
             Kind::Liveness => "liveness",
         },
         witness,
-        mutants: row.id.released().map_or_else(Vec::new, mutants),
+        mutants: mutants(row.id),
     })
 }
 
@@ -127,7 +125,8 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     let saved = match hit {
         Some(hit) => {
             let claim = extended::Expect::Witness(witness.id.into());
-            let mut trace = Trace::new::<World>(run.into(), claim, &hit.trace.actions);
+            let actions = Vec::from_iter(hit.trace.actions.iter().copied().map(Action::Step));
+            let mut trace = Trace::new::<ExtendedWorld>(run.into(), claim, &actions);
             witness.says.clone_into(&mut trace.description);
             trace.save(save)?
         }
@@ -142,12 +141,12 @@ fn reached(witness: &Witness, save: Option<&Path>) -> Result<Reached, Failure> {
     })
 }
 
-/// The witness of a property that needs no mutant.
+/// The witness of a property that Kafka's own rules violate.
 fn violated_by_kafka(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Failure> {
     let Some(witness) = extended::witness(id) else {
         return Ok(None);
     };
-    let target = Target::from((select::entry(witness.scenario)?, witness.rules));
+    let target = Target::from((select::scenario(witness.scenario)?, witness.rules));
     let found = violations(target, Some(id), Options::default())?;
     let trace = found.trace(id);
     Ok(Some(Reached {
@@ -160,22 +159,17 @@ fn violated_by_kafka(id: Id, save: Option<&Path>) -> Result<Option<Reached>, Fai
 }
 
 /// The mutants that a plan expects to violate a property.
-fn mutants(id: properties::Id) -> Vec<&'static str> {
-    let breaks = |expect: &Expect| match expect {
-        Expect::Killed(broken) => *broken == id,
-        Expect::Equivalent { pair_breaks, .. } => *pair_breaks == id,
-        Expect::Expected { breaks, .. } => *breaks == id,
-        Expect::Pending { .. } => false,
-    };
-    MUTANTS
+fn mutants(id: Id) -> Vec<&'static str> {
+    let of_protocol = MUTANTS
         .iter()
-        .filter(|mutant| {
-            let on_cycles = |plan: &&FairPlan| plan.mutant == mutant.id && plan.breaks == id;
-            mutant.plans.iter().any(|plan| breaks(&plan.expect))
-                || FAIR_PLANS.iter().find(on_cycles).is_some()
-        })
-        .map(|mutant| mutant.id)
-        .collect()
+        .filter(|mutant| mutant.kind == model::Kind::Protocol);
+    let violating = of_protocol.filter(|mutant| {
+        mutant
+            .plans
+            .iter()
+            .any(|plan| plan.expected.property() == Some(id))
+    });
+    violating.map(|mutant| mutant.id).collect()
 }
 
 fn text(property: &Property) -> String {

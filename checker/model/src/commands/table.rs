@@ -73,13 +73,14 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
     }
     user_inputs::agree(&settings)?;
     settings.extend(args.inputs.settings()?);
-    if args.rules == RulesArg::Trunk {
-        let trunk = crate::select::scenario("smoke")?
-            .on_trunk()
+    if args.rules.variant().is_some() && args.rules != RulesArg::Tv2Fixed {
+        let variant = args
+            .rules
+            .applied_to(crate::select::scenario("smoke")?)
             .rules(RuleSet::Tv2);
         settings.splice(
             ..0,
-            Setting::between(&Rules::kafka(TransactionVersion::Tv2), &trunk),
+            Setting::between(&Rules::kafka(TransactionVersion::Tv2), &variant),
         );
     }
     let tables = versions(args.rules)

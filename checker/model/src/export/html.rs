@@ -2,6 +2,7 @@
 
 use super::chart::Chart;
 use super::svg::svg;
+use crate::defects::Defect;
 use crate::traces::{Cause, Execution, ProducerIds, Replay, Trace, key_steps, readable, text};
 use fencepost_spec::properties::Kind;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -15,9 +16,10 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
     let claimed = trace.violates().filter(|_| replay.as_expected);
     let id = claimed.or(run.violated.first().copied())?;
     let (row, shown) = (id.row(), key_steps(run, Some(id), KEY_STEPS));
+    let of_defect = Defect::found_in(trace).and_then(|it| Some(Cause::new(it.explanation?, &[])));
     Some(html! {
         h3 { (id.name()) " is violated: " (row.name) }
-        @if let Some(cause) = Cause::of(trace.target, id, run) {
+        @if let Some(cause) = of_defect.or_else(|| Cause::of(trace.target, id, run)) {
             p { b { "Cause: " } (cause.text) "."
                 @for name in cause.references { " " (reference(name)) } }
         }

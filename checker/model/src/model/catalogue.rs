@@ -35,8 +35,6 @@ impl Kind {
 #[derive(Clone, Copy, Debug)]
 pub enum Source {
     Protocol(&'static Entry),
-    /// A scenario of the protocol model that [needs](Entry::is_extended) `ExtendedWorld`.
-    Extended(&'static Entry),
     Journal(&'static journal::catalogue::Entry),
     Offsets(&'static offsets::catalogue::Entry),
     Cluster(&'static cluster::Entry),
@@ -57,18 +55,15 @@ pub struct Scenario {
     pub source: Source,
 }
 
+/// The small scenarios of the shards model.
+const DEFAULT_SHARDS: [&str; 3] = ["shards-elections", "shards-pipeline", "shards-offsets"];
+
 const HOLDS: &[(RuleSet, &[properties::Id])] = &[(RuleSet::Tv1, &[]), (RuleSet::Tv2, &[])];
 
 impl From<Source> for Scenario {
     fn from(source: Source) -> Self {
-        let source = match source {
-            Source::Protocol(entry) if entry.is_extended() => Source::Extended(entry),
-            other => other,
-        };
         let (kind, name, description, profile, runs) = match source {
-            Source::Protocol(it) | Source::Extended(it) => {
-                (Kind::Protocol, it.name, it.says, it.profile, it.runs)
-            }
+            Source::Protocol(it) => (Kind::Protocol, it.name, it.says, it.profile, it.runs),
             Source::Journal(it) => (Kind::Journal, it.name, it.says, it.profile, it.runs),
             Source::Offsets(it) => (Kind::Offsets, it.name, it.says, Profile::Default, it.runs),
             Source::Cluster(it) => (Kind::Cluster, it.name, it.description, it.profile, it.runs),
@@ -80,12 +75,16 @@ impl From<Source> for Scenario {
                 Profile::Default,
                 it.runs,
             ),
-            // The default profile describes Kafka and a broker with default settings, which has one shard.
+
             Source::Shards(it) => (
                 Kind::Shards,
                 it.name,
                 it.description,
-                Profile::Nightly,
+                if DEFAULT_SHARDS.contains(&it.name) {
+                    Profile::Default
+                } else {
+                    Profile::Nightly
+                },
                 HOLDS,
             ),
         };
@@ -101,12 +100,6 @@ impl From<Source> for Scenario {
 }
 
 impl Scenario {
-    /// Its entry if `World` is its model, which fair cycles, actors, coverage and lockstep need.
-    pub fn protocol(self) -> Option<&'static Entry> {
-        self.entry()
-            .filter(|_| matches!(self.source, Source::Protocol(_)))
-    }
-
     /// The properties that the unmodified rules are known to violate.
     pub fn known_violations(self, rules: RuleSet) -> Vec<Id> {
         if let Some(entry) = self.entry() {
@@ -121,7 +114,7 @@ impl Scenario {
     /// Its entry if it belongs to the protocol model, the only one with scenario files and rule changes.
     pub fn entry(self) -> Option<&'static Entry> {
         match self.source {
-            Source::Protocol(entry) | Source::Extended(entry) => Some(entry),
+            Source::Protocol(entry) => Some(entry),
             Source::Journal(_)
             | Source::Offsets(_)
             | Source::Cluster(_)
@@ -188,7 +181,7 @@ impl MutantPlan {
     pub(super) fn killing(
         scenario: &'static str,
         rule_sets: impl IntoIterator<Item = RuleSet>,
-        property: properties::Id,
+        property: impl Into<Id> + Copy,
     ) -> impl Iterator<Item = Self> {
         rule_sets.into_iter().map(move |rules| Self {
             scenario,

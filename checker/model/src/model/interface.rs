@@ -7,7 +7,8 @@ use crate::exit::Failure;
 use crate::modes::{Checkpoint, Codec, How, Method, Observed};
 use fencepost_runs::Answer;
 use fencepost_search::{
-    Checks, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs, run_simulation,
+    Checks, Fingerprint, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs,
+    run_simulation,
 };
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::{Expect, Id};
@@ -15,12 +16,13 @@ use fencepost_spec::properties::{NAMES, Place};
 use fencepost_spec::query::{Observable, Query, QueryModel};
 use fencepost_spec::trace::{Fact, Line};
 use std::fmt::Debug;
+use std::hash::Hash;
 
 pub(super) type SearchResult<S, A> = Result<(Outcome<S, A>, Observed), Failure>;
 
 /// A model with one initial state, its catalogue, its properties and its text forms.
 pub trait Model:
-    SearchModel<Action: Copy + Debug + PartialEq + Sync> + Observable + Send + 'static
+    SearchModel<Action: Copy + Debug + Hash + PartialEq + Sync> + Observable + Send + 'static
 {
     /// The type of its catalogue entries.
     type Entry;
@@ -28,7 +30,7 @@ pub trait Model:
     /// How states spill to disk; `None` for a model too small to need that.
     const CODEC: Option<Codec<Self::State>> = None;
 
-    /// The names of the properties, in the order of their bits. Released checkpoints record them.
+    /// The names of the properties, in the order of their bits.
     const PROPERTIES: &[&str] = NAMES;
 
     fn scenarios() -> Vec<Source>;
@@ -46,6 +48,11 @@ pub trait Model:
                 ..target
             },
         )
+    }
+
+    /// The same model with each of the rules that repair the target's known violations.
+    fn repaired(_: Target) -> Vec<Self> {
+        Vec::new()
     }
 
     fn bounds(&self) -> Bounds;
@@ -92,6 +99,11 @@ pub trait Model:
     /// The total of the remaining fault budgets. A step that lowers it is a fault.
     fn faults_left(state: &Self::State) -> u32;
 
+    /// Tells apart the faults that a random walk should schedule independently, by the budgets that they leave.
+    fn budgets_digest(state: &Self::State) -> Fingerprint {
+        Fingerprint::of(&Self::faults_left(state))
+    }
+
     /// The name under which a search groups counterexamples by their last action, if it does.
     fn action_name(_: &Self::Action) -> Option<String> {
         None
@@ -129,7 +141,8 @@ pub trait Model:
             |model: &Self, state| u64::from(model.violations(state)),
             |model: &Self, state| u64::from(model.terminal_violations(state)),
         )?
-        .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None));
+        .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None))
+        .pacing(Fingerprint::of, Self::budgets_digest);
         let (method, name) = (
             method.unwrap_or(&Method::IN_MEMORY),
             target.checkpoint_name(),

@@ -3,6 +3,7 @@
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
+use super::world::Inner;
 use crate::bounds::Bounds;
 use crate::modes::Codec;
 use fencepost_spec::error_code::ErrorCode;

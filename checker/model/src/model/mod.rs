@@ -5,7 +5,6 @@
 mod catalogue;
 mod cluster;
 mod consumer_group;
-mod extended;
 mod interface;
 mod journal;
 mod offsets;
@@ -14,6 +13,7 @@ mod registry;
 mod replicas;
 mod shards;
 mod target;
+mod world;
 
 pub use catalogue::{Expected, Kind, Mutant, MutantPlan, Scenario, Source};
 pub use interface::Model;

@@ -5,27 +5,27 @@
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, SearchResult};
 use super::target::Target;
+use super::world::{Inner, response_lines};
 use crate::bounds::Bounds;
 use crate::exit::Failure;
 use crate::modes::{self, Method, Observed};
-use crate::run;
-use fencepost_runs::Answer;
+use fencepost_runs::{QueryResult, protocol};
 use fencepost_search::Options;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::{Expect, Id};
-use fencepost_spec::message::Message;
+use fencepost_spec::extended::{Action, Expect, ExtendedWorld, Id, MUTANT_PLANS, NAMES, State};
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
-use fencepost_spec::properties::{self, Place, witness};
+use fencepost_spec::properties::{Place, witness};
 use fencepost_spec::query::{Query, QueryModel};
-use fencepost_spec::scenario::{CATALOGUE, Entry, Granularity};
-use fencepost_spec::trace::{Fact, Line, Replayed, facts};
-use fencepost_spec::world::{Action, State, World};
+use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec::trace::{Fact, Line};
 
-impl Model for World {
+impl Model for ExtendedWorld {
     type Entry = Entry;
 
+    const PROPERTIES: &[&str] = NAMES;
+
     fn scenarios() -> Vec<Source> {
-        CATALOGUE.iter().map(Source::Protocol).collect()
+        scenario::all().map(Source::Protocol).collect()
     }
 
     fn mutants() -> Vec<Mutant> {
@@ -42,7 +42,10 @@ impl Model for World {
 
     fn build(entry: &'static Entry, target: Target) -> Self {
         let mutant = target.mutant_id().and_then(mutants::find);
-        let mut world = run::world((entry, target.rules), mutant);
+        let mut model = Self::new(entry, target.rules);
+        if let Some(mutant) = mutant {
+            (mutant.edit)(&mut model.world.rules);
+        }
         for plan in mutant.iter().flat_map(|it| it.plans) {
             if let mutants::Expect::Equivalent {
                 masked_by,
@@ -51,13 +54,13 @@ impl Model for World {
             } = plan.expect
                 && target.disables(masked_by, plan.scenario, plan.rules)
             {
-                guard_off(&mut world.rules);
+                guard_off(&mut model.world.rules);
             }
         }
         if target.fair {
-            world.scenario = world.scenario.answering();
+            model.world.scenario = model.world.scenario.answering();
         }
-        world
+        model
     }
 
     fn unmodified(entry: &'static Entry, target: Target) -> Self {
@@ -70,83 +73,81 @@ impl Model for World {
         )
     }
 
+    fn repaired(target: Target) -> Vec<Self> {
+        let Some((entry, rules)) = target.entry() else {
+            return Vec::new();
+        };
+        let remedy = entry.remedy(rules).unwrap_or_default();
+        let changes = remedy.split(';').filter_map(|line| match line {
+            "routing: shared" => Some("rule: repair.coordinator_confirms_leadership=on"),
+            // Other lines would change the actors, and with them the states.
+            _ => line.starts_with("rule:").then_some(line),
+        });
+        changes
+            .map(|line| Self::build(entry.with_line(line), target))
+            .collect()
+    }
+
     fn assumptions(&self) -> Vec<&'static str> {
         self.stated_assumptions()
     }
 
     fn blind_spot(&self, condition: &Query) -> Option<&'static str> {
-        if condition.names_abortable_error() {
-            return Some(
-                "an application aborts in the step in which it gets an abortable error, unless a request is in flight; \
-                 search for the response or for `P0's abort is requested` instead",
-            );
-        }
-        let is_merged = self.scenario.granularity == Granularity::E2;
-        (is_merged && condition.may_need_response_in_flight())
-            .then_some("a producer receives a response in the step that sends it")
+        self.world.blind_spot(condition)
     }
 
     fn bounds(&self) -> Bounds {
-        Bounds::of(&self.scenario)
+        let faults = self.faults();
+        Bounds::of(&self.world.scenario)
+            .with_faults(faults.iter().map(|(fault, count)| (fault.name(), count)))
     }
 
     fn violations(&self, state: &State) -> u32 {
-        properties::violated(self, state)
+        self.violated(state)
     }
 
     fn terminal_violations(&self, state: &State) -> u32 {
-        properties::violated_terminally(self, state)
+        self.violated_terminally(state)
     }
 
     fn line(action: &Action) -> Line {
-        action.into()
+        action.line()
     }
 
     fn sentence(action: &Action, brief: bool) -> String {
-        let line = Line::from(action);
-        if brief {
-            line.summary()
-        } else {
-            line.sentence()
-        }
+        action.sentence(brief)
     }
 
     fn facts(state: &State) -> Vec<Fact> {
-        facts(state)
+        state.facts()
     }
 
     fn faults_left(state: &State) -> u32 {
-        state.budgets.iter().map(|(_, left)| u32::from(left)).sum()
+        state.faults_left().total()
     }
 
     fn action_name(action: &Action) -> Option<String> {
-        Some(action.verb().name())
+        Some(modes::verb_name(action.verb_number()))
     }
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
-        Some(self.cell(state, action, &mut state.clone())?.answer)
+        Some(self.output(state, action).cell?.answer)
     }
 
     fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
-        response_lines(self.sent(state, action))
+        response_lines(self.output(state, action).messages)
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
-        id.released()
-            .map_or_else(Vec::new, |id| properties::blamed(self, state, id))
+        self.world.blamed(&state.world, id)
     }
 
     fn confirms(&self, claim: &Expect, actions: &[Action], states: &[State]) -> bool {
-        let run = Replayed {
-            actions: actions.to_vec(),
-            states: states.to_vec(),
-            violated: 0,
-        };
         match claim {
-            Expect::Witness(id) => witness::reached(self, run.last()) & id.bit() != 0,
-            Expect::Lasso(id, from) => id
-                .released()
-                .is_some_and(|id| run.lasso(self, id, *from).is_ok()),
+            Expect::Witness(id) => states
+                .last()
+                .is_some_and(|last| witness::reached(&self.world, &last.world) & id.bit() != 0),
+            Expect::Lasso(id, from) => self.is_lasso((states, actions), *id, *from),
             Expect::Holds | Expect::Violates(_) => false,
         }
     }
@@ -157,29 +158,19 @@ impl Model for World {
         method: Option<&Method>,
         options: &Options,
     ) -> SearchResult<State, Action> {
-        if let Some((method, run)) = method.zip(target.protocol()) {
+        if let Some((method, run)) = method.zip(target.entry()) {
             return modes::search(method, run, &target.title(), self.clone(), options);
         }
-        let outcome = fencepost_runs::search(self, &fencepost_runs::checks()?, options);
+        let outcome = protocol::search(self, options)?;
         Ok((outcome, Observed::default()))
     }
 
-    fn find(query: &QueryModel, options: &Options) -> Result<Answer, Failure> {
-        Ok(fencepost_runs::find(query, options)?)
+    fn find(
+        query: &QueryModel<Self>,
+        options: &Options,
+    ) -> Result<QueryResult<State, Action>, Failure> {
+        Ok(protocol::find(query, options)?)
     }
-}
-
-/// The responses among these messages, each as the line that delivers it.
-pub(super) fn response_lines(sent: impl IntoIterator<Item = Message>) -> Vec<Line> {
-    let lines = sent.into_iter().map(|message| {
-        Line::from(&Action::Deliver {
-            message,
-            broker: None,
-        })
-    });
-    lines
-        .filter(|line| line.verb.ends_with("_answer"))
-        .collect()
 }
 
 fn plans(mutant: &mutants::Mutant) -> Vec<MutantPlan> {
@@ -206,5 +197,9 @@ fn plans(mutant: &mutants::Mutant) -> Vec<MutantPlan> {
         fair: true,
         expected: Expected::Killed(plan.breaks.into()),
     });
-    on_states.chain(on_cycles).collect()
+    let added = MUTANT_PLANS.iter().filter(|(id, ..)| *id == mutant.id);
+    let added = added.flat_map(|(_, scenario, id)| {
+        MutantPlan::killing(scenario, [RuleSet::Tv1, RuleSet::Tv2], *id)
+    });
+    on_states.chain(added).chain(on_cycles).collect()
 }

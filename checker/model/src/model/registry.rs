@@ -14,7 +14,6 @@ use fencepost_spec::offsets::Group;
 use fencepost_spec::replicas::Replicas;
 use fencepost_spec::scenario::Entry;
 use fencepost_spec::shards::Shards;
-use fencepost_spec::world::World;
 use std::sync::LazyLock;
 
 /// Builds a target's model and evaluates an expression that is generic in it. A second name binds the catalogue entry.
@@ -26,10 +25,6 @@ macro_rules! with_model {
     ($target:expr, |$model:ident, $entry:ident| $body:expr) => {
         match $target.scenario.source {
             $crate::model::Source::Protocol($entry) => {
-                let $model = fencepost_spec::world::World::build($entry, $target);
-                $body
-            }
-            $crate::model::Source::Extended($entry) => {
                 let $model = fencepost_spec::extended::ExtendedWorld::build($entry, $target);
                 $body
             }
@@ -76,8 +71,7 @@ const fn catalogue<M: Model>() -> Catalogue {
     }
 }
 
-const MODELS: [Catalogue; 8] = [
-    catalogue::<World>(),
+const MODELS: [Catalogue; 7] = [
     catalogue::<ExtendedWorld>(),
     catalogue::<Node>(),
     catalogue::<Group>(),
@@ -107,7 +101,7 @@ pub fn scenario(name: &str) -> Result<Scenario, Failure> {
     match built_in(name) {
         Some(scenario) => Ok(scenario),
         None if name.contains(':') || select::is_known(name) => {
-            Ok(Source::Protocol(select::entry(name)?).into())
+            Ok(Source::Protocol(select::scenario(name)?).into())
         }
         None => Err(select::no_scenario(
             name,

@@ -3,7 +3,9 @@
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
+use super::world::Inner;
 use crate::bounds::Bounds;
+use fencepost_search::Fingerprint;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::properties::Place;
@@ -90,6 +92,10 @@ impl Model for Replicas {
     fn faults_left(state: &State) -> u32 {
         let budgets = state.faults.iter().map(|(_, budget)| u32::from(budget));
         World::faults_left(&state.world) + budgets.sum::<u32>()
+    }
+
+    fn budgets_digest(state: &State) -> Fingerprint {
+        Fingerprint::of(&(state.world.budgets, state.faults))
     }
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {

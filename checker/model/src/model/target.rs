@@ -7,7 +7,7 @@ use crate::exit::Failure;
 use crate::run;
 use crate::select::Run;
 use fencepost_spec::extended::{Id, WITH_LASSOS};
-use fencepost_spec::fault::Budgets;
+use fencepost_spec::fault::AllBudgets;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet};
 
@@ -44,11 +44,10 @@ impl Target {
 
     /// A scenario under each of the selected rule sets that it supports.
     pub fn all(scenario: Scenario, selected: RulesArg) -> impl Iterator<Item = Self> {
+        let is_repaired = selected.variant().is_some() && selected != RulesArg::Trunk;
         let scenario = match scenario.source {
-            Source::Replicas(entry) if selected == RulesArg::Tv2Fixed => {
-                Source::Replicas(entry.fixed()).into()
-            }
-            Source::ConsumerGroup(entry) if selected == RulesArg::Tv2Fixed => {
+            Source::Replicas(entry) if is_repaired => Source::Replicas(entry.fixed()).into(),
+            Source::ConsumerGroup(entry) if is_repaired => {
                 Source::ConsumerGroup(entry.fixed()).into()
             }
             _ => scenario,
@@ -87,8 +86,8 @@ impl Target {
         Ok(self.edited(|entry| entry.with_settings(settings)))
     }
 
-    pub fn with_faults(self, budgets: Budgets) -> Self {
-        self.edited(|entry| entry.with_faults(budgets))
+    pub fn with_faults(self, budgets: AllBudgets) -> Self {
+        self.edited(|entry| entry.with_budgets(budgets))
     }
 
     /// The same scenario with `retriable: sent`.
@@ -129,11 +128,6 @@ impl Target {
         Some((self.scenario.entry()?, self.rules))
     }
 
-    /// Its run if `World` is its model.
-    pub fn protocol(self) -> Option<Run> {
-        Some((self.scenario.protocol()?, self.rules))
-    }
-
     /// The value of `--rules` that selects it.
     pub fn rules_name(self) -> &'static str {
         let entry = self.scenario.entry();
@@ -168,7 +162,7 @@ impl Target {
 
     /// The same with the idempotent producer of earlier releases, whose checkpoints do not record that rule.
     pub(crate) fn with_released_producer(self) -> Option<Self> {
-        let (entry, rules) = self.protocol()?;
+        let (entry, rules) = self.entry()?;
         let differs = !entry.rules(rules).client.drain_before_bump;
         let setting = Setting::read(RELEASED_PRODUCER).ok().filter(|_| differs)?;
         self.with_settings(&[setting]).ok()

@@ -10,18 +10,18 @@ pub(crate) use checkpoint::{Checkpoint, Codec};
 pub(crate) use fencepost_runs::instrumented::Observations;
 pub(crate) use method::{How, Method};
 pub(crate) use symmetry::Symmetry;
-pub(crate) use uncovered::Uncovered;
+pub(crate) use uncovered::{Uncovered, verb_name};
 
 use crate::exit::Failure;
-use crate::run::Found;
 use crate::select::Run;
-use fencepost_runs::instrumented::{self, Instrumented};
-use fencepost_runs::{FaultCoverage, FaultInteraction};
-use fencepost_search::Options;
-use fencepost_spec::fault::Budgets;
-use fencepost_spec::properties::Id;
+use fencepost_runs::FaultCoverage;
+use fencepost_runs::protocol::{self, FaultInteraction, Found, Instrumented, Search};
+use fencepost_search::{Options, Storage, StorageError};
+use fencepost_spec::extended::{ExtendedWorld, Id, State};
+use fencepost_spec::fault::AllBudgets;
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::scenario::pairs::reasons;
-use fencepost_spec::world::{Idle, State, World};
+use fencepost_spec::world::Idle;
 use symmetry::Orbits;
 
 /// The data that a search records besides its verdict. Only the protocol model is instrumented.
@@ -36,7 +36,7 @@ pub struct Observed {
     /// The faults and actors that never acted.
     pub idle: Option<Vec<Idle>>,
     /// With fault sampling, the fault budgets of each counterexample.
-    pub sampled_faults: Vec<Budgets>,
+    pub sampled_faults: Vec<AllBudgets>,
     /// The effect of symmetry reduction, if enabled.
     pub symmetry: Option<Symmetry>,
     /// The interaction of a fault pair. `None` for other runs, and unless the search was a simulation or a complete in-memory
@@ -56,48 +56,70 @@ pub(crate) fn search(
     method: &Method,
     run: Run,
     name: &str,
-    world: World,
+    model: ExtendedWorld,
     options: &Options,
 ) -> Result<(Found, Observed), Failure> {
-    let orbits = method.symmetry.then(|| Orbits::of(&world));
-    let mut checks = instrumented::checks()?;
+    let orbits = method.symmetry.then(|| Orbits::of(&model.world));
+    let mut checks = protocol::checks()?;
     if let Some(orbits) = &orbits {
         checks = orbits.reduce(checks)?;
     }
-    let watched = Instrumented::new(world);
+    let watched = Instrumented::new(model);
+    let search = Search {
+        model: &watched,
+        checks: &checks,
+        options,
+    };
     let (mut resumed, mut met, mut coverage) = (false, None, None);
     let codec = (State::encode as _, State::decode as _);
-    let kept = Checkpoint::of(method, name, label(method, run, name), Some(codec))?;
+    let mut label = label(method, run, name);
+    // Resuming re-derives only the saved steps, so a checkpoint from before the abort could overtake a batch would hide that race.
+    if !watched.world.world.rules.client.end_waits_for_registration && run.1 != RuleSet::Tv1 {
+        label += " with aborts that overtake a batch";
+    }
+    let kept = Checkpoint::of(method, name, label, Some(codec))?;
     let found = match (&method.how, &kept) {
         (How::Bfs(_), Some(kept)) => {
             resumed = kept.storage.resume;
-            let found = watched.search_within(&checks, options, &kept.storage, kept.visited_memory);
+            let found = match search.stored(&kept.storage, kept.visited_memory) {
+                // Earlier releases labelled these runs with their name alone.
+                Err(StorageError::OtherLabel { found: label, .. })
+                    if label == name && run.0.is_extended() =>
+                {
+                    search.stored(
+                        &Storage {
+                            label,
+                            ..kept.storage.clone()
+                        },
+                        kept.visited_memory,
+                    )
+                }
+                found => found,
+            };
             found.map_err(|source| kept.failed(source))?
         }
         (How::Bfs(_), None) => match run.0.strike().filter(|_| !method.symmetry) {
             Some(pair) => {
-                let requested = (pair.faults, method.reports_details);
-                let (found, coverage) = watched.search_meeting(&checks, options, requested)?;
+                let (found, coverage) = search.interaction(pair.faults, method.reports_details)?;
                 met = Some(coverage);
                 found
             }
-            None => watched.search(&checks, options),
+            None => search.breadth_first(),
         },
-        (How::Dfs, _) => watched.search_depth_first(&checks, options),
+        (How::Dfs, _) => search.depth_first(),
         (How::Simulate(walks), _) => match run.0.strike() {
             Some(combination) => {
-                let (found, coverage) =
-                    watched.walk_until_met(options, *walks, combination.faults)?;
+                let (found, coverage) = search.walks_injecting(*walks, combination.faults)?;
                 met = Some(coverage);
                 found
             }
             None if watched.has_many_faults() => {
-                let known = |faults| mask(&reasons::breaks(faults, run.1));
-                let (found, injected) = watched.walk_with_few_faults(options, *walks, known)?;
+                let known = |faults| mask(&reasons::known_violations(faults, run.1));
+                let (found, injected) = search.walks_sampling(*walks, &known)?;
                 coverage = Some(injected);
                 found
             }
-            None => watched.simulate(&checks, options, *walks),
+            None => search.walks(*walks),
         },
     };
     let seen = (!resumed).then(|| watched.seen());
@@ -107,11 +129,11 @@ pub(crate) fn search(
         resumed,
         never: seen
             .as_ref()
-            .map(|seen| uncovered::never(&watched.world.scenario, seen)),
+            .map(|seen| uncovered::never(&watched.world.world.scenario, seen)),
         seen,
-        idle: (!resumed).then(|| watched.activity().idle(&watched.world)),
+        idle: (!resumed).then(|| watched.world.idle(watched.activity())),
         sampled_faults: sampled_hits
-            .map(|hit| hit.trace.states[0].budgets)
+            .map(|hit| hit.trace.states[0].faults_left())
             .collect(),
         met: met.filter(|_| sampled || found.incomplete.is_none()),
         together: coverage,

@@ -1,10 +1,11 @@
 //! Symmetry reduction: states that differ only by a permutation of identities are visited once.
 
 use crate::exit::Failure;
-use fencepost_runs::instrumented::Instrumented;
+use fencepost_runs::protocol::Instrumented;
 use fencepost_search::Checks;
+use fencepost_spec::extended::State;
 use fencepost_spec::world::World;
-use fencepost_spec::world::symmetry::{Renaming, canonical};
+use fencepost_spec::world::symmetry::Renaming;
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -46,11 +47,11 @@ impl Orbits {
             return Ok(checks);
         }
         let symmetries = Arc::clone(&self.symmetries);
-        let checks = checks.symmetry(move |_, state| canonical(&symmetries, state).0);
+        let checks = checks.symmetry(move |_, state| State::canonical(state, &symmetries).0);
         let (symmetries, stood_for) = (Arc::clone(&self.symmetries), Arc::clone(&self.stood_for));
         // Witnesses are evaluated once per visited state, so a witness that never holds serves as a counter.
         let count = move |_: &Instrumented, state: &_| {
-            let size = canonical(&symmetries, state).1;
+            let size = State::canonical(state, &symmetries).1;
             stood_for.fetch_add(size as u64, Ordering::Relaxed);
             0
         };

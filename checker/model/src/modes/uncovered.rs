@@ -1,8 +1,8 @@
 //! Coverage gaps of one run or of all runs: actions never taken, and decision-table cells never hit.
 
-use super::instrumented::Observations;
 use crate::cells::Named;
 use crate::tables;
+use fencepost_runs::instrumented::Observations;
 use fencepost_spec::scenario::Scenario;
 use fencepost_spec::trace::fault_verb;
 use fencepost_spec::trace::vocabulary::VERBS;
@@ -24,7 +24,7 @@ impl Uncovered {
         let printed = tables::printed();
         let cells = printed.iter().filter(|cell| !seen.cells.contains(cell));
         Self {
-            actions: names((0..VERBS.len()).filter(|verb| !seen.taken.contains(verb))),
+            actions: names((0..=VERBS.len()).filter(|verb| !seen.taken.contains(verb))),
             cells: cells.map(Named::from).collect(),
         }
     }
@@ -39,7 +39,8 @@ pub(super) fn never(scenario: &Scenario, seen: &Observations) -> Vec<String> {
     let possible: BTreeSet<_> = seen.tried.iter().copied().chain(faults).collect();
     // The `prepare` action is tried even if no producer uses two-phase commit.
     let two_phase = scenario.workloads.iter().any(|w| w.two_phase);
-    let may = |verb: &usize| two_phase || VERBS[*verb].word != "prepare";
+    let may =
+        |verb: &usize| two_phase || VERBS.get(*verb).is_none_or(|verb| verb.word != "prepare");
     names(
         possible
             .into_iter()
@@ -48,5 +49,11 @@ pub(super) fn never(scenario: &Scenario, seen: &Observations) -> Vec<String> {
 }
 
 fn names(verbs: impl Iterator<Item = usize>) -> Vec<String> {
-    verbs.map(|verb| VERBS[verb].name()).collect()
+    verbs.map(verb_name).collect()
+}
+
+pub(crate) fn verb_name(number: usize) -> String {
+    VERBS
+        .get(number)
+        .map_or_else(|| "coordinator resume".to_owned(), |verb| verb.name())
 }

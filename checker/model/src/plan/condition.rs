@@ -2,11 +2,11 @@
 //!
 //! Each operand of the outermost `or` is planned alone, so that adding an alternative never hides a match.
 
-use super::{has_cycle_search, is_small, lacks_cycle_search, may_retry_for_ever};
+use super::{has_cycle_search, is_small, may_retry_for_ever};
 use crate::exit::Failure;
 use crate::model::{Kind, Model, Target, with_model};
+use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::query::{Query, QueryModel};
-use fencepost_spec::world::World;
 
 /// The default state limit of a search without the scenario's reductions, where nobody has asked for that scenario.
 const UNNAMED_LIMIT: u64 = 20_000;
@@ -118,11 +118,13 @@ impl Plan {
     pub(crate) fn stages(&self) -> Vec<Vec<&Search>> {
         let rank = |search: &Search| match self.scope {
             Scope::Named => (false, Kind::Protocol, search.stage),
-            // One rare error reaches almost any failure in a few steps, which would hide the instructive matches.
+            // One rare error reaches almost any failure in a few steps, which would hide the instructive matches. So the
+            // faults inside a broker come last, unless the condition is about them.
             Scope::Default => {
                 let scenario = search.target.scenario;
                 (
-                    scenario.entry().is_some_and(|entry| entry.is_extended()),
+                    scenario.entry().is_some_and(|entry| entry.is_extended())
+                        != self.condition.names_internal_event(),
                     scenario.kind,
                     search.stage,
                 )
@@ -150,11 +152,7 @@ impl Plan {
             target = target.with_every_delivery_a_step();
         }
         self.push(condition, (written, target), Stage::States);
-        if lacks_cycle_search(target) {
-            if condition.names_liveness_property() || condition.names_end_of_run() {
-                self.skip(written, "endless retries were not searched");
-            }
-        } else if condition.names_liveness_property() && has_cycle_search(target)
+        if condition.names_liveness_property() && has_cycle_search(target)
             || condition.names_end_of_run() && may_retry_for_ever(target)
         {
             let retrying = target.with_retriable_errors();
@@ -237,7 +235,10 @@ fn inapplicable(condition: &Query, targets: &[Target]) -> Failure {
     }
     let mut reasons: Vec<(String, &str)> = Vec::new();
     for target in targets {
-        let actors = target.scenario.entry().map(|it| World::build(it, *target));
+        let actors = target
+            .scenario
+            .entry()
+            .map(|it| ExtendedWorld::build(it, *target).world);
         let reason = with_model!(*target, |model| condition.obstacle(&model, actors.as_ref()));
         if let Some(reason) = reason.filter(|it| reasons.iter().all(|(known, _)| known != it)) {
             reasons.push((reason, target.scenario.name));

@@ -16,15 +16,10 @@ fn may_retry_for_ever(target: Target) -> bool {
 
 /// Whether it is one of the small scenarios that are always searched with retriable errors too.
 fn is_small(target: Target) -> bool {
-    target.protocol().is_some() && FAIR_SCENARIOS.contains(&target.scenario.name)
+    target.entry().is_some() && FAIR_SCENARIOS.contains(&target.scenario.name)
 }
 
 /// Whether the liveness properties are checked on fair cycles, besides in terminal states.
 fn has_cycle_search(target: Target) -> bool {
-    is_small(target) || may_retry_for_ever(target) && target.protocol().is_some()
-}
-
-/// Whether a lack of progress may be a cycle that no search finds, because only `World` has fairness constraints.
-fn lacks_cycle_search(target: Target) -> bool {
-    may_retry_for_ever(target) && !has_cycle_search(target)
+    is_small(target) || may_retry_for_ever(target)
 }

@@ -1,6 +1,6 @@
 //! The searches that check a target's properties: one of its states, terminal ones included, and one of its fair cycles.
 
-use super::{has_cycle_search, lacks_cycle_search, may_retry_for_ever};
+use super::{has_cycle_search, may_retry_for_ever};
 use crate::args::Engine;
 use crate::exit::Failure;
 use crate::model::{Model, Target, with_model};
@@ -10,8 +10,6 @@ use crate::search::{Searched, search};
 use crate::{actor_model, idle};
 use fencepost_search::{Options, StorageError};
 use fencepost_spec::extended::{Id, ON_CYCLES, WITH_LASSOS};
-
-const NO_CYCLES: &str = "liveness on cycles (L1 to L4, and that a commit becomes visible in S1), which this scenario's faults do not support (without `retriable: sent`, a request that is retried for ever shows as one that waits)";
 
 /// One search of a plan.
 pub(crate) struct Search {
@@ -48,7 +46,6 @@ pub(crate) fn searches(written: Target, target: Target, method: &Method) -> Vec<
     } else if may_retry_for_ever(target) {
         // A livelock has no terminal state, and the search of cycles finds the violations that have one too.
         required.retain(|id| !ON_CYCLES.contains(id));
-        skipped.extend(lacks_cycle_search(target).then_some(NO_CYCLES));
     }
     skipped.extend(omitted(target, None));
     let states = Search {
@@ -107,23 +104,15 @@ pub fn violations(
         all.counterexamples.extend(cycles.counterexamples);
         all.stats.incomplete = cycles.stats.incomplete;
     }
-    if let Some(skipped) = skipped(target, wanted) {
+    if let Some(skipped) = omitted(target, wanted) {
         let reason = format!("it skips {skipped}");
         all.stats.incomplete.get_or_insert(reason);
     }
     Ok(all)
 }
 
-/// What [`violations`] cannot search, although the `wanted` property may be violated there.
-pub fn skipped(target: Target, wanted: Option<Id>) -> Option<&'static str> {
-    let needs_cycles = wanted.is_none_or(|id| WITH_LASSOS.contains(&id));
-    (needs_cycles && lacks_cycle_search(target))
-        .then_some(NO_CYCLES)
-        .or_else(|| omitted(target, wanted))
-}
-
 /// The properties that the model leaves unchecked in some states, if the `wanted` one is among them.
-pub(crate) fn omitted(target: Target, wanted: Option<Id>) -> Option<&'static str> {
+pub fn omitted(target: Target, wanted: Option<Id>) -> Option<&'static str> {
     let (mask, omitted) = with_model!(target, |model| model.omitted_properties())?;
     wanted
         .is_none_or(|id| mask & id.bit() != 0)
@@ -143,7 +132,7 @@ impl Search {
             options.max_states = Some(searched.stats.generated + 1);
             searched.observed.idle = idle::search(target, &options)?;
         } else if searched.observed.idle.is_none() && !target.fair && idle::is_possible(target) {
-            // A resumed search, or one with extended faults, does not record who acts.
+            // A resumed search does not record who acts.
             let mut options = options.clone();
             if !is_complete {
                 options.max_states = Some(idle::FIRST_PASS);

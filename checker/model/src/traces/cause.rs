@@ -45,9 +45,7 @@ impl Cause {
             return Some(Self::new(target.scenario.description, &[]));
         };
         let (text, reference) = match entry.strike() {
-            Some(faults) => {
-                reasons::of(faults, rules, property.released()?).map(|it| (it.says, it.reported))?
-            }
+            Some(faults) => reasons::cause(faults, rules, property)?,
             None if entry.is_fixed() => (entry.scenario(rules).waiver(property.released()?)?, None),
             None => entry.cause(rules).map(|it| (it.says, it.reported))?,
         };

@@ -3,6 +3,20 @@
 use super::execution::{Execution, Step};
 use fencepost_spec::extended::Id;
 
+/// The steps that need a known defect, those that an earlier fault has left behind, and the writes that follow their own marker.
+pub(super) fn defective_steps(run: &Execution) -> impl Iterator<Item = usize> {
+    let is_defective = |at: &usize| {
+        let Step {
+            line, needs_defect, ..
+        } = &run.steps[*at];
+        *needs_defect
+            || line.verb == "resume"
+            || line.field("at") == Some("deposed")
+            || marker_before(run, *at).is_some()
+    };
+    (0..run.steps.len()).filter(is_defective)
+}
+
 /// The step in which a replica that step `at` elects rejoined the ISR. Without it, an offline replica would seem to be elected.
 pub(super) fn rejoin_before(run: &Execution, at: usize) -> Option<usize> {
     let election = Some(&run.steps[at].line).filter(|it| it.verb == "elect")?;
@@ -81,11 +95,10 @@ pub(super) fn writes_blamed_record(run: &Execution, at: usize, property: Option<
     })
 }
 
-/// For the first record that the property blames: the write of the marker that decides it, and the coordinator's decision.
+/// For the first record that the property blames, or each of a split transaction: the write of the marker that decides it, and the coordinator's decision.
 pub(super) fn outcome_of_blamed_record(run: &Execution, property: Option<Id>) -> Vec<usize> {
     let steps = &run.steps;
-    let marker = || {
-        let (_, partition, _) = run.blamed.iter().find(|it| Some(it.0) == property)?;
+    let marker = |(_, partition, _): &(Id, String, u8)| {
         let first = (0..steps.len()).find(|at| {
             steps[*at].line.actor == *partition && writes_blamed_record(run, *at, property)
         })?;
@@ -107,10 +120,16 @@ pub(super) fn outcome_of_blamed_record(run: &Execution, property: Option<Id>) ->
             })
         })
     };
-    let marker = marker();
-    marker
-        .into_iter()
-        .chain(marker.and_then(decision))
+    let blamed = run.blamed.iter().filter(|it| Some(it.0) == property);
+    let count = if property == Some(Id::S3) {
+        usize::MAX
+    } else {
+        1
+    };
+    let markers = blamed.take(count).filter_map(marker);
+    markers
+        .flat_map(|marker| [Some(marker), decision(marker)])
+        .flatten()
         .collect()
 }
 

@@ -37,6 +37,8 @@ pub struct Step {
     pub(super) is_overtaken: bool,
     /// The index of the step that violates an invariant, if this is the last to determine that step's outcome.
     pub(super) decides: Option<usize>,
+    /// Whether it is the first or last step that a repair of the scenario's known violations would prevent or change.
+    pub(super) needs_defect: bool,
 }
 
 impl Execution {
@@ -60,6 +62,7 @@ impl Execution {
             depends_on: Vec::new(),
             is_overtaken: false,
             decides: None,
+            needs_defect: false,
         };
         let violated: Vec<_> = Id::in_mask(masks[actions.len()]).collect();
         let blamed = violated.iter().flat_map(|id| {

@@ -5,9 +5,8 @@ use crate::file_kind::{begins_recording, is_scenario, scenario_hint};
 use crate::model::{self, MUTANTS, Model, Source, Target};
 use crate::{builtin_traces, input};
 use fencepost_spec::extended::{Expect, Id};
-use fencepost_spec::mutants;
-use fencepost_spec::scenario::{self, RuleSet, TRUNK};
-use fencepost_spec::trace::{Line, Parts, TraceFile, Unreadable};
+use fencepost_spec::scenario::{self, Entry, RuleSet, TV2_FIXED};
+use fencepost_spec::trace::{Parts, TraceFile, Unreadable};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
@@ -32,6 +31,11 @@ impl Trace {
         }
     }
 
+    /// The description of a trace that satisfies a condition.
+    pub fn description_for(condition: &fencepost_spec::query::Query) -> String {
+        format!("A run in which {condition:#}.")
+    }
+
     /// Reads a file or, if there is none, the built-in trace of that name.
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let path_text = path.display().to_string();
@@ -46,7 +50,17 @@ impl Trace {
         let name = parts.get("scenario")?.1;
         let written = || Some(Source::Protocol(scenario::named(name).ok()?).into());
         let scenario = model::built_in(name).or_else(written);
-        let (mut target, lines) = match scenario.filter(|it| it.protocol().is_none()) {
+        let expect = parts.extended_expect();
+        // `TraceFile` holds only the released steps and properties.
+        let is_released = |entry: &Entry| {
+            !entry.is_extended()
+                && !expect
+                    .as_ref()
+                    .is_ok_and(|expect| expect.released().is_none())
+        };
+        let (mut target, lines) = match scenario
+            .filter(|scenario| !scenario.entry().is_some_and(is_released))
+        {
             Some(scenario) => {
                 let find = |name: &str| {
                     scenario
@@ -60,35 +74,21 @@ impl Trace {
             // The protocol model has a vocabulary, which distinguishes a typo from an action that is not enabled.
             None => {
                 let file = TraceFile::read(text)?;
-                let mut target = Target::from((file.scenario, file.rules));
-                target.fair = matches!(parts.extended_expect()?, Expect::Lasso(..));
+                let target = Target::from((file.scenario, file.rules));
+
                 let lines = file.lines.iter().map(|(at, it)| (*at, it.to_string()));
                 (target, lines.collect())
             }
         };
+        target.fair = target.entry().is_some() && matches!(expect, Ok(Expect::Lasso(..)));
         let mutants = || MUTANTS.iter().filter(|it| it.kind == target.scenario.kind);
         let find = |id: &str| mutants().find(|it| it.id.eq_ignore_ascii_case(id));
         target.mutant = parts.mutant(find, mutants().map(|it| it.id))?;
         Ok(Self {
             description: parts.get("story")?.1.to_owned(),
             target,
-            expect: parts.extended_expect()?,
+            expect: expect?,
             lines,
-        })
-    }
-
-    /// The form that lockstep and the conformance suite take; `None` for the other models.
-    pub fn protocol(&self) -> Option<TraceFile> {
-        let (scenario, rules) = self.target.protocol()?;
-        let actors = scenario.scenario(rules);
-        let line = |(at, text): &(usize, String)| Some((*at, Line::read(text, *at, &actors).ok()?));
-        Some(TraceFile {
-            story: self.description.clone(),
-            scenario,
-            rules,
-            mutant: self.target.mutant_id().and_then(mutants::find),
-            expect: self.expect.released()?,
-            lines: self.lines.iter().map(line).collect::<Option<_>>()?,
         })
     }
 
@@ -128,9 +128,9 @@ impl Trace {
             mutant.unwrap_or_default(),
             self.target.scenario.name.replace('-', "_"),
             match self.target.rules_name() {
-                TRUNK => TRUNK,
                 // Traces of `tv2-fixed` keep their released names.
-                _ => self.target.rules.name(),
+                TV2_FIXED => self.target.rules.name().to_owned(),
+                name => name.replace('-', "_"),
             },
             self.loop_start().map_or("", |_| "_lasso")
         )

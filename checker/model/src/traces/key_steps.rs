@@ -5,7 +5,7 @@
 
 use super::causality::CausalGraph;
 use super::evidence::{
-    arrivals, commits_input, end_txn_before, first_attempt, marker_before,
+    arrivals, commits_input, defective_steps, end_txn_before, first_attempt, marker_before,
     outcome_of_blamed_record, ownership_before, rejoin_before, writes_blamed_record,
 };
 use super::execution::Execution;
@@ -97,6 +97,7 @@ pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usi
     let mut chosen: Vec<_> = ranked.into_iter().map(|(_, at)| at).collect();
     let mut evidence = outcome_of_blamed_record(run, property);
     evidence.extend(arrivals(run).filter(|at| is_cause(*at)));
+    chosen.extend(defective_steps(run));
     for at in &chosen {
         evidence.extend(first_attempt(run, *at));
         evidence.extend(end_txn_before(run, *at).filter(|_| is_result(*at)));

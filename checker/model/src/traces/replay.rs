@@ -74,6 +74,18 @@ fn replay_on<M: Model>(
             step.divergence = instead.map(|it| format!("without {modification}: {it}"));
         }
     }
+    if trace.target.modification().is_none() && !execution.violated.is_empty() {
+        let mut mark = |model, test: fn(&M, &M::State, &M::Action, &M::State) -> bool| {
+            let mut steps = (0..actions.len())
+                .filter(|&at| test(model, &states[at], &actions[at], &states[at + 1]));
+            for at in [steps.next(), steps.next_back()].into_iter().flatten() {
+                execution.steps[at].needs_defect = true;
+            }
+        };
+        let repaired = M::repaired(trace.target);
+        mark(model, M::is_known_cause);
+        repaired.iter().for_each(|model| mark(model, M::differs));
+    }
     let as_expected = match &trace.expect {
         Expect::Holds => execution.violated.is_empty(),
         Expect::Violates(ids) => ids.iter().all(|id| execution.violated.contains(id)),

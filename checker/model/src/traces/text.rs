@@ -52,6 +52,13 @@ fn producer_ids(run: &Execution) -> String {
 
 /// The key steps with their major effects.
 pub fn brief(run: &Execution, property: Option<Id>) -> String {
+    let is_in_condition = |id: &Id| {
+        run.steps.iter().any(|step| {
+            step.satisfies
+                .contains(&format!("{} is violated", id.name()))
+        })
+    };
+    let property = property.or_else(|| run.violated.iter().copied().find(is_in_condition));
     let mut text = String::new();
     for at in key_steps(run, property, KEY_STEPS) {
         let step = &run.steps[at];

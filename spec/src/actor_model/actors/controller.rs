@@ -1,6 +1,7 @@
 //! The controller, which elects the leader of the transaction log and finalizes `transaction.version`.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
+use crate::extended::{self, Action::Varied, Variation};
 use crate::fault::Fault;
 use crate::step::Step;
 use crate::trace::FactList;
@@ -14,7 +15,7 @@ pub(in crate::actor_model) struct Controller {
 
 impl Behaviour for Controller {
     fn timers(&self, topology: &Topology, timers: &mut Vec<Action>) {
-        let scenario = &topology.world.scenario;
+        let scenario = &topology.model.world.scenario;
         if scenario.budgets.left(Fault::Election) > 0 {
             timers.extend((0..scenario.brokers).map(|b| Action::Elect(BrokerId(b))));
         }
@@ -42,6 +43,17 @@ impl Behaviour for Controller {
             }
             _ => Step::NotEnabled,
         }
+    }
+
+    fn on_fault(&mut self, _: &Topology, fault: extended::Action, outbox: &mut Outbox) -> Step {
+        let election = match fault {
+            Varied(Action::Elect(broker), Variation::InPlace) => Content::Elect(broker),
+            Varied(Action::Elect(broker), Variation::KeepsTail(records)) => {
+                Content::ElectWithTail(broker, records)
+            }
+            _ => return Step::NotEnabled,
+        };
+        outbox.send(Address::Log, election)
     }
 
     fn on_message(&mut self, _: &Topology, _: &Content, _: &mut Outbox) -> Step {

@@ -2,21 +2,39 @@
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
 use crate::coordinator::{Coordinator, Role, Stage};
+use crate::extended::Action::{Resume, Varied};
+use crate::extended::{self, Broker, Thread, Variation, has_thrown};
 use crate::fault::Fault;
 use crate::step::Step;
 use crate::trace::FactList;
-use crate::types::{TransactionVersion, TransactionalId};
+use crate::types::{CoordinatorEpoch, TransactionVersion, TransactionalId};
 use crate::world::{Action, Part};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct CoordinatorActor {
     pub coordinator: Part<Coordinator>,
     pub version: TransactionVersion,
+    pub paused: Vec<Thread>,
+    pub stale_at: Option<CoordinatorEpoch>,
+    pub ghost_has_thrown: bool,
+}
+
+impl CoordinatorActor {
+    fn broker<'a>(&'a mut self, topology: &'a Topology) -> Broker<'a> {
+        Broker {
+            ctx: topology.model.world.context(self.version),
+            rules: topology.model.rules,
+            coordinator: &mut self.coordinator,
+            paused: &mut self.paused,
+            stale_at: &mut self.stale_at,
+            ghost_has_thrown: &mut self.ghost_has_thrown,
+        }
+    }
 }
 
 impl Behaviour for CoordinatorActor {
     fn timers(&self, topology: &Topology, timers: &mut Vec<Action>) {
-        let (world, coordinator) = (&topology.world, &self.coordinator);
+        let (world, coordinator) = (&topology.model.world, &self.coordinator);
         let may = |fault| world.scenario.budgets.left(fault) > 0;
         let (b, leads) = (coordinator.broker, coordinator.role == Role::Leader);
         if may(Fault::CoordinatorCrash) && leads {
@@ -46,7 +64,7 @@ impl Behaviour for CoordinatorActor {
     }
 
     fn on_timer(&mut self, topology: &Topology, timer: Action, outbox: &mut Outbox) -> Step {
-        let ctx = topology.world.context(self.version);
+        let ctx = topology.model.world.context(self.version);
         let (coordinator, out) = (&mut *self.coordinator, &mut outbox.protocol);
         match timer {
             Action::SendMarker(_, id, p) => coordinator.send_marker(id, p, out),
@@ -54,8 +72,7 @@ impl Behaviour for CoordinatorActor {
             Action::Timeout(_, id) => coordinator.timeout(&ctx, id, out),
             Action::ExpireId(_, id) => coordinator.expire(&ctx, id, out),
             Action::CrashCoordinator(broker) => {
-                coordinator.resign(&ctx, out);
-                coordinator.crash();
+                self.broker(topology).crash(out);
                 outbox.send(Address::Log, Content::Elect(broker))
             }
             Action::StepClockBack(_) => {
@@ -66,15 +83,56 @@ impl Behaviour for CoordinatorActor {
         }
     }
 
+    fn on_fault(
+        &mut self,
+        topology: &Topology,
+        fault: extended::Action,
+        outbox: &mut Outbox,
+    ) -> Step {
+        let (mut broker, out) = (self.broker(topology), &mut outbox.protocol);
+        match fault {
+            Varied(Action::Timeout(_, id), Variation::Pauses(point)) => {
+                broker.pause_timer(id, point)
+            }
+            Varied(Action::CrashCoordinator(id), Variation::KeepsTail(records)) => {
+                broker.crash(out);
+                outbox.send(Address::Log, Content::ElectWithTail(id, records))
+            }
+            Resume(_, at) => broker.resume(usize::from(at), out),
+            _ => Step::NotEnabled,
+        }
+    }
+
     fn on_message(&mut self, topology: &Topology, message: &Content, outbox: &mut Outbox) -> Step {
-        let ctx = topology.world.context(self.version);
+        let ctx = topology.model.world.context(self.version);
         let (coordinator, out) = (&mut *self.coordinator, &mut outbox.protocol);
         let is_follower = coordinator.role == Role::Follower;
         match message {
-            Content::Delivery(Action::Deliver { message, .. })
-            | Content::ArbitraryRequest(Action::Stranger { message, .. }) => {
-                return coordinator.receive(&ctx, message, out);
+            Content::Delivery(Action::Deliver {
+                message: received, ..
+            })
+            | Content::ArbitraryRequest(Action::Stranger {
+                message: received, ..
+            }) => {
+                let before = coordinator.clone();
+                let step = match message {
+                    Content::Delivery(_) => self.broker(topology).receive(received, out),
+                    _ => coordinator.receive(&ctx, received, out),
+                };
+                self.ghost_has_thrown |= has_thrown(&before, received, &self.coordinator, out);
+                return step;
             }
+            Content::VariedDelivery(Action::Deliver { message, .. }, Variation::Pauses(point)) => {
+                return self.broker(topology).pause_handler(message, *point, out);
+            }
+            Content::SlowLogRecords(log) => {
+                return self.broker(topology).pause_load((**log).clone());
+            }
+            Content::LoadFailed(error) => return self.broker(topology).load_failed(*error, out),
+            Content::AppendFailed(record, error) => {
+                return self.broker(topology).append_failed(record, *error, out);
+            }
+            Content::MarkerFailed(marker) => self.broker(topology).marker_failed(marker),
             Content::Delivery(Action::FindNoLeader(marker)) => {
                 return coordinator.no_leader(&ctx, marker, out);
             }
@@ -89,7 +147,7 @@ impl Behaviour for CoordinatorActor {
             Content::Deposed(leader, epoch)
                 if !is_follower && (*leader, *epoch) != (coordinator.broker, coordinator.epoch) =>
             {
-                coordinator.resign(&ctx, out)
+                self.broker(topology).resign(*leader, out)
             }
             Content::FinalizedVersion(version) => self.version = *version,
             _ => return Step::NotEnabled,
@@ -99,5 +157,8 @@ impl Behaviour for CoordinatorActor {
 
     fn describe(&self, facts: &mut FactList) {
         facts.coordinator(&self.coordinator);
+        for (at, thread) in self.paused.iter().enumerate() {
+            thread.describe(at, &self.coordinator, facts);
+        }
     }
 }

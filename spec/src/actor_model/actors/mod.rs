@@ -20,6 +20,7 @@ pub(super) use producer::ProducerActor;
 
 use super::address::{Address, Topology};
 use super::packet::Content;
+use crate::extended;
 use crate::step::{Out, Step};
 use crate::trace::FactList;
 use crate::world::Action;
@@ -30,6 +31,11 @@ pub(super) trait Behaviour {
     fn timers(&self, topology: &Topology, timers: &mut Vec<Action>);
 
     fn on_timer(&mut self, topology: &Topology, timer: Action, outbox: &mut Outbox) -> Step;
+
+    /// Handles a timer that a fault varies, or resumes a paused thread.
+    fn on_fault(&mut self, _: &Topology, _: extended::Action, _: &mut Outbox) -> Step {
+        Step::NotEnabled
+    }
 
     fn on_message(&mut self, topology: &Topology, message: &Content, outbox: &mut Outbox) -> Step;
 

@@ -2,6 +2,7 @@
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
 use crate::client::{Reader, ReaderStage};
+use crate::extended::{self, Action::Varied, DeposedGroup, Variation};
 use crate::group::Group;
 use crate::message::Message;
 use crate::partition::Partition;
@@ -16,6 +17,8 @@ use std::collections::BTreeMap;
 pub(in crate::actor_model) struct PartitionLeader {
     pub partition: Part<Partition>,
     pub group: Option<Part<Group>>,
+    /// The group coordinator on the previous leader.
+    pub deposed_group: Option<Box<DeposedGroup>>,
     /// The fetches in progress, by consumer.
     pub fetches: BTreeMap<u8, Reader>,
     pub version: TransactionVersion,
@@ -23,7 +26,10 @@ pub(in crate::actor_model) struct PartitionLeader {
 
 impl Behaviour for PartitionLeader {
     fn timers(&self, topology: &Topology, timers: &mut Vec<Action>) {
-        let (world, budgets) = (&topology.world, &topology.world.scenario.budgets);
+        let (world, budgets) = (
+            &topology.model.world,
+            &topology.model.world.scenario.budgets,
+        );
         world.partition_actions(&self.partition, budgets, timers);
         if let Some(group) = &self.group {
             world.group_actions(group, budgets, timers);
@@ -40,7 +46,7 @@ impl Behaviour for PartitionLeader {
     }
 
     fn on_timer(&mut self, topology: &Topology, timer: Action, outbox: &mut Outbox) -> Step {
-        let ctx = topology.world.context(self.version);
+        let ctx = topology.model.world.context(self.version);
         let (rules, out) = (ctx.rules, &mut outbox.protocol);
         let partition = &mut *self.partition;
         match (timer, self.group.as_deref_mut()) {
@@ -89,16 +95,40 @@ impl Behaviour for PartitionLeader {
                 | Action::TakeData(consumer)
                 | Action::TakeAborted(consumer),
                 _,
-            ) => self.advance_fetch(&topology.world, consumer, outbox),
+            ) => self.advance_fetch(&topology.model.world, consumer, outbox),
             (_, _) => Step::NotEnabled,
         }
     }
 
+    fn on_fault(
+        &mut self,
+        topology: &Topology,
+        fault: extended::Action,
+        outbox: &mut Outbox,
+    ) -> Step {
+        let (Varied(_, Variation::MovesGroup), Some(group)) = (fault, &mut self.group) else {
+            return Step::NotEnabled;
+        };
+        topology.model.move_group(
+            (&mut self.partition, group),
+            &mut self.deposed_group,
+            &mut outbox.protocol,
+        )
+    }
+
     fn on_message(&mut self, topology: &Topology, message: &Content, outbox: &mut Outbox) -> Step {
-        let (world, out) = (&topology.world, &mut outbox.protocol);
+        let (world, out) = (&topology.model.world, &mut outbox.protocol);
         match *message {
             Content::Delivery(Action::Deliver { message, .. }) => {
+                if let (Message::OffsetFetch(request), Some(deposed)) =
+                    (message, &mut self.deposed_group)
+                {
+                    deposed.note_fetch_from_successor(request.producer);
+                }
                 self.receive(world, &message, out)
+            }
+            Content::VariedDelivery(Action::Deliver { message, .. }, variation) => {
+                self.receive_varied(topology, &message, variation, outbox)
             }
             // A forged marker reveals no coordinator.
             Content::ArbitraryRequest(Action::Stranger { message, .. }) => {
@@ -144,6 +174,11 @@ impl Behaviour for PartitionLeader {
         if let Some(group) = &self.group {
             facts.group(group);
         }
+        let stale = self
+            .deposed_group
+            .as_ref()
+            .map(|deposed| deposed.group.committed.0);
+        facts.some("group", "deposed coordinator's committed offset", stale);
         for (consumer, fetch) in &self.fetches {
             facts.reader(usize::from(*consumer), fetch);
         }
@@ -164,6 +199,37 @@ impl PartitionLeader {
             _ => {}
         }
         self.handle(world, message, out)
+    }
+
+    fn receive_varied(
+        &mut self,
+        topology: &Topology,
+        message: &Message,
+        variation: Variation,
+        outbox: &mut Outbox,
+    ) -> Step {
+        let (model, out) = (&topology.model, &mut outbox.protocol);
+        match (message, variation, &mut self.deposed_group) {
+            (Message::WriteTxnMarkers(marker), Variation::MarkerFails(error), _) => {
+                let Some(response) = model.marker_rejection(marker, error) else {
+                    return outbox.send(
+                        Address::Coordinator(marker.broker),
+                        Content::MarkerFailed(*marker),
+                    );
+                };
+                out.send(response);
+                Step::Handled
+            }
+            (Message::OffsetFetch(request), Variation::ReachesDeposedGroup, Some(deposed)) => {
+                deposed.offset_fetch(
+                    &self.partition,
+                    &model.world.context(self.version),
+                    request,
+                    out,
+                )
+            }
+            (_, _, _) => Step::NotEnabled,
+        }
     }
 
     fn handle(&mut self, world: &World, message: &Message, out: &mut Out) -> Step {

@@ -23,7 +23,7 @@ impl ProducerActor {
 
 impl Behaviour for ProducerActor {
     fn timers(&self, topology: &Topology, timers: &mut Vec<Action>) {
-        let world = &topology.world;
+        let world = &topology.model.world;
         World::producer_actions(
             &self.producer,
             || self.context(world),
@@ -33,11 +33,11 @@ impl Behaviour for ProducerActor {
     }
 
     fn on_timer(&mut self, topology: &Topology, timer: Action, outbox: &mut Outbox) -> Step {
-        let ctx = self.context(&topology.world);
+        let ctx = self.context(&topology.model.world);
         let (producer, out) = (&mut *self.producer, &mut outbox.protocol);
         let may_resend = producer
             .request
-            .is_some_and(|it| topology.world.scenario.resends(it));
+            .is_some_and(|it| topology.model.world.scenario.resends(it));
         match timer {
             Action::Start(_) => producer.start(&ctx, out),
             Action::End(_, result) => producer.end(&ctx, result, out),
@@ -57,7 +57,7 @@ impl Behaviour for ProducerActor {
     fn on_message(&mut self, topology: &Topology, message: &Content, outbox: &mut Outbox) -> Step {
         match message {
             Content::Delivery(Action::Deliver { message, .. }) => {
-                let ctx = self.context(&topology.world);
+                let ctx = self.context(&topology.model.world);
                 return self.producer.handle(&ctx, message, &mut outbox.protocol);
             }
             Content::Decision(manager) => self.manager = *manager,

@@ -114,9 +114,9 @@ pub(super) const TIMER_ONCE: Entry = Entry {
 
 pub(super) const SENDER_RACE: Entry = Entry {
     name: "sender-race",
-    says: "The producer's sender thread pauses while the application sends and commits a transaction.",
+    says: "The producer's sender thread pauses while the application sends a record and ends its transaction.",
     profile: Profile::Default,
-    runs: &[(Tv2, &[S7])],
+    runs: &[(Tv2, &[S1, S2, S4, S7])],
     build: Build::PausedSender(|_| {
         Scenario::plain(vec![Workload::sending(&[0, 1], 2).in_flight(2)], 2)
     }),

@@ -2,7 +2,7 @@
 
 use super::Faults;
 use crate::client::Workload;
-use crate::fault::Fault;
+use crate::fault::{ExtendedFault, Fault};
 use crate::scenario::Scenario;
 
 /// The faults that affect only group members.
@@ -59,10 +59,17 @@ impl ClientSet {
 
     /// Whether these faults apply to it.
     pub(crate) fn is_affected_by(self, faults: Faults) -> bool {
-        let of_group = faults.iter().any(|fault| OF_GROUP.contains(&fault));
+        let of_group = faults.iter().any(|fault| OF_GROUP.contains(&fault))
+            || faults.has(ExtendedFault::OffsetsFailOver);
+        // A fault inside a broker multiplies the state space, so its pairs get the larger sets only if they need them.
+        let is_large = faults.is_extended() && faults.count() > 1;
         let anybody = faults.contains(Fault::Stranger);
         match self {
             Self::Alone => !of_group,
+
+            Self::Two if is_large && !faults.has(ExtendedFault::PausedHandler) => false,
+            Self::Two if needs_new_leader(faults) => false,
+            Self::Group if is_large => of_group,
             Self::Gone | Self::Two => !of_group && !anybody,
             // An arbitrary client multiplies the state space, so it is added only to the smallest scenarios.
             Self::Group => of_group || !anybody,
@@ -73,6 +80,18 @@ impl ClientSet {
     pub(super) fn scenario(self, faults: Faults) -> Scenario {
         let p = Workload::sending(&[0], 1);
         match self {
+            Self::Alone if needs_new_leader(faults) && faults.contains(Fault::Stranger) => {
+                Scenario::plain(vec![p], 1)
+            }
+            Self::Group if needs_new_leader(faults) => {
+                let mut members = vec![Workload::processing(0, 1)];
+                members.extend(
+                    faults
+                        .contains(Fault::StaticReplacement)
+                        .then(|| Workload::sending(&[0], 0)),
+                );
+                Scenario::plain(members, 1)
+            }
             Self::Alone => Scenario::plain(vec![Workload::sending(&[0], 2)], 1),
             // As in Kafka, the timer fires again if its first attempt had no effect.
             Self::Gone => Scenario::plain(vec![p], 1)
@@ -98,6 +117,11 @@ impl ClientSet {
     }
 }
 
+/// Whether [`prepared_for`] adds changes of the coordinator. The larger scenarios then keep one transaction, to stay below a million states.
+fn needs_new_leader(faults: Faults) -> bool {
+    faults.has(ExtendedFault::UnreplicatedTail) || faults.has(ExtendedFault::LateCallback)
+}
+
 /// Adds a budget for `fault`, and whatever the fault needs to have an effect.
 pub(super) fn with(scenario: Scenario, fault: Fault) -> Scenario {
     match fault {
@@ -113,5 +137,17 @@ pub(super) fn with(scenario: Scenario, fault: Fault) -> Scenario {
             let n = scenario.budgets.left(fault).max(1);
             scenario.fault(fault, n)
         }
+    }
+}
+
+/// Adds whatever `fault` needs to have an effect.
+pub(super) fn prepared_for(scenario: Scenario, fault: ExtendedFault) -> Scenario {
+    let elections = scenario.budgets.left(Fault::Election);
+    match fault {
+        // One change of the leader keeps the records, and the next truncates them. A restart has fewer states than an election.
+        ExtendedFault::UnreplicatedTail => scenario.fault(Fault::CoordinatorCrash, 2 - elections),
+        ExtendedFault::LateCallback => with(scenario, Fault::Election),
+        ExtendedFault::OffsetsFailOver => scenario.replica_behind(),
+        ExtendedFault::PausedHandler | ExtendedFault::UnexpectedError => scenario,
     }
 }

@@ -1,24 +1,46 @@
 //! The set of faults injected in one run: one, a pair, or more.
 
-use crate::fault::Fault;
+use crate::fault::{AllBudgets, AnyFault, ExtendedBudgets, Fault};
 use std::cmp::Ordering;
 use std::fmt;
 
 /// A set of faults, as in `timer.election`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Faults(u32);
+pub struct Faults(u64);
 
 impl Faults {
     /// These faults, in any order.
     pub fn of(faults: impl IntoIterator<Item = Fault>) -> Self {
+        Self::of_any(faults.into_iter().map(AnyFault::from))
+    }
+
+    #[doc(hidden)]
+    pub fn of_any(faults: impl IntoIterator<Item = AnyFault>) -> Self {
         Self(
             faults
                 .into_iter()
-                .fold(0, |set, fault| set | 1 << fault as u32),
+                .fold(0, |set, fault| set | 1 << fault.index()),
         )
     }
 
-    /// Every set of `size` faults.
+    /// Every fault of the protocol model.
+    #[doc(hidden)]
+    pub fn every() -> Self {
+        Self::of_any(AnyFault::all())
+    }
+
+    /// Its faults, including those that [`Self::iter`] cannot name.
+    #[doc(hidden)]
+    pub fn members(self) -> impl Iterator<Item = AnyFault> {
+        AnyFault::all().filter(move |fault| self.has(*fault))
+    }
+
+    #[doc(hidden)]
+    pub fn has(self, fault: impl Into<AnyFault>) -> bool {
+        self.0 & 1 << fault.into().index() != 0
+    }
+
+    /// Every set of `size` [`Fault`]s.
     pub fn sets(size: usize) -> Vec<Self> {
         Self::of(Fault::ALL.iter().copied()).subsets(size)
     }
@@ -28,9 +50,11 @@ impl Faults {
         let mut sets = vec![Self(0)];
         for _ in 0..size {
             let after = |set: Self| {
-                let later = move |fault: &Fault| set.iter().all(|known| known < *fault);
-                let later = self.iter().filter(later);
-                later.map(move |fault| Self(set.0 | 1 << fault as u32))
+                let later = self
+                    .members()
+                    .map(|fault| 1 << fault.index())
+                    .filter(move |bit| *bit > set.0);
+                later.map(move |bit| Self(set.0 | bit))
             };
             sets = sets.into_iter().flat_map(after).collect();
         }
@@ -45,6 +69,19 @@ impl Faults {
             .filter(move |fault| self.contains(*fault))
     }
 
+    /// A budget of one for each fault that `World` lacks.
+    pub(crate) fn extended(self) -> ExtendedBudgets {
+        self.members()
+            .fold(AllBudgets::default(), |budgets, fault| {
+                budgets.with(fault, 1)
+            })
+            .extended
+    }
+
+    pub(crate) fn is_extended(self) -> bool {
+        self.0 >> Fault::ALL.len() != 0
+    }
+
     /// The number of faults.
     pub fn count(self) -> usize {
         self.0.count_ones() as usize
@@ -52,7 +89,7 @@ impl Faults {
 
     /// Whether this fault is among them.
     pub fn contains(self, fault: Fault) -> bool {
-        self.0 & 1 << fault as u32 != 0
+        self.has(fault)
     }
 
     /// Whether all of these are among them.
@@ -62,12 +99,11 @@ impl Faults {
 
     /// Parses fault names separated by dots or spaces.
     pub fn parse(text: &str) -> Option<Self> {
-        let named = |name: &str| {
-            let is_it = |fault: &&Fault| fault.name().eq_ignore_ascii_case(name);
-            Fault::ALL.iter().find(is_it).copied()
-        };
-        let faults: Vec<_> = text.split(['.', ' ']).map(named).collect::<Option<_>>()?;
-        let set = Self::of(faults.iter().copied());
+        let faults: Vec<_> = text
+            .split(['.', ' '])
+            .map(AnyFault::parse)
+            .collect::<Option<_>>()?;
+        let set = Self::of_any(faults.iter().copied());
         (set.count() == faults.len()).then_some(set)
     }
 }
@@ -75,7 +111,7 @@ impl Faults {
 /// By the first fault, then by the next.
 impl Ord for Faults {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.iter().cmp(other.iter())
+        self.members().cmp(other.members())
     }
 }
 
@@ -87,7 +123,7 @@ impl PartialOrd for Faults {
 
 impl fmt::Display for Faults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<_> = self.iter().map(Fault::name).collect();
+        let names: Vec<_> = self.members().map(AnyFault::name).collect();
         f.write_str(&names.join("."))
     }
 }

@@ -7,7 +7,7 @@ pub use client_set::ClientSet;
 pub use faults::Faults;
 
 use super::Scenario;
-use crate::fault::Fault;
+use crate::fault::{ExtendedFault, Fault};
 use std::fmt;
 
 /// A fault combination with the clients that it runs against.
@@ -28,6 +28,14 @@ impl FaultCombination {
         if self.cast == ClientSet::Group && self.faults.contains(Fault::ProducerCrash) {
             scenario = client_set::with(scenario, Fault::Timer);
         }
+        // `late-callback` comes first, because its election also serves `unreplicated-tail`.
+        for fault in ExtendedFault::ALL
+            .iter()
+            .rev()
+            .filter(|fault| self.faults.has(**fault))
+        {
+            scenario = client_set::prepared_for(scenario, *fault);
+        }
         match self.has_late_responses() {
             true => scenario,
             false => scenario.eager(),
@@ -44,7 +52,7 @@ impl FaultCombination {
             ClientSet::Group => false,
         };
         // Otherwise a lost marker would be resent immediately.
-        by_cast || self.faults.contains(Fault::LoseMarker)
+        by_cast && !self.faults.is_extended() || self.faults.contains(Fault::LoseMarker)
     }
 }
 

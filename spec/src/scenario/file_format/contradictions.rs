@@ -28,6 +28,14 @@ impl Entry {
                 needed.map(|what| format!("`{}` never occurs without {what}", fault.name())),
             );
         }
+        let rules = self.extended_rules();
+        let lifts_f3 = rules.older_coordinator
+            || lines
+                .iter()
+                .any(|line| line.key == "routing" && line.value.eq_ignore_ascii_case("stale"));
+        if self.is_fixed() && lifts_f3 && !rules.coordinator_confirms_leadership {
+            found.push("tv2-fixed assumes that routing avoids a deposed coordinator (F3); `rule: repair.coordinator_confirms_leadership=on` does without that assumption".to_owned());
+        }
         let keys = self.settings().iter().map(|it| it.rule.key);
         found.extend(
             keys.filter(|key| matches!(*key, "transaction_version" | "upgrade"))

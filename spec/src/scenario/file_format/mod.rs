@@ -26,9 +26,9 @@ pub use fields::KEYS;
 use bounds::Purpose;
 
 use super::entry::{Definition, Entry, RuleSet};
-use super::fixes::{TRUNK, TV2_FIXED};
+use super::fixes::{TRUNK, TV2_FIXED, Variant};
 use super::lookup::find;
-use crate::fault::{Budgets, Fault};
+use crate::fault::{AllBudgets, Budgets, Fault};
 use crate::rules::{Rules, Setting};
 use crate::syntax::{Unreadable, header_line, lines};
 use crate::types::TransactionVersion;
@@ -110,11 +110,20 @@ impl Entry {
         Definition { key, ..draft }.intern()
     }
 
-    /// This scenario with its fault budgets replaced.
+    /// This scenario with its budget of each [`Fault`] replaced.
     pub fn with_faults(&'static self, budgets: Budgets) -> &'static Self {
+        self.with_budgets(AllBudgets {
+            base: budgets,
+            extended: self.extended_faults(),
+        })
+    }
+
+    /// The same for any faults.
+    #[doc(hidden)]
+    pub fn with_budgets(&'static self, budgets: AllBudgets) -> &'static Self {
         // An upgrade comes with the rules of a run.
-        let budgets = budgets.with(Fault::Upgrade, 0);
-        if self.scenario(RuleSet::Tv2).budgets == budgets {
+        let budgets = budgets.with(Fault::Upgrade.into(), 0);
+        if self.budgets(RuleSet::Tv2) == budgets {
             return self;
         }
         let base = self.text_without(&[]);
@@ -142,8 +151,12 @@ impl Entry {
         }
         let mut draft = Definition::of(self);
         draft.fix();
-        let base = self.text_without(&["rules", "breaks", "routing"]);
+        let base = self.text_without(&["rules", "breaks"]);
         let mut key = format!("{base}{SEPARATOR}rules: {TV2_FIXED}");
+        // Both lines stay, so that `contradictions` reports the one that has no effect.
+        if self.has_line("routing") && self.scenario(RuleSet::Tv2).stale_routing {
+            key += &format!("{SEPARATOR}routing: shared");
+        }
         let waived: Vec<_> = draft.runs[0].1.iter().map(|id| id.name()).collect();
         if !self.is_built_in() && !waived.is_empty() {
             key += &format!("{SEPARATOR}breaks: tv2 {}", waived.join(" "));
@@ -165,6 +178,34 @@ impl Entry {
             key += &format!("{SEPARATOR}breaks: tv2 {}", known.join(" "));
         }
         Definition { key, ..draft }.intern()
+    }
+
+    /// The same with the rules of our broker, under each of its rule sets.
+    #[doc(hidden)]
+    pub fn on_fencepost(&'static self) -> &'static Self {
+        let sets = Vec::from_iter(
+            self.runs
+                .iter()
+                .map(|(set, _)| Variant::Fencepost.name(*set)),
+        );
+        // `breaks: trunk` needs `rules: trunk`.
+        let dropped: &[_] = if self.is_on_trunk() {
+            &["rules", "breaks"]
+        } else {
+            &["rules"]
+        };
+        let text = format!(
+            "{}{SEPARATOR}rules: {}",
+            self.text_without(dropped),
+            sets.join(", ")
+        );
+        let mut draft = Definition::of(self);
+        let declared = draft.runs.clone();
+        draft.select_fencepost(self.runs.iter().map(|(set, _)| *set).collect());
+        if self.has_line("breaks") && !self.is_on_trunk() {
+            draft.runs = declared;
+        }
+        Definition { key: text, ..draft }.intern()
     }
 
     /// Whether a user's text defines it and has a line with this key.

@@ -8,7 +8,7 @@ use crate::fault::{Budgets, ExtendedBudgets, ExtendedFault, Fault};
 use crate::property_id::extended::{Id, PROPERTIES};
 use crate::rules::{NoSetting, Setting};
 use crate::scenario::entry::Definition;
-use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
+use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing, is_shipped};
 use crate::scenario::known_violations::on_trunk;
 use crate::scenario::lookup::find;
 use crate::scenario::seed::Seed;
@@ -16,6 +16,7 @@ use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario
 use crate::spelling;
 use crate::syntax::Unreadable;
 use crate::types::IsolationLevel;
+use std::collections::BTreeSet;
 
 impl Definition {
     /// An editable copy of an entry.
@@ -203,6 +204,22 @@ impl Definition {
         self.variant = Variant::Trunk;
     }
 
+    /// Selects the rules of our broker under these rule sets, with the known violations whose cause they do not remove.
+    pub(super) fn select_fencepost(&mut self, sets: Vec<RuleSet>) {
+        let known = |set| {
+            let origin = find(self.like?)?;
+            origin
+                .remedy(set)
+                .is_none_or(|remedy| !is_shipped(&remedy))
+                .then(|| origin.known_violations(set))
+        };
+        self.runs = sets
+            .into_iter()
+            .map(|set| (set, known(set).unwrap_or_default()))
+            .collect();
+        self.variant = Variant::Fencepost;
+    }
+
     /// Changes a rule.
     pub(crate) fn set(&mut self, setting: Setting) {
         if setting.rule.key == "verification" {
@@ -221,7 +238,10 @@ impl Definition {
             "says" => self.description = value.to_owned(),
             "rules" if value.eq_ignore_ascii_case(TV2_FIXED) => self.fix(),
             "rules" if value.eq_ignore_ascii_case(TRUNK) => self.select_trunk(),
-            "rules" => (self.runs, self.variant) = (sets(value)?, Variant::Release),
+            "rules" => match fencepost_sets(value) {
+                Some(sets) => self.select_fencepost(sets),
+                None => (self.runs, self.variant) = (sets(value)?, Variant::Release),
+            },
             "breaks" => self.breaks(value)?,
             "ids" => scenario.ids = usize::from(number(value)?),
             "brokers" => scenario.brokers = number(value)?,
@@ -388,6 +408,20 @@ fn sets(value: &str) -> Result<Vec<(RuleSet, Vec<Id>)>, Wrong> {
         true => Err(("no rules".to_owned(), "tv1, tv2 or upgrade".to_owned())),
         false => Ok(sets.into_iter().map(|set| (set, Vec::new())).collect()),
     }
+}
+
+/// `None` unless every word names the rules of our broker.
+fn fencepost_sets(value: &str) -> Option<Vec<RuleSet>> {
+    let words = value
+        .split([' ', '\t', ','])
+        .filter(|word| !word.is_empty());
+    let named = |word: &str| {
+        RuleSet::ALL
+            .into_iter()
+            .find(|set| Variant::Fencepost.name(*set).eq_ignore_ascii_case(word))
+    };
+    let sets: BTreeSet<_> = words.map(named).collect::<Option<_>>()?;
+    (!sets.is_empty()).then(|| Vec::from_iter(sets))
 }
 
 fn rule_set(word: &str) -> Result<RuleSet, Wrong> {

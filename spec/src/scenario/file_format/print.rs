@@ -50,7 +50,7 @@ impl Entry {
         }
         let race = "client.end_waits_for_registration";
         let is_set = self.settings().iter().any(|it| it.rule.key == race);
-        if self.sender_pauses() && !self.is_fixed() && !is_set {
+        if self.sender_pauses() && !self.is_fixed() && !self.is_on_fencepost() && !is_set {
             writeln!(text, "rule: {race}=off")?;
         }
         self.settings()

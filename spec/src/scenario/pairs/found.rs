@@ -9,7 +9,7 @@
 //! (`cargo run --release -p fencepost-runs --example pairs`), and `check --profile pairs` compares each run with it.
 
 use super::{ClientSet, FaultCombination, Faults};
-use crate::property_id::Id;
+use crate::property_id::{self, extended::Id};
 use crate::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -17,35 +17,40 @@ use std::sync::LazyLock;
 
 /// What a search of one run found.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct Found<I = property_id::Id> {
     /// Whether a state was reached that neither fault leads to alone.
     pub meet: bool,
     /// The violated properties.
-    pub breaks: Vec<Id>,
+    pub breaks: Vec<I>,
 }
 
 /// What was found, by faults and rules.
-pub type Table = BTreeMap<(FaultCombination, RuleSet), Found>;
+pub type Table<I = property_id::Id> = BTreeMap<(FaultCombination, RuleSet), Found<I>>;
 
-static TABLE: LazyLock<Table> = LazyLock::new(|| {
-    read(include_str!("found.txt")).expect("found.txt is valid, as a test checks")
+static TABLE: LazyLock<Table<Id>> = LazyLock::new(|| {
+    parse(include_str!("found.txt")).expect("found.txt is valid, as a test checks")
 });
 
 /// The recorded result of a run; `None` for more than two faults.
-pub fn of(combination: FaultCombination, rules: RuleSet) -> Option<&'static Found> {
+#[doc(hidden)]
+pub fn recorded(combination: FaultCombination, rules: RuleSet) -> Option<&'static Found<Id>> {
     TABLE.get(&(combination, rules))
 }
 
 /// A run's known violations. For more than two faults, the union of those of its pairs.
-pub fn breaks(combination: FaultCombination, rules: RuleSet) -> Vec<Id> {
-    if let Some(known) = of(combination, rules) {
+pub(super) fn known_violations(combination: FaultCombination, rules: RuleSet) -> Vec<Id> {
+    if let Some(known) = recorded(combination, rules) {
         return known.breaks.clone();
     }
     let FaultCombination { cast, faults } = combination;
     // If one fault is an upgrade, a pair of the others may occur before or after it.
     let is_under = |set: RuleSet| set == rules || rules == RuleSet::Upgrade;
+    // A pair lacks the clients that only a third fault needs.
+    let is_of_cast = |pair: &FaultCombination| {
+        pair.cast == cast || !cast.is_affected_by(pair.faults) && pair.faults.is_extended()
+    };
     let of_two = TABLE.iter().filter(|((pair, set), _)| {
-        pair.cast == cast && is_under(*set) && faults.include(pair.faults)
+        is_of_cast(pair) && is_under(*set) && faults.include(pair.faults)
     });
     let ids: BTreeSet<_> = of_two
         .flat_map(|(_, found)| &found.breaks)
@@ -55,7 +60,8 @@ pub fn breaks(combination: FaultCombination, rules: RuleSet) -> Vec<Id> {
 }
 
 /// Parses a table; `None` if the text is invalid.
-pub fn read(text: &str) -> Option<Table> {
+#[doc(hidden)]
+pub fn parse(text: &str) -> Option<Table<Id>> {
     let mut table = Table::new();
     for line in text.lines().filter(|line| !line.is_empty()) {
         let mut parts = line.split('|').map(str::trim);
@@ -76,7 +82,7 @@ pub fn read(text: &str) -> Option<Table> {
 }
 
 /// `tv1`, `tv1:S2,S7` or `(tv1)`.
-fn run(word: &str) -> Option<(RuleSet, Found)> {
+fn run(word: &str) -> Option<(RuleSet, Found<Id>)> {
     let apart = word.strip_prefix('(').and_then(|it| it.strip_suffix(')'));
     let word = apart.unwrap_or(word);
     let (rules, ids) = word.split_once(':').unwrap_or((word, ""));
@@ -88,8 +94,9 @@ fn run(word: &str) -> Option<(RuleSet, Found)> {
     Some((RuleSet::parse(rules)?, found))
 }
 
-/// The table as a text that [`read`] takes.
-pub fn write(table: &Table) -> String {
+/// The table as a text that [`parse`] takes.
+#[doc(hidden)]
+pub fn print(table: &Table<Id>) -> String {
     let mut text = String::new();
     // By faults first: a pair has one line.
     let mut rows: Vec<_> = table.iter().collect();
@@ -116,4 +123,40 @@ pub fn write(table: &Table) -> String {
         };
     }
     text + "\n"
+}
+
+/// The recorded result of a run; `None` for more than two faults. This and the functions below omit the properties that have no
+/// [released ID](property_id::Id).
+pub fn of(combination: FaultCombination, rules: RuleSet) -> Option<&'static Found> {
+    static RELEASED: LazyLock<Table> = LazyLock::new(|| convert(&TABLE, Id::released));
+    RELEASED.get(&(combination, rules))
+}
+
+/// A run's known violations. For more than two faults, the union of those of its pairs.
+pub fn breaks(combination: FaultCombination, rules: RuleSet) -> Vec<property_id::Id> {
+    known_violations(combination, rules)
+        .into_iter()
+        .filter_map(Id::released)
+        .collect()
+}
+
+/// Parses a table; `None` if the text is invalid.
+pub fn read(text: &str) -> Option<Table> {
+    Some(convert(&parse(text)?, Id::released))
+}
+
+/// The table as a text that [`read`] takes.
+pub fn write(table: &Table) -> String {
+    print(&convert(table, |id| Some(id.into())))
+}
+
+fn convert<I: Copy, J>(table: &Table<I>, id: fn(I) -> Option<J>) -> Table<J> {
+    let convert = |found: &Found<I>| Found {
+        meet: found.meet,
+        breaks: found.breaks.iter().copied().filter_map(id).collect(),
+    };
+    table
+        .iter()
+        .map(|(run, found)| (*run, convert(found)))
+        .collect()
 }

@@ -2,7 +2,7 @@
 //! finding.
 
 use super::Faults;
-use crate::fault::Fault;
+use crate::fault::{AnyFault, ExtendedFault, Fault};
 
 /// Faults that interact in no run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub const APART: &[Apart] = &[
         one: Fault::LoseMarker,
         others: &[],
         except: &[Fault::ResendMarker],
-        why: "the coordinator resends a lost marker, which is indistinguishable from a delay",
+        why: "a lost marker is resent, and so only delayed, unless a late callback has replaced it",
     },
     Apart {
         one: Fault::TopicDeletion,
@@ -42,11 +42,18 @@ pub const APART: &[Apart] = &[
 impl Apart {
     /// Whether this entry applies to these faults: two of them never interact, or one has no effect.
     pub fn separates(&self, faults: Faults) -> bool {
-        let is_other = |fault| match self.others.is_empty() {
-            true => !self.except.contains(&fault),
-            false => self.others.contains(&fault),
+        // The type of `except` cannot name this one.
+        if self.one == Fault::LoseMarker
+            && faults.count() == 2
+            && faults.has(ExtendedFault::LateCallback)
+        {
+            return false;
+        }
+        let is_other = |fault: AnyFault| match self.others.is_empty() {
+            true => !Faults::of(self.except.iter().copied()).has(fault),
+            false => Faults::of(self.others.iter().copied()).has(fault),
         };
-        let mut others = faults.iter().filter(|fault| *fault != self.one);
+        let mut others = faults.members().filter(|fault| *fault != self.one.into());
         let alone = self.others.is_empty() && faults.count() == 1;
         faults.contains(self.one) && (alone || others.any(is_other))
     }

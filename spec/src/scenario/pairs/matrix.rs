@@ -1,34 +1,34 @@
 //! A cell of the fault-pair matrix: where two faults interact, and the violations that neither causes alone.
 
 use super::found;
-use super::{Apart, ClientSet, FaultCombination, Faults, apart};
-use crate::fault::Fault;
-use crate::property_id::Id;
+use super::{Apart, ClientSet, FaultCombination, Faults, apart, singles_and_pairs};
+use crate::fault::{AnyFault, Fault};
+use crate::property_id::{self, extended::Id};
 use crate::scenario::RuleSet;
 
 /// The results for two faults, or for one alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Square {
+pub struct Square<I = property_id::Id> {
     /// The faults.
     pub faults: Faults,
     /// The runs in which they interact.
     pub meets: Vec<(ClientSet, RuleSet)>,
     /// The new violations in those runs.
-    pub news: Vec<News>,
+    pub news: Vec<News<I>>,
 }
 
 /// The violations in a run that none of its faults causes alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct News {
+pub struct News<I = property_id::Id> {
     /// The clients.
     pub cast: ClientSet,
     /// The rule set.
     pub rules: RuleSet,
     /// The properties.
-    pub breaks: Vec<Id>,
+    pub breaks: Vec<I>,
 }
 
-impl News {
+impl<I> News<I> {
     /// Its run, for the faults of its square.
     pub fn strike(&self, faults: Faults) -> FaultCombination {
         let cast = self.cast;
@@ -39,10 +39,42 @@ impl News {
 impl Square {
     /// The square of these faults.
     pub fn of(faults: Faults) -> Self {
+        let Square { meets, news, .. } = Square::recorded(faults);
+        let released = news.into_iter().map(
+            |News {
+                 cast,
+                 rules,
+                 breaks,
+             }| News {
+                cast,
+                rules,
+                breaks: breaks.into_iter().filter_map(Id::released).collect(),
+            },
+        );
+        let news = released.filter(|news| !news.breaks.is_empty()).collect();
+        Self {
+            faults,
+            meets,
+            news,
+        }
+    }
+
+    /// Every square of [`Fault`]s, line by line.
+    pub fn all() -> impl Iterator<Item = Self> {
+        singles_and_pairs()
+            .into_iter()
+            .filter(|faults| !faults.is_extended())
+            .map(Self::of)
+    }
+}
+
+impl Square<Id> {
+    fn recorded(faults: Faults) -> Self {
         let (mut meets, mut all) = (Vec::new(), Vec::new());
         let rows = ClientSet::ALL.into_iter().flat_map(|cast| {
             let combination = FaultCombination { cast, faults };
-            let known = move |rules| Some((combination, rules, found::of(combination, rules)?));
+            let known =
+                move |rules| Some((combination, rules, found::recorded(combination, rules)?));
             RuleSet::ALL.into_iter().filter_map(known)
         });
         for (combination, rules, found) in rows {
@@ -68,13 +100,14 @@ impl Square {
         }
     }
 
-    /// Every square, line by line.
-    pub fn all() -> impl Iterator<Item = Self> {
-        let mut sets = [Faults::sets(1), Faults::sets(2)].concat();
-        sets.sort();
-        sets.into_iter().map(Self::of)
+    /// Every square, line by line, with every property.
+    #[doc(hidden)]
+    pub fn grid() -> impl Iterator<Item = Self> {
+        singles_and_pairs().into_iter().map(Self::recorded)
     }
+}
 
+impl<I> Square<I> {
     /// Why the two never interact.
     pub fn apart(&self) -> Option<&'static Apart> {
         apart(self.faults)
@@ -100,17 +133,17 @@ fn breaks_alone(combination: FaultCombination, rules: RuleSet) -> Vec<Id> {
     if combination.faults.count() == 1 {
         return Vec::new();
     }
-    let alone = combination.faults.iter().flat_map(|fault| {
+    let alone = combination.faults.members().flat_map(|fault| {
         // The upgrade is both a fault and a rule set, so the other fault's baseline is its violations under TV1 and
         // TV2.
         let sets = match (rules, fault) {
-            (RuleSet::Upgrade, Fault::Upgrade) => vec![RuleSet::Upgrade],
+            (RuleSet::Upgrade, AnyFault::Base(Fault::Upgrade)) => vec![RuleSet::Upgrade],
             (RuleSet::Upgrade, _) => vec![RuleSet::Tv1, RuleSet::Tv2],
             (rules, _) => vec![rules],
         };
-        let faults = Faults::of([fault]);
+        let faults = Faults::of_any([fault]);
         let known = move |set| {
-            found::of(
+            found::recorded(
                 FaultCombination {
                     faults,
                     ..combination

@@ -16,7 +16,7 @@ pub use matrix::{News, Square};
 pub use self::{ClientSet as Cast, FaultCombination as Strike};
 
 use super::entry::{Definition, Entry, RuleSet};
-use crate::fault::Fault;
+use crate::fault::{AnyFault, Fault};
 use std::sync::LazyLock;
 
 impl FaultCombination {
@@ -29,23 +29,15 @@ impl FaultCombination {
     }
 
     fn entry(self) -> &'static Entry {
-        let run = |set: &RuleSet| {
-            (
-                *set,
-                found::breaks(self, *set)
-                    .into_iter()
-                    .map(Into::into)
-                    .collect(),
-            )
-        };
-        let faults: Vec<_> = self.faults.iter().map(Fault::name).collect();
+        let run = |set: &RuleSet| (*set, found::known_violations(self, *set));
+        let faults: Vec<_> = self.faults.members().map(AnyFault::name).collect();
         let definition = Definition {
             key: self.to_string(),
             name: self.to_string(),
             description: format!("{}: {}.", self.cast.says(), faults.join(" and ")),
             runs: self.rules().iter().map(run).collect(),
             scenario: self.scenario(),
-            extended_faults: Default::default(),
+            extended_faults: self.faults.extended(),
             variant: super::fixes::Variant::Release,
             sender_pauses: false,
             settings: Vec::new(),
@@ -56,27 +48,47 @@ impl FaultCombination {
     }
 }
 
-static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
-    let mut sets = [Faults::sets(1), Faults::sets(2)].concat();
+/// Every fault alone, and every pair.
+fn singles_and_pairs() -> Vec<Faults> {
+    let mut sets = [1, 2].map(|size| Faults::every().subsets(size)).concat();
     sets.sort();
-    let combinations_of = sets.into_iter().flat_map(combinations_of);
-    combinations_of
-        .map(FaultCombination::entry)
-        .copied()
-        .collect()
-});
+    sets
+}
 
 /// The scenarios of every pair, and of each fault alone.
-pub fn all() -> &'static [Entry] {
-    &ENTRIES
+#[doc(hidden)]
+pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
+    singles_and_pairs()
+        .into_iter()
+        .flat_map(combinations_of)
+        .map(FaultCombination::entry)
 }
 
 /// The scenarios for every set of `size` faults, except sets with a pair that never interacts.
+#[doc(hidden)]
+pub fn scenarios_of(size: usize) -> impl Iterator<Item = &'static Entry> {
+    let sets = Faults::every()
+        .subsets(size)
+        .into_iter()
+        .filter(|faults| apart(*faults).is_none());
+    sets.flat_map(combinations_of).map(FaultCombination::entry)
+}
+
+/// The scenarios of every pair of [`Fault`]s, and of each alone.
+pub fn all() -> &'static [Entry] {
+    static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+        scenarios()
+            .filter(|entry| !entry.is_extended())
+            .copied()
+            .collect()
+    });
+    &ENTRIES
+}
+
+/// The scenarios for every set of `size` [`Fault`]s, except sets with a pair that never interacts.
 pub fn sets(size: usize) -> Vec<&'static Entry> {
-    let apart = |faults: &Faults| APART.iter().any(|it| it.separates(*faults));
-    let sets = Faults::sets(size).into_iter().filter(|it| !apart(it));
-    sets.flat_map(combinations_of)
-        .map(FaultCombination::entry)
+    scenarios_of(size)
+        .filter(|entry| !entry.is_extended())
         .collect()
 }
 

@@ -1,10 +1,10 @@
 //! Why Kafka's own rules violate a property under these faults, with each reason listed once. A test checks that every
 //! violation in [`found`](super::found) has a reason, and that every reason is used.
 
-use super::{ClientSet, FaultCombination, Faults};
-use crate::fault::{Budgets, Fault};
+use super::{ClientSet, FaultCombination, Faults, found};
+use crate::fault::{AllBudgets, ExtendedFault, Fault};
 use crate::property_id::Id::{self, *};
-use crate::property_id::PROPERTIES;
+use crate::property_id::{PROPERTIES, extended};
 use crate::scenario::RuleSet::{self, *};
 use itertools::Itertools;
 
@@ -230,6 +230,14 @@ pub const CROWDED: &[Reason] = &[
         says: "after its transactional ID expires, an older instance's epoch bump fences the newest",
         reported: None,
     },
+    Reason {
+        faults: &[Fault::IdExpiry, Fault::Upgrade],
+        casts: &[],
+        rules: &[Upgrade],
+        breaks: &[S5],
+        says: "after its transactional ID expires, an older instance's bump for the upgrade fences the newest",
+        reported: None,
+    },
 ];
 
 impl Reason {
@@ -264,7 +272,9 @@ impl Reason {
             ([Upgrade], _) => &["rule: repair.retry_needs_tv2=on"],
             ([GiveUp, Upgrade], _) => &["rule: repair.entry_version_follows_epoch=on"],
             ([GiveUp] | [ResendRequest, Upgrade], _) => &["rule: init.ongoing_compares_epoch=on"],
-            ([GiveUp, IdExpiry], _) => &["rule: repair.bump_needs_mapping=on"],
+            ([GiveUp, IdExpiry] | [IdExpiry, Upgrade], _) => {
+                &["rule: repair.bump_needs_mapping=on"]
+            }
             _ => &[],
         }
     }
@@ -287,15 +297,126 @@ pub fn of(combination: FaultCombination, rules: RuleSet, id: Id) -> Option<&'sta
         .find(|reason| reason.explains(combination, rules, id))
 }
 
+/// What goes wrong under a fault inside a broker, its upstream issue, and the rules that repair it.
+fn inside_broker(
+    fault: ExtendedFault,
+) -> (&'static str, Option<&'static str>, &'static [&'static str]) {
+    match fault {
+        ExtendedFault::UnreplicatedTail => (
+            "a new coordinator acts on records above the high watermark",
+            Some("KAFKA-21349"),
+            &["rule: later.load_waits_for_high_watermark=on"],
+        ),
+        ExtendedFault::PausedHandler => (
+            "a thread releases the lock between its check, its fence, its abort and the completion",
+            None,
+            &[
+                "rule: repair.timeout_rechecks_transaction=on",
+                "rule: repair.fence_is_exclusive=on",
+                "rule: repair.prepare_stays_pending=on",
+            ],
+        ),
+        ExtendedFault::LateCallback => (
+            "a callback of an earlier coordinator epoch changes the new cache",
+            None,
+            &["rule: repair.callbacks_check_epoch=on"],
+        ),
+        ExtendedFault::OffsetsFailOver => (
+            "a deposed group coordinator returns a stale committed offset",
+            None,
+            &["rule: repair.group_confirms_leadership=on"],
+        ),
+        ExtendedFault::UnexpectedError => (
+            "the coordinator gives up after an error of an append, a marker or a load",
+            None,
+            &["rule: repair.errors_are_retried=on"],
+        ),
+    }
+}
+
+/// Why this run violates any property, with the upstream issue.
+#[doc(hidden)]
+pub fn cause(
+    combination: FaultCombination,
+    rules: RuleSet,
+    id: extended::Id,
+) -> Option<(&'static str, Option<&'static str>)> {
+    let listed = |faults| {
+        of(
+            FaultCombination {
+                faults,
+                ..combination
+            },
+            rules,
+            id.released()?,
+        )
+    };
+    // A fault inside a broker brings in the elections or restarts that it needs.
+    let needed = combination.scenario().budgets;
+    let all = Faults::of(
+        needed
+            .iter()
+            .map(|(fault, _)| fault)
+            .chain(combination.faults.iter()),
+    );
+    if let Some(reason) = listed(all) {
+        return Some((reason.says, reason.reported));
+    }
+    let suffices = |fault: &ExtendedFault| {
+        let faults = Faults::of_any([(*fault).into()]);
+        found::known_violations(
+            FaultCombination {
+                faults,
+                ..combination
+            },
+            rules,
+        )
+        .contains(&id)
+    };
+    let fault = combination
+        .faults
+        .extended()
+        .iter()
+        .map(|(fault, _)| fault)
+        .max_by_key(suffices)?;
+    let (cause, issue, _) = inside_broker(fault);
+    Some((cause, issue))
+}
+
+/// The known violations of these faults under this rule set, of any property.
+#[doc(hidden)]
+pub fn known_violations(faults: Faults, rules: RuleSet) -> Vec<extended::Id> {
+    let casts = ClientSet::ALL.into_iter().filter(|_| faults.is_extended());
+    let recorded =
+        casts.flat_map(|cast| found::known_violations(FaultCombination { cast, faults }, rules));
+    breaks(faults, rules)
+        .into_iter()
+        .map(Into::into)
+        .chain(recorded)
+        .unique()
+        .collect()
+}
+
 /// The scenario lines that remove every known cause that these faults allow.
-pub(crate) fn remedy(budgets: Budgets, rules: RuleSet) -> Option<String> {
+pub(crate) fn remedy(budgets: AllBudgets, rules: RuleSet) -> Option<String> {
     let applies = |reason: &&Reason| {
         // An upgrade has the old rules before it and the new ones after.
         (rules == Upgrade || reason.rules.contains(&rules))
-            && reason.faults.iter().all(|fault| budgets.left(*fault) > 0)
+            && reason
+                .faults
+                .iter()
+                .all(|fault| budgets.base.left(*fault) > 0)
     };
     let reasons = REASONS.iter().chain(CROWDED).filter(applies);
-    let lines = reasons.flat_map(Reason::remedy).unique().join(";");
+    let internal = budgets
+        .extended
+        .iter()
+        .flat_map(|(fault, _)| inside_broker(fault).2);
+    let lines = reasons
+        .flat_map(Reason::remedy)
+        .chain(internal)
+        .unique()
+        .join(";");
     (!lines.is_empty()).then_some(lines)
 }
 

@@ -1,11 +1,12 @@
 use super::*;
+use crate::property_id::extended::Id;
 use std::collections::BTreeSet;
 
 #[test]
 fn every_pair_of_faults_has_its_scenarios() {
-    let faults = Fault::ALL.len();
-    assert_eq!(Faults::sets(2).len(), faults * (faults - 1) / 2);
-    for faults in [Faults::sets(1), Faults::sets(2)].concat() {
+    let faults = AnyFault::COUNT;
+    assert_eq!(Faults::every().subsets(2).len(), faults * (faults - 1) / 2);
+    for faults in singles_and_pairs() {
         let name = faults.to_string();
         assert_eq!(Faults::parse(&name), Some(faults));
         assert!(!named(&name).is_empty(), "{name}");
@@ -25,11 +26,11 @@ fn larger_fault_combinations_are_built_on_demand() {
 }
 
 /// Every run that has been searched.
-fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found)> {
-    all().iter().flat_map(|entry| {
+fn searched() -> impl Iterator<Item = (FaultCombination, RuleSet, &'static found::Found<Id>)> {
+    scenarios().flat_map(|entry| {
         let combination = entry.strike().expect("the scenario is a fault combination");
         entry.runs.iter().map(move |(rules, _)| {
-            let found = found::of(combination, *rules);
+            let found = found::recorded(combination, *rules);
             (
                 combination,
                 *rules,
@@ -45,9 +46,14 @@ fn every_pair_has_a_recorded_result_and_every_violation_a_reason() {
     let mut needed = BTreeSet::new();
     for (combination, rules, found) in searched() {
         for id in &found.breaks {
-            let reason = reasons::of(combination, rules, *id);
-            let reason = reason.unwrap_or_else(|| panic!("{combination} {rules:?} {}", id.name()));
-            needed.insert((place(reason), *id));
+            assert!(
+                reasons::cause(combination, rules, *id).is_some(),
+                "{combination} {rules:?} {id:?}"
+            );
+            needed.extend(
+                id.released()
+                    .and_then(|id| Some((place(reasons::of(combination, rules, id)?), id))),
+            );
         }
     }
     for reason in reasons::REASONS {
@@ -60,7 +66,7 @@ fn every_pair_has_a_recorded_result_and_every_violation_a_reason() {
 
 #[test]
 fn every_fault_pair_interacts_or_has_a_reason_not_to() {
-    for square in Square::all() {
+    for square in Square::grid() {
         let meet = !square.meets.is_empty();
         assert_ne!(meet, square.apart().is_some(), "{}", square.faults);
     }
@@ -69,8 +75,8 @@ fn every_fault_pair_interacts_or_has_a_reason_not_to() {
 #[test]
 fn found_txt_round_trips() {
     let text = include_str!("found.txt");
-    let table = found::read(text).expect("a table");
-    assert_eq!(found::write(&table), text);
+    let table = found::parse(text).expect("a table");
+    assert_eq!(found::print(&table), text);
     for wrong in ["timer nothing", "timer | nobody tv1", "timer | two tv1:S99"] {
         assert!(found::read(wrong).is_none(), "{wrong}");
     }

@@ -8,7 +8,7 @@ mod messages;
 
 use super::{State, World};
 use crate::client::{Item, Producer, Workload};
-use crate::coordinator::{Pending, Slot, Stage, Then, TransactionMetadata};
+use crate::coordinator::{Pending, Slot, Stage, Then, TransactionLog, TransactionMetadata};
 use crate::fault::Fault;
 use crate::group::{Group, MemberSet};
 use crate::message::*;
@@ -136,7 +136,7 @@ impl Renaming {
         ProducerIndex(self.producers.get(usize::from(old)).copied().unwrap_or(old))
     }
 
-    fn id(&self, TransactionalId(old): TransactionalId) -> TransactionalId {
+    pub(crate) fn id(&self, TransactionalId(old): TransactionalId) -> TransactionalId {
         TransactionalId(self.ids.get(usize::from(old)).copied().unwrap_or(old))
     }
 
@@ -161,7 +161,7 @@ impl Renaming {
         }
     }
 
-    fn correlation(&self, old: Correlation) -> Correlation {
+    pub(crate) fn correlation(&self, old: Correlation) -> Correlation {
         Correlation {
             producer: self.producer(old.producer),
             ..old
@@ -200,13 +200,7 @@ impl Renaming {
             // The model keeps them sorted.
             coordinator.ghost_timed_out.sort_unstable();
         }
-        for (id, record) in (0..).zip(&old.log.committed) {
-            let at = usize::from(self.id(TransactionalId(id)).0);
-            state.log.committed[at] = record.map(|m| self.metadata(m));
-        }
-        for record in &mut state.log.appended {
-            *record = self.append(*record);
-        }
+        *state.log = self.log(&old.log);
         for partition in &old.partitions {
             let renamed = self.renamed_partition(partition);
             let at = usize::from(renamed.index.0);
@@ -226,6 +220,18 @@ impl Renaming {
         }
         state.seal();
         state
+    }
+
+    pub(crate) fn log(&self, old: &TransactionLog) -> TransactionLog {
+        let mut log = old.clone();
+        for (id, record) in (0..).zip(&old.committed) {
+            let at = usize::from(self.id(TransactionalId(id)).0);
+            log.committed[at] = record.map(|m| self.metadata(m));
+        }
+        for record in &mut log.appended {
+            *record = self.append(*record);
+        }
+        log
     }
 
     fn renamed_producer(&self, old: &Producer) -> Producer {
@@ -253,7 +259,7 @@ impl Renaming {
         }
     }
 
-    fn metadata(&self, old: TransactionMetadata) -> TransactionMetadata {
+    pub(crate) fn metadata(&self, old: TransactionMetadata) -> TransactionMetadata {
         TransactionMetadata {
             partitions: self.partitions(old.partitions),
             ghost: self.ghost(old.ghost),
@@ -272,7 +278,7 @@ impl Renaming {
         }
     }
 
-    fn then(&self, old: Then) -> Then {
+    pub(crate) fn then(&self, old: Then) -> Then {
         match old {
             Then::AnswerInit {
                 correlation,
@@ -345,7 +351,7 @@ impl Renaming {
         partition
     }
 
-    fn members(&self, old: MemberSet) -> MemberSet {
+    pub(crate) fn members(&self, old: MemberSet) -> MemberSet {
         let members = (0..)
             .zip(&self.producers)
             .map(|(member, _)| ProducerIndex(member));
@@ -355,7 +361,7 @@ impl Renaming {
         renamed.fold(MemberSet::default(), MemberSet::with)
     }
 
-    fn group(&self, old: &Group) -> Group {
+    pub(crate) fn group(&self, old: &Group) -> Group {
         let mut group = old.clone();
         group.member = self.producer(old.member);
         group.members = self.members(old.members);

@@ -6,5 +6,6 @@ mod condition_text;
 mod conditions;
 mod facts;
 mod naive;
+mod one_model;
 mod scenario_text;
 mod verdicts;

@@ -282,6 +282,10 @@ fn script(random: &mut Random, producers: &[&str]) -> Vec<String> {
             clauses.push(format!("{clause} {}", pick(random, producers)));
         }
     }
+    let count = |clause| clauses.iter().filter(|it| *it == clause).count();
+    if consumes && count("fetch offset") == 1 && count("2 inputs") == 1 && count("send p0") == 1 {
+        clauses.push("rewind after abort".to_owned());
+    }
     clauses
 }
 

@@ -43,7 +43,7 @@ fn many_generated_questions_have_one_verdict() {
     (first..first + scale.div_ceil(5)).for_each(|seed| round(seed, 10_000));
 }
 
-/// These are too rare for a quick round to draw: a livelock, with and without a search of cycles, a late callback, and records that a crash loses.
+/// These are too rare for a quick round to draw: two livelocks, a late callback, and records that a crash loses.
 #[test]
 fn rare_questions_have_one_verdict() {
     let _cores = cpu::reserve(1);

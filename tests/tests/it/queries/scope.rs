@@ -151,7 +151,6 @@ fn a_known_violation_does_not_excuse_a_rule_change_that_needs_no_fault() {
         report["warnings"][0].to_string().contains("S7 can hide"),
         "{report}"
     );
-    assert!(report["warnings"][1].to_string().contains("S15"));
 }
 
 #[test]

@@ -1,9 +1,8 @@
 //! Whether the faults of a run interacted, and whether that was expected.
 
 use crate::select::Run;
-use fencepost_runs::FaultInteraction;
+use fencepost_runs::protocol::FaultInteraction;
 use fencepost_spec::scenario::pairs::found;
-use fencepost_spec::trace::Line;
 use serde::Serialize;
 
 /// Whether the faults of a pair interacted.
@@ -21,14 +20,14 @@ pub(super) struct Interaction {
 impl Interaction {
     /// There is no expectation under rules other than Kafka's.
     pub(super) fn of((entry, rules): Run, changed: bool, met: &FaultInteraction) -> Option<Self> {
-        let known = found::of(entry.strike()?, rules);
+        let known = found::recorded(entry.strike()?, rules);
         let states = met.mattered;
         let expected = match known.filter(|_| !changed) {
             Some(known) => known.meet,
             None => states > 0,
         };
         let actions = met.way.iter().flat_map(|path| &path.actions);
-        let path = actions.map(|it| Line::from(it).to_string()).collect();
+        let path = actions.map(|it| it.line().to_string()).collect();
         Some(Self {
             states,
             expected,

@@ -1,10 +1,10 @@
 //! Random walks that each sample a few of a scenario's faults.
 
 use crate::numbers::several;
-use crate::select::{self, Run};
+use crate::select::Run;
 use fencepost_runs::FaultCoverage;
+use fencepost_spec::extended::Id;
 use fencepost_spec::fault::Fault;
-use fencepost_spec::properties::Id;
 use fencepost_spec::scenario::pairs::{Faults, reasons};
 use serde::Serialize;
 use std::fmt::Write;
@@ -59,6 +59,6 @@ pub(super) fn is_known(run: Run, faults: Faults, property: Id) -> bool {
     // In a scenario with arbitrary clients, those clients cause the known violations.
     let budgets = run.0.scenario(run.1).budgets;
     let inherits = budgets.left(Fault::Stranger) == 0 || faults.contains(Fault::Stranger);
-    reasons::breaks(faults, run.1).contains(&property)
-        || inherits && select::known_violations(run).contains(&property)
+    reasons::known_violations(faults, run.1).contains(&property)
+        || inherits && run.0.known_violations(run.1).contains(&property)
 }

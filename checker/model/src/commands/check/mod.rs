@@ -37,7 +37,7 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
     let searches = Vec::from_iter(selected.into_iter().flat_map(planned));
     let check = |at: usize| {
         let target = searches[at].target;
-        if let Some(run) = target.protocol().filter(|_| {
+        if let Some(run) = target.entry().filter(|_| {
             !target.fair && args.mode() != Mode::Simulate && args.engine == Engine::Fencepost
         }) {
             run::warn_if_large(run, &args.limits);
@@ -111,7 +111,7 @@ fn profile(profile: CheckProfile) -> Vec<Scenario> {
     match profile {
         CheckProfile::Default => up_to(Profile::Default),
         CheckProfile::Nightly => up_to(Profile::Nightly),
-        CheckProfile::Pairs => pairs::all().iter().map(generated).collect(),
-        CheckProfile::Triples => pairs::sets(3).into_iter().map(generated).collect(),
+        CheckProfile::Pairs => pairs::scenarios().map(generated).collect(),
+        CheckProfile::Triples => pairs::scenarios_of(3).map(generated).collect(),
     }
 }

@@ -21,7 +21,7 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
         .any(|(key, _)| !keeps_model(key) && entry.has_line(key));
     // Nor need those that a file declares for 4.4.0 occur on trunk, and then no rule change has repaired them.
     let is_optional = if says {
-        args.rules == RulesArg::Trunk
+        args.rules == RulesArg::Trunk || args.rules.variant().is_some() && entry.is_on_fencepost()
     } else {
         is_edited
     };
@@ -30,7 +30,8 @@ pub(super) fn apply(args: &Check, mut report: RunReport) -> RunReport {
         report.ok = report.unexpected.is_empty() && report.stats.incomplete.is_none();
     }
     let changed = !args.inputs.changes.is_empty()
-        || (!entry.settings().is_empty() || entry.is_on_trunk()) && !says;
+        || (!entry.settings().is_empty() || entry.is_on_trunk() || entry.is_on_fencepost())
+            && !says;
     if !changed || report.stats.incomplete.is_some() {
         return report;
     }

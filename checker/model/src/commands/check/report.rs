@@ -5,7 +5,7 @@ use super::fault_sampling::{self, CombinationCoverage};
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
 use crate::exit::Failure;
-use crate::model::{Model, Source, Target, with_model};
+use crate::model::{Model, Target, with_model};
 use crate::modes::{How, Method, Observations, Observed, Symmetry, Uncovered};
 use crate::plan::properties::Checked;
 use crate::program;
@@ -15,7 +15,7 @@ use crate::traces::replay;
 use crate::{actor_model, address, warnings};
 use fencepost_junit as junit;
 use fencepost_spec::extended::Id;
-use fencepost_spec::fault::Fault;
+use fencepost_spec::fault::AnyFault;
 use fencepost_spec::scenario::{TRUNK, TRUNK_NOTE};
 use fencepost_spec::world::Idle;
 use serde::Serialize;
@@ -131,35 +131,20 @@ impl Report {
         runs.iter()
             .flat_map(|run| &run.observed.seen)
             .for_each(|it| seen.join(it));
-        // Scenarios with extended faults record no coverage.
-        let is_extended =
-            |run: &RunReport| matches!(run.target.scenario.source, Source::Extended(_));
         let is_unknown = runs
             .iter()
-            .any(|run| run.observed.resumed || run.engine.is_some())
-            || runs.iter().all(is_extended);
+            .any(|run| run.observed.resumed || run.engine.is_some());
         let mut warnings = warnings::of_scenarios(runs.iter().map(|run| run.target));
         for run in &runs {
             let warning = run.comparison.warning();
             let warning = warning.map(|it| format!("in {} ({}), {it}", run.scenario, run.rules));
             warnings.extend(warning.filter(|it| !warnings.contains(it)));
         }
-        warnings.extend(
-            runs.iter()
-                .find_map(|run| warnings::omitted_property(run.target)),
-        );
         let mut ignored = BTreeSet::new();
         for run in &runs {
             let model = run.target.scenario.kind.name();
             let flags = run.observed.ignored_flags.iter();
-            let scope = if is_extended(run) {
-                " with extended faults"
-            } else {
-                ""
-            };
-            ignored.extend(
-                flags.map(|flag| format!("{flag} has no effect on the {model} model{scope}")),
-            );
+            ignored.extend(flags.map(|flag| format!("{flag} has no effect on the {model} model")));
         }
         if args.profile != CheckProfile::Default && !args.is_of_all() {
             ignored.insert("--profile has no effect on named scenarios".to_owned());
@@ -223,11 +208,10 @@ impl RunReport {
             known.retain(|id| actor_model::is_checked(*id));
             check += " --engine stateright";
             engine = Some("stateright");
-            if target.protocol().is_some() {
-                let system = actor_model::system(target)?;
-                bounds = system.world().bounds();
-                disabled_reductions = system.disabled_reductions().to_vec();
-            }
+
+            let system = actor_model::system(target)?;
+            bounds = system.model().bounds();
+            disabled_reductions = system.disabled_reductions().to_vec();
         }
         let mut seed = None;
         match method.how {
@@ -256,7 +240,7 @@ impl RunReport {
         // Random walks are never complete.
         let sampled = seed.is_some();
         let missing = Vec::from_iter(missing.into_iter().map(Id::name));
-        let met = target.protocol().zip(observed.met.as_ref());
+        let met = target.entry().zip(observed.met.as_ref());
         let met =
             met.and_then(|(run, met)| Interaction::of(run, target.modification().is_some(), met));
         Ok(Self {
@@ -359,11 +343,10 @@ impl Violation {
     ) -> Result<Self, Failure> {
         let (trace, id) = (&found.trace, found.property);
         let program = program::name();
-        let (known, explore, page) = match target.protocol().zip(found.sampled_faults) {
+        let (known, explore, page) = match target.entry().zip(found.sampled_faults) {
             // The Explorer's breadth-first search would take too long to find it again.
             Some((run, faults)) => (
-                id.released()
-                    .is_some_and(|id| fault_sampling::is_known(run, faults, id)),
+                fault_sampling::is_known(run, faults, id),
                 format!("{check} --traces DIR, then {program} explore the trace in it"),
                 address::end_of(trace.target, &replay(trace)?.choices),
             ),
@@ -387,11 +370,11 @@ impl Violation {
             ),
         };
         let saved = trace.save(args.traces.as_deref())?;
-        let faults = found.sampled_faults.iter().flat_map(|it| it.iter());
+        let faults = found.sampled_faults.iter().flat_map(|it| it.members());
         let variants = found.variants.iter().filter(|it| it.last_action.is_some());
         Ok(Self {
             property: id.name(),
-            faults: faults.map(Fault::name).collect(),
+            faults: faults.map(AnyFault::name).collect(),
             path: Path::of(&found),
             loop_start: trace.loop_start(),
             explore: saved

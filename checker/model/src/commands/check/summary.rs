@@ -3,6 +3,7 @@
 use super::report::{Report, RunReport, Violation};
 use super::{fault_coverage, fault_sampling, repair, text};
 use crate::args::{Check, CheckProfile, Mode, RulesArg};
+use crate::defects::Defect;
 use crate::exit::Failure;
 use crate::model::{Model, Mutant, with_model};
 use crate::numbers::{count, seconds, several};
@@ -45,7 +46,14 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
         .violations()
         .filter(|it| !it.known || !args.is_of_all())
         .collect();
-    shown.sort_by_key(|it| (it.known, !kills_mutant(it), it.path.steps));
+    shown.sort_by_key(|it| {
+        (
+            it.known,
+            !kills_mutant(it),
+            Defect::rank(it.target(), it.found.property),
+            it.path.steps,
+        )
+    });
     let mut seen = BTreeSet::new();
     shown.retain(|it| seen.insert((it.property, it.target().title())));
     if let Some((first, others)) = shown.split_first() {
@@ -124,16 +132,17 @@ fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
         .map(|file| file.display().to_string());
     let names: Vec<_> = args.scenarios.iter().cloned().chain(files).collect();
     let subject = match names.is_empty() {
-        true if args.rules == RulesArg::Trunk => "Kafka transactions".to_owned(),
+        true if args.rules.variant().is_some() && args.rules != RulesArg::Tv2Fixed => {
+            "Kafka transactions".to_owned()
+        }
         true => "Kafka 4.4.0 transactions".to_owned(),
         false => names.join(", "),
     };
     let changes = args.inputs.title().map(|it| format!(" with {it}"));
-    let fixed = match args.rules {
-        RulesArg::Tv2Fixed => " under tv2-fixed",
-        RulesArg::Trunk => " under trunk",
-        RulesArg::Tv1 | RulesArg::Tv2 | RulesArg::Upgrade | RulesArg::All => "",
-    };
+    let fixed = args
+        .rules
+        .variant()
+        .map_or(String::new(), |name| format!(" under {name}"));
     format!("{subject}{fixed}{}: {scope}", changes.unwrap_or_default())
 }
 
@@ -196,18 +205,7 @@ fn idle_warnings(report: &Report) -> String {
 /// What a search by stateright covers.
 fn engine_note(report: &Report) -> Option<String> {
     let engine = report.runs.first()?.engine?;
-    let mut note = match report
-        .runs
-        .iter()
-        .filter(|run| run.target.protocol().is_none())
-        .count()
-    {
-        0 => format!("\nSearched by {engine}, on the actor model.\n"),
-        extended => format!(
-            "\nSearched by {engine}. It searched {} with their reductions, because the actor model lacks their faults.\n",
-            several(extended, "run")
-        ),
-    };
+    let mut note = format!("\nSearched by {engine}, on the actor model.\n");
     let disabled = report.runs.iter().flat_map(|run| &run.disabled_reductions);
     let disabled = Vec::from_iter(BTreeSet::from_iter(disabled.copied()));
     if !disabled.is_empty() {

@@ -2,14 +2,14 @@
 
 use super::report::{RunReport, Violation};
 use crate::cells::Named;
+use crate::defects::Defect;
 use crate::exit::Failure;
 use crate::modes::{Symmetry, Uncovered};
 use crate::output::bold;
 use crate::program;
 use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
-use fencepost_spec::extended::Expect;
-use fencepost_spec::world::World;
+use fencepost_spec::extended::{Expect, ExtendedWorld};
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
 pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
@@ -36,7 +36,7 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
         );
     }
     if let Some(path) = run.observed.met.as_ref().and_then(|met| met.way.as_ref()) {
-        let trace = Trace::new::<World>(run.target, Expect::Holds, &path.actions);
+        let trace = Trace::new::<ExtendedWorld>(run.target, Expect::Holds, &path.actions);
         out += &text::full(&replay(&trace)?.execution, None);
     }
     out.extend(run.symmetry.as_ref().map(symmetry));
@@ -118,6 +118,8 @@ pub(super) fn counterexample(
         .cause(&violation.found, &run)
         .map(|it| format!("  Cause: {it}.\n"));
     out.extend(cause.or(waiver.map(|it| format!("  Expected in this scenario: {it}.\n"))));
+    let defect = Defect::shown_by(trace.target, id).filter(|_| violation.known);
+    out.extend(defect.map(|defect| format!("  {defect}\n")));
     out += &match full {
         true => format!(
             "  Source: {}\n{}",

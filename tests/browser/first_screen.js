@@ -1,0 +1,25 @@
+// Opens each URL of stateright's Explorer at 1,440 by 900 pixels, and requires the explanation on the first screen.
+
+import assert from 'node:assert/strict';
+import { chromium } from 'playwright-core';
+
+const viewport = { width: 1440, height: 900 };
+const browser = await chromium.launch({
+    executablePath: process.env.CHROMIUM,
+    args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run',
+        '--disable-background-networking', '--disable-component-update', '--disable-sync'],
+});
+try {
+    for (const url of process.argv.slice(2)) {
+        const page = await browser.newPage({ viewport });
+        page.setDefaultTimeout(120_000);
+        await page.goto(url);
+        for (const part of ['p:has-text("Cause:")', '.sequence']) {
+            const box = await page.locator(`.main-flex-right ${part}`).first().boundingBox();
+            assert.ok(box.y < viewport.height / 2 && box.x + box.width <= viewport.width, `${url}: ${part} at ${JSON.stringify(box)}`);
+        }
+        await page.close();
+    }
+} finally {
+    await browser.close();
+}

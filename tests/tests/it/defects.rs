@@ -1,0 +1,163 @@
+//! Takes each defect that is reproduced on Kafka through the model, stateright's Explorer and the implementation.
+
+use crate::browser;
+use crate::explorer::server::Explorer;
+use crate::support::{code, fencepost, json, root, stderr};
+use fencepost_model::defects::{DEFECTS, Defect};
+use fencepost_proof::assumptions::NAMES;
+use fencepost_spec::extended::Id;
+use fencepost_tests::cpu;
+use fencepost_tests::setup::{Missing, skip};
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+fn command(defect: &Defect) -> Vec<&'static str> {
+    let mut words = defect
+        .condition
+        .map_or(vec!["check"], |condition| vec!["find", condition]);
+    words.extend([defect.scenario, "--rules", defect.rules]);
+    words
+}
+
+/// Runs the documented command, and returns the path of its trace.
+fn shown_by_the_model(defect: &Defect, folder: &Path) -> String {
+    let folder_name = folder.to_str().expect("a UTF-8 path");
+    let output = fencepost(
+        &[
+            command(defect),
+            vec!["--threads", "1", "--traces", folder_name],
+        ]
+        .concat(),
+    );
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(code(&output), 0, "{defect:?}: {text}{}", stderr(&output));
+    let is_step = |line: &&str| line.starts_with("   ");
+    let steps = String::from_iter(text.lines().filter(is_step));
+    for phrases in [defect.result, defect.cause] {
+        let rest = phrases
+            .split(" … ")
+            .try_fold(&*steps, |rest, phrase| Some(rest.split_once(phrase)?.1));
+        assert!(
+            rest.is_some(),
+            "defect {} lacks `{phrases}`: {text}",
+            defect.number
+        );
+    }
+    assert!(text.contains(&defect.to_string()), "{defect}: {text}");
+    let mut saved = fs::read_dir(folder)
+        .expect("a folder")
+        .map(|file| file.expect("a file").path().display().to_string());
+    let prefix = format!("/{}_", defect.property.name());
+    saved
+        .find(|path| defect.condition.is_some() || path.contains(&prefix))
+        .expect("a trace")
+}
+
+/// The rule by which the implementation leaves the trace.
+fn replayed_on_the_implementation(defect: &Defect, trace: &str) -> Option<String> {
+    let on_model = json(&fencepost(&["replay", trace, "--json"]));
+    assert!(
+        on_model["violations"]
+            .as_array()
+            .expect("a list")
+            .contains(&defect.property.name().into()),
+        "{on_model}"
+    );
+    let output = fencepost(&["replay", trace, "--on", "impl", "--json"]);
+    assert_eq!(code(&output), 0, "{defect:?}: {}", stderr(&output));
+    let report = json(&output);
+    assert!(
+        report["deviation"]["step"].is_u64() || report["agreed"] == on_model["steps"],
+        "{report}"
+    );
+    report["deviation"]["rule"].as_str().map(str::to_owned)
+}
+
+#[test]
+fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
+    let _cores = cpu::reserve(1);
+    // The README's defect also opens on the actors.
+    let mut explorers = vec![Explorer::start(&[
+        "uncommitted-load",
+        "--rules",
+        "tv2",
+        "--ui",
+        "stateright",
+    ])];
+    let status = explorers[0].get("/.status").body;
+    assert!(
+        status.contains("ActorSystem") && status.contains("S3 atomicity"),
+        "{status}"
+    );
+    for defect in DEFECTS.iter() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let trace = shown_by_the_model(defect, folder.path());
+        assert_eq!(
+            replayed_on_the_implementation(defect, &trace).as_deref(),
+            defect.differs,
+            "{defect:?}"
+        );
+        explorers.push(Explorer::start(&[&trace, "--ui", "stateright"]));
+    }
+    let chromium = match browser::set_up() {
+        Ok(chromium) => chromium,
+        Err(Missing(reason)) => return skip("the defects in a browser", &reason),
+    };
+    let output = Command::new("node")
+        .arg("first_screen.js")
+        .args(
+            explorers
+                .iter()
+                .map(|explorer| explorer.opened["url"].as_str().expect("a URL")),
+        )
+        .env("CHROMIUM", chromium)
+        .current_dir(root().join("tests/browser"))
+        .output()
+        .expect("Node.js runs");
+    assert!(output.status.success(), "{}", stderr(&output));
+}
+
+#[test]
+fn the_manual_has_the_commands_and_counts_of_the_table() {
+    let read = |path| fs::read_to_string(root().join(path)).expect(path);
+    let (page, readme) = (read("docs/results/kafka-violations.md"), read("README.md"));
+    let rows = Vec::from_iter(
+        page.lines()
+            .filter_map(|row| Some((row.split('|').nth(1)?.trim().parse::<u8>().ok()?, row))),
+    );
+    for defect in DEFECTS.iter() {
+        let own = rows.iter().filter(|(number, _)| *number == defect.number);
+        let mut documented = own
+            .flat_map(|(_, row)| row.split('`'))
+            .filter_map(|code| shlex::split(code.strip_prefix("fencepost ")?));
+        assert!(
+            documented.any(|words| words == command(defect)),
+            "{defect:?}"
+        );
+        let is_theorem =
+            [Id::S1, Id::S2, Id::S3, Id::S4, Id::S5, Id::S6].contains(&defect.property);
+        assert!(
+            defect
+                .assumption
+                .map_or(!is_theorem, |name| NAMES.contains(&name)),
+            "{defect:?}"
+        );
+    }
+    let numbers = BTreeSet::from_iter(DEFECTS.iter().map(|defect| defect.number));
+    assert_eq!(numbers, rows.iter().map(|(number, _)| *number).collect());
+    let mut violated = BTreeSet::from_iter(DEFECTS.iter().filter_map(|defect| defect.assumption));
+    // It limits the proof to TV2 clients, and claims nothing about Kafka.
+    violated.remove("clients");
+    for claim in [
+        format!("[{} defects]", numbers.len()),
+        format!(
+            "violate {} of its {} assumptions",
+            violated.len(),
+            NAMES.len()
+        ),
+    ] {
+        assert!(readme.contains(&claim), "{claim}");
+    }
+}
