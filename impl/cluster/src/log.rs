@@ -177,6 +177,10 @@ impl Log {
         self.index.0.back().map(|it| it.id).or(self.purged)
     }
 
+    pub(crate) fn id_at(&mut self, index: u64) -> Option<LogId> {
+        self.index.get(index).map(|slot| slot.id)
+    }
+
     /// Whether this committed entry is in the log or in its base.
     pub(crate) fn holds(&mut self, committed: LogId) -> bool {
         Some(committed) <= self.state.base.last

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use futures_util::{Stream, stream};
 use openraft::storage::{IOFlushed, RaftLogStorage};
-use openraft::{LogIdOptionExt, LogState, RaftLogReader};
+use openraft::{EntryPayload, LogIdOptionExt, LogState, RaftLogReader};
 use tokio::sync::oneshot;
 
 use crate::log::Log;
@@ -58,11 +58,6 @@ impl LogStore {
         flushed.await.map_err(io::Error::other)
     }
 
-    /// Reads lazily, because a range can exceed memory.
-    fn entries(&self, range: Range<u64>) -> impl Iterator<Item = io::Result<Entry>> {
-        range.filter_map(|index| self.log().read(index).transpose())
-    }
-
     fn clamp(&self, range: &impl RangeBounds<u64>) -> Range<u64> {
         let start = match range.start_bound() {
             Bound::Included(first) => *first,
@@ -84,14 +79,27 @@ impl RaftLogReader<Types> for LogStore {
         &mut self,
         range: R,
     ) -> io::Result<Vec<Entry>> {
-        self.entries(self.clamp(&range)).collect()
+        let indexes = self.clamp(&range);
+        indexes
+            .filter_map(|index| self.log().read(index).transpose())
+            .collect()
     }
 
+    /// Omits the payloads, which the state machine reads one at a time. openraft uses this stream only to apply entries, and collects
+    /// it first, although after a restart it is the whole retained log.
     async fn entries_stream<R: RangeBounds<u64>>(
         &mut self,
         range: R,
     ) -> impl Stream<Item = io::Result<Entry>> {
-        stream::iter(self.entries(self.clamp(&range)))
+        let ids = self
+            .clamp(&range)
+            .filter_map(|index| self.log().id_at(index));
+        stream::iter(ids.map(|log_id| {
+            Ok(Entry {
+                log_id,
+                payload: EntryPayload::Blank,
+            })
+        }))
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {

@@ -189,10 +189,10 @@ impl RaftStateMachine<Types> for StateMachine {
         mut entries: S,
     ) -> io::Result<()> {
         let mut bytes = 0;
-        while let Some((entry, responder)) = entries.try_next().await? {
+        while let Some((Entry { log_id, .. }, responder)) = entries.try_next().await? {
             // Other members can commit an entry before this one has fsynced it. A checkpoint must not overtake the log, because a
             // recovery continues from there.
-            if self.store.log().is_unwritten(entry.log_id.index) {
+            if self.store.log().is_unwritten(log_id.index) {
                 self.store.durable().await?;
             }
             // A leader limits its backlog by rejecting Produce, and must still commit deletions.
@@ -204,6 +204,11 @@ impl RaftStateMachine<Types> for StateMachine {
                 }
                 sleep(self.host.config.heartbeat()).await;
             }
+            // The stream has no payloads: see `LogStore::entries_stream`.
+            let entry = self.store.log().read(log_id.index)?;
+            let entry = entry.ok_or_else(|| {
+                io::Error::other(format!("the log lacks the committed entry {log_id}"))
+            })?;
             bytes += crate::types::entry_bytes(&entry);
             self.apply_entry(entry)?;
             if let Some(responder) = responder {
