@@ -20,6 +20,7 @@ mod broker;
 mod clock;
 mod compat;
 mod data;
+mod descriptors;
 mod faults;
 mod founding;
 mod metadata_log;

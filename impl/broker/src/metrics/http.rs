@@ -22,6 +22,7 @@ use tokio::time::{sleep, timeout};
 use tracing::debug;
 
 use super::Listener;
+use crate::descriptors::Priority;
 
 /// The maximum number of pages of metrics that are rendered at once. Probes do not wait for them.
 const AT_ONCE: usize = 8;
@@ -66,10 +67,14 @@ where
                 continue;
             };
             open.retain(|task| !task.is_finished());
-            if open.len() == MAX_CONNECTIONS
+            let is_admitted = Priority::Internal.admits(&stream);
+            if (open.len() == MAX_CONNECTIONS || !is_admitted)
                 && let Some(oldest) = open.pop_front()
             {
                 oldest.abort();
+            }
+            if !is_admitted {
+                continue;
             }
             let text = Arc::clone(&text);
             open.push_back(tokio::spawn(async move {

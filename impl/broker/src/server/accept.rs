@@ -16,6 +16,7 @@ use super::ending::RateLimit;
 use super::listener::{self, ListenerQuota, Quotas};
 use super::login::ListenerContext;
 use super::message::Inbox;
+use crate::descriptors::Priority;
 use crate::node::ConnectionId;
 use crate::security::listener::ListenerSecurity;
 use crate::security::session::Endpoint;
@@ -35,6 +36,12 @@ impl Listeners {
         settings: &Settings,
     ) -> io::Result<Self> {
         let sockets = &settings.sockets;
+        let descriptors = Priority::Client.limit();
+        if descriptors < settings.max_connections as u64 {
+            info!(
+                "the limit on open files allows fewer than {descriptors} connections, which is below max.connections"
+            );
+        }
         let mut bound = Vec::new();
         for (listener, security) in listeners {
             let (socket, address) = bind(listener.address, sockets)?;
@@ -194,6 +201,12 @@ async fn accept(
                 continue;
             }
         };
+        if !Priority::Client.admits(&stream) {
+            if let Some(suppressed) = warnings.now(Instant::now()) {
+                warn!(%peer, suppressed, "connection rejected: the remaining file descriptors are reserved; raise the limit on open files");
+            }
+            continue;
+        }
         let (_, listener, quota) = &mut listeners[index];
         let permit = Arc::clone(&permits).try_acquire_owned().ok();
         let Some(permit) = permit.filter(|_| !quota.is_full()) else {

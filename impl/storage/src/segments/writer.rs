@@ -16,6 +16,8 @@ use crate::random::Random;
 
 /// Bytes that are collected before they are written.
 const BUFFER_BYTES: usize = 1 << 20;
+/// Written files stay open until their fsync. With small segments, they would use up the journal's descriptors.
+const MAX_UNSYNCED_FILES: usize = 12;
 /// Free space that preallocation leaves, so that it cannot fill the disk.
 const PREALLOCATION_HEADROOM: u64 = 512 << 20;
 
@@ -139,6 +141,9 @@ impl<'a> SegmentWriter<'a> {
     pub(super) fn roll(&mut self, base: Offset) -> io::Result<()> {
         self.close()?;
         self.discard_interrupted_write()?;
+        if self.written.len() >= MAX_UNSYNCED_FILES {
+            self.written.drain(..).try_for_each(|file| file.sync())?;
+        }
         let mut segment = Segment::new(base);
         segment.is_swapping = self.is_swapping;
         self.flushed = Some(segment.clone());

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::warn;
 
+use crate::descriptors::Priority;
 use crate::security::refreshed::Refreshed;
 use crate::security::tls::{PeerTls, host_of};
 use crate::server::ending::RateLimit;
@@ -223,6 +224,12 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, received: mpsc::Send
     let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
     while let Ok(permit) = handshakes.clone().acquire_owned().await {
         match listener.accept().await {
+            Ok((stream, peer)) if !Priority::Internal.admits(&stream) => {
+                let error = io::Error::other(
+                    "too few file descriptors are left; raise the limit on open files",
+                );
+                shared.report(&peer.to_string(), Err(error));
+            }
             Ok((stream, peer)) => {
                 let (shared, received) = (shared.clone(), received.clone());
                 tokio::spawn(async move {
