@@ -59,5 +59,6 @@ pub use recovery::{
     differ_by_recovery, inspect, recover, set_cluster_id, term_after_recovery,
 };
 pub use sharding::{
-    CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, shard_of_producer,
+    CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, is_clock_usable,
+    producer_id_after_recovery, shard_of_producer,
 };

@@ -127,6 +127,7 @@ pub fn recover(
     voters: &BTreeMap<i32, String>,
     now: SystemTime,
 ) -> io::Result<Identity> {
+    let stored_id = contents(disk)?.metadata.next_producer_id;
     let (mut identity, mut log, last, directory) = open(disk, Directory::open)?;
     let id = identity.id;
     identity.address = match voters.get(&id.node) {
@@ -145,8 +146,11 @@ pub fn recover(
         .as_secs();
     let voted = log.state().vote.map_or(0, |it| it.leader_id.term);
     let term = term_after_recovery(voted.max(last.term), seconds);
-    let producer_ids =
-        Metadata::NextProducerId(producer_id_after_recovery(identity.sharding.shard, seconds));
+    let producer_ids = Metadata::NextProducerId(producer_id_after_recovery(
+        identity.sharding.shard,
+        stored_id,
+        seconds,
+    ));
     let membership = Membership::new(
         vec![[id].into()],
         BTreeMap::from([(id, BasicNode::new(&identity.address))]),
