@@ -200,6 +200,8 @@ pub struct Status {
     pub replicas: Vec<ReplicaStatus>,
     /// Identifies the Raft group once it is founded. A recovery starts a new lineage.
     pub lineage: Option<Uuid>,
+    /// On the leader, the bytes that both it and a majority of the voters can still spare for clients.
+    pub spare_bytes: Option<u64>,
 }
 
 impl Status {
@@ -214,6 +216,8 @@ impl Status {
             is_reachable: true,
             silent_for: None,
             supports_shards: true,
+            is_low_on_space: false,
+            transfer: None,
         };
         Self {
             term,
@@ -245,6 +249,24 @@ pub struct ReplicaStatus {
     pub silent_for: Option<Duration>,
     /// Whether it is known to run a release that can apply the metadata records of shards.
     pub supports_shards: bool,
+    /// Whether its disk is nearly full.
+    pub is_low_on_space: bool,
+    /// The snapshot that this node is sending to it.
+    pub transfer: Option<TransferStatus>,
+}
+
+/// The progress of a snapshot.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TransferStatus {
+    /// The size of the leader's segments.
+    pub total_bytes: u64,
+    /// The part of that which the receiver lacks.
+    pub remaining_bytes: u64,
+    /// An estimate, unless the remainder has not shrunk yet.
+    pub time_left: Option<Duration>,
+    /// Why the last attempt has failed.
+    pub problem: Option<String>,
 }
 
 /// An operation on the leader.

@@ -72,7 +72,12 @@ impl Engine {
         let admin = Rc::new(Admin::new(raft.clone(), rpc.clone()));
         let (proposals, proposed) = unbounded_channel();
         spawn(leadership::send_heartbeats(host.clone(), raft.clone()));
-        spawn(leadership::run(host, raft.clone(), proposed));
+        spawn(leadership::run(
+            host,
+            raft.clone(),
+            machine.clone(),
+            proposed,
+        ));
         spawn(founding::run(rpc.clone(), raft.clone(), store.clone()));
         spawn(retention::run(
             rpc.clone(),
@@ -82,6 +87,7 @@ impl Engine {
         ));
         spawn(admin.clone().leave_joint_consensus());
         spawn(admin.clone().hand_over_when_full());
+        spawn(admin.clone().hand_over_when_unreadable());
         Ok(Self {
             inbound: Rc::new(Inbound::new(
                 raft.clone(),

@@ -12,10 +12,10 @@ use crate::discard::Discarder;
 use crate::identity::ReplicaId;
 use crate::log_store::LogStore;
 use crate::membership::NOT_A_MEMBER;
-use crate::message::{AppendResponse, Body, Message, Request, Response};
+use crate::message::{AppendResponse, Body, Chunk, Message, Request, Response};
 use crate::rpc::Rpc;
 use crate::runtime::{Instant, spawn};
-use crate::snapshot;
+use crate::snapshot::{self, Part};
 use crate::state_machine::{Raft, StateMachine};
 use crate::types::Vote;
 
@@ -30,7 +30,7 @@ pub(crate) struct Inbound {
 impl Inbound {
     pub(crate) fn new(raft: Raft, rpc: Rc<Rpc>, store: LogStore, machine: StateMachine) -> Self {
         Self {
-            discarder: Discarder::new(rpc.host.clone(), store.clone(), machine),
+            discarder: Discarder::new(rpc.clone(), store.clone(), machine),
             raft,
             rpc,
             store,
@@ -183,13 +183,40 @@ impl Inbound {
         Response::Probe(self.rpc.sender(), self.rpc.host.identity.founders_text())
     }
 
+    async fn receive_chunk(&self, from: ReplicaId, part: Part, chunk: Chunk) -> Option<Response> {
+        let mut receiver = self.snapshots.try_lock().ok()?;
+        Some(
+            receiver
+                .receive(
+                    &self.rpc.host,
+                    &self.raft,
+                    &self.discarder,
+                    from,
+                    (part, chunk),
+                )
+                .await,
+        )
+    }
+
     /// Returns `None` if the sender must retry.
-    async fn serve(&self, from: ReplicaId, request: Request) -> Option<Response> {
-        let Self { raft, rpc, .. } = self;
+    async fn serve(self: &Rc<Self>, from: ReplicaId, request: Request) -> Option<Response> {
+        let Self { raft, rpc, .. } = &**self;
         match request {
             Request::Probe => Some(self.probe_response()),
             Request::Append(request, needed_from) => {
+                let has_entries = !request.entries.is_empty();
                 let response = self.discarder.append(raft, request).await?;
+                // Another leader still had the entries for which a snapshot was begun.
+                if has_entries
+                    && matches!(response, Response::Append(AppendResponse::Success))
+                    && self
+                        .snapshots
+                        .try_lock()
+                        .is_ok_and(|receiver| !receiver.is_clean())
+                {
+                    let this = self.clone();
+                    spawn(async move { this.snapshots.lock().await.clean(&this.rpc.host).await });
+                }
                 if !matches!(response, Response::Append(AppendResponse::HigherVote(_))) {
                     rpc.needed_from.set(needed_from);
                     rpc.leader_seen.set(Some(Instant::now()));
@@ -219,13 +246,8 @@ impl Inbound {
                 ))
             }
             // Retries are dropped while a chunk is being written, so at most one is in memory.
-            Request::Snapshot(chunk) => Some(
-                self.snapshots
-                    .try_lock()
-                    .ok()?
-                    .receive(&rpc.host, raft, &self.discarder, from, chunk)
-                    .await,
-            ),
+            Request::Snapshot(chunk) => self.receive_chunk(from, Part::Files, chunk).await,
+            Request::Manifest(chunk) => self.receive_chunk(from, Part::Manifest, chunk).await,
         }
     }
 }

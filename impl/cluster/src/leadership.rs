@@ -17,14 +17,19 @@ use crate::api::Event;
 use crate::host::Host;
 use crate::identity::ReplicaId;
 use crate::runtime::{Instant, SteppedRuntime, sleep};
-use crate::state_machine::Raft;
+use crate::state_machine::{Raft, StateMachine};
 use crate::types::{LogId, Vote};
 
 /// The term and the group of each [`crate::Input::Propose`].
 pub(crate) type Proposal = (u64, Option<Group>);
 
 /// Serves each term that this node wins, until Raft stops.
-pub(crate) async fn run(host: Rc<Host>, raft: Raft, mut proposals: UnboundedReceiver<Proposal>) {
+pub(crate) async fn run(
+    host: Rc<Host>,
+    raft: Raft,
+    machine: StateMachine,
+    mut proposals: UnboundedReceiver<Proposal>,
+) {
     let (mut role, mut term) = (raft.server_metrics(), 0);
     while let Ok(won) = role
         .wait_until(|it| it.state.is_leader() && it.vote.leader_id.term > term)
@@ -35,6 +40,7 @@ pub(crate) async fn run(host: Rc<Host>, raft: Raft, mut proposals: UnboundedRece
         let leading = Term {
             host: &host,
             raft: &raft,
+            machine: &machine,
             term,
         };
         if let Select2::Second(Err(error)) =
@@ -78,6 +84,7 @@ pub(crate) async fn raise_term(raft: &Raft, min: u64) -> Option<()> {
 struct Term<'a> {
     host: &'a Host,
     raft: &'a Raft,
+    machine: &'a StateMachine,
     term: u64,
 }
 
@@ -108,6 +115,11 @@ impl Term<'_> {
     /// A leader whose lease has lapsed rejects a proposal but accepts later ones in the same term. Skipping the rejected one
     /// would leave a gap in the journal.
     async fn commit(&self, group: EncodedGroup) {
+        while !self.machine.free_space().can_log(group.bytes.len() as u64) {
+            self.host
+                .warn("the disk is full, so all requests wait until space is freed".to_owned());
+            sleep(self.host.config.heartbeat()).await;
+        }
         let began = Instant::now();
         loop {
             let (responder, result) = ProgressResponder::complete_only();

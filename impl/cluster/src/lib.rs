@@ -10,7 +10,8 @@
 //! | `codec`, `message`, `versions`, `rpc`, `inbound` | encodings, and requests between members |
 //! | `leadership`, `commit_notice` | terms, proposals and quorum confirmation |
 //! | `founding`, `membership`, `recovery`, `fence` | the first and later sets of voters, and the end of one that was replaced |
-//! | `retention`, `snapshot`, `discard` | purging the log, catching up without it, and making room for that |
+//! | `retention`, `snapshot`, `transfers`, `discard` | purging the log, catching up without it, and making room for that |
+//! | `space` | what a member rejects as its disk fills |
 //!
 //! This package is internal to the broker. Its items are not covered by the compatibility promise.
 
@@ -37,16 +38,18 @@ mod rpc;
 mod runtime;
 mod sharding;
 mod snapshot;
+mod space;
 mod state_machine;
 mod status;
 #[cfg(test)]
 mod tests;
+mod transfers;
 mod types;
 mod versions;
 
 pub use api::{
     Command, CommandError, Config, Event, Input, Lane, Output, ReplicaStatus, ShardSender, Status,
-    Task,
+    Task, TransferStatus,
 };
 pub use codec::Wire;
 pub use directory::{Replica, init, init_shard, open};

@@ -15,7 +15,7 @@ use std::io;
 
 use bytes::Bytes;
 use fencepost_storage::replica::{Address, Directory, RecordLog};
-use fencepost_storage::{FormatError, OpenError};
+use fencepost_storage::{FormatError, OpenError, Position};
 use openraft::{EntryPayload, LogIdOptionExt};
 use uuid::Uuid;
 
@@ -73,6 +73,8 @@ struct Slot {
     address: Option<Address>,
     /// A running total of entry sizes.
     end_bytes: u64,
+    /// The journal position of the last group up to here.
+    position: Position,
     is_membership: bool,
 }
 
@@ -84,7 +86,14 @@ impl Index {
     fn push(&mut self, entry: &Entry, address: Option<Address>) {
         let end_bytes = self.0.back().map_or(0, |it| it.end_bytes)
             + entry_bytes(entry).next_multiple_of(PAGE) as u64;
+        let position = match &entry.payload {
+            EntryPayload::Normal(group) => group.last,
+            EntryPayload::Blank | EntryPayload::Membership(_) => {
+                self.0.back().map_or(Position(0), |slot| slot.position)
+            }
+        };
         self.0.push_back(Slot {
+            position,
             id: entry.log_id,
             address,
             end_bytes,
@@ -177,8 +186,15 @@ impl Log {
         self.index.0.back().map(|it| it.id).or(self.purged)
     }
 
-    pub(crate) fn id_at(&mut self, index: u64) -> Option<LogId> {
-        self.index.get(index).map(|slot| slot.id)
+    /// As [`Self::read`], but a group is replaced by a blank payload.
+    pub(crate) fn read_without_group(&mut self, index: u64) -> io::Result<Option<Entry>> {
+        match self.index.get(index) {
+            Some(slot) if !slot.is_membership => Ok(Some(Entry {
+                log_id: slot.id,
+                payload: EntryPayload::Blank,
+            })),
+            Some(_) | None => self.read(index),
+        }
     }
 
     /// Whether this committed entry is in the log or in its base.
@@ -209,6 +225,20 @@ impl Log {
             .get(self.index.offset(index))
             .zip(self.index.0.back());
         ends.map_or(0, |(first, last)| last.end_bytes - first.end_bytes)
+    }
+
+    /// The same for the entries beyond a journal position.
+    pub(crate) fn bytes_beyond(&self, position: Position) -> u64 {
+        let count = self
+            .index
+            .0
+            .partition_point(|slot| slot.position <= position);
+        let last = self.index.0.get(count.saturating_sub(1));
+        last.map_or(0, |slot| self.bytes_after(slot.id.index))
+    }
+
+    pub(crate) fn preallocated(&self) -> u64 {
+        self.journal.preallocated()
     }
 
     pub(crate) fn update(&mut self, change: impl FnOnce(&mut HardState)) {

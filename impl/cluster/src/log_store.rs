@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use futures_util::{Stream, stream};
 use openraft::storage::{IOFlushed, RaftLogStorage};
-use openraft::{EntryPayload, LogIdOptionExt, LogState, RaftLogReader};
+use openraft::{LogIdOptionExt, LogState, RaftLogReader};
 use tokio::sync::oneshot;
 
 use crate::log::Log;
@@ -85,21 +85,14 @@ impl RaftLogReader<Types> for LogStore {
             .collect()
     }
 
-    /// Omits the payloads, which the state machine reads one at a time. openraft uses this stream only to apply entries, and collects
+    /// Omits the groups, which the state machine reads one at a time. openraft uses this stream only to apply entries, and collects
     /// it first, although after a restart it is the whole retained log.
     async fn entries_stream<R: RangeBounds<u64>>(
         &mut self,
         range: R,
     ) -> impl Stream<Item = io::Result<Entry>> {
-        let ids = self
-            .clamp(&range)
-            .filter_map(|index| self.log().id_at(index));
-        stream::iter(ids.map(|log_id| {
-            Ok(Entry {
-                log_id,
-                payload: EntryPayload::Blank,
-            })
-        }))
+        let indexes = self.clamp(&range);
+        stream::iter(indexes.filter_map(|index| self.log().read_without_group(index).transpose()))
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {

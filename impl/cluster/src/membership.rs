@@ -102,10 +102,10 @@ impl Admin {
         let (rpc, host) = (&self.rpc, &self.rpc.host);
         loop {
             sleep(host.config.election_timeout).await;
-            if !(rpc.health.get().is_low_on_space && self.raft.is_leader()) {
+            if !(rpc.health.get().is_low_on_space() && self.raft.is_leader()) {
                 continue;
             }
-            let has_space = |id| rpc.health_of(id).is_some_and(|it| !it.is_low_on_space);
+            let has_space = |id| rpc.health_of(id).is_some_and(|it| !it.is_low_on_space());
             match self.successor(has_space) {
                 Some(successor) => {
                     host.warn(format!(
@@ -118,6 +118,24 @@ impl Admin {
                 None => host.warn(
                     "the disk is nearly full, and no other voter is known to have space".to_owned(),
                 ),
+            }
+        }
+    }
+
+    /// The receiver of a snapshot keeps its files, so another leader needs to supply only what this one cannot read.
+    pub(crate) async fn hand_over_when_unreadable(self: Rc<Self>) {
+        let (rpc, host) = (&self.rpc, &self.rpc.host);
+        let mut pause = host.config.election_timeout * 10;
+        loop {
+            sleep(host.config.election_timeout).await;
+            if rpc.needs_other_sender.take()
+                && self.raft.is_leader()
+                && let Some(successor) = self.successor(|id| rpc.is_replicating(id))
+                && self.transfer_to(successor).await.is_ok()
+            {
+                // If no voter can read the file, elections must become rare.
+                sleep(pause).await;
+                pause = (pause * 2).min(Duration::from_secs(600));
             }
         }
     }

@@ -32,9 +32,38 @@ pub(crate) struct Sender {
     pub(crate) address: String,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Health {
-    pub(crate) is_low_on_space: bool,
+    /// See [`crate::space::FreeSpace::spare`].
+    pub(crate) spare_bytes: u64,
+    /// From a leader: no majority has spare bytes, so it rejects Produce and its followers must use their reserves.
+    pub(crate) needs_reserves: bool,
+}
+
+impl Default for Health {
+    fn default() -> Self {
+        Self {
+            spare_bytes: u64::MAX,
+            needs_reserves: false,
+        }
+    }
+}
+
+impl Health {
+    pub(crate) fn is_low_on_space(self) -> bool {
+        self.spare_bytes == 0
+    }
+
+    fn take_in(version: u8, bytes: &mut Bytes) -> Result<Self, FormatError> {
+        match bool::take(bytes)? {
+            _ if version >= versions::DISKS => Self::take(bytes),
+            true => Ok(Self {
+                spare_bytes: 0,
+                needs_reserves: true,
+            }),
+            false => Ok(Self::default()),
+        }
+    }
 }
 
 /// Requests and responses carry a correlation ID.
@@ -58,6 +87,8 @@ pub(crate) enum Request {
     Vote(Candidacy),
     TransferLeader(Vote, ReplicaId, Option<LogId>),
     Snapshot(Chunk),
+    /// Begins a round of a snapshot transfer.
+    Manifest(Chunk),
 }
 
 /// openraft's `VoteRequest`, in the form that every release reads.
@@ -128,11 +159,13 @@ pub(crate) enum Response {
     Failed(String),
     /// The snapshot is installed or not needed, unless this vote is higher than the sender's.
     SnapshotEnded(Vote),
+    /// What the receiver has of a manifest.
+    Inventory(Bytes),
 }
 
 wire!(struct Message { group, from, to, body });
 wire!(struct Sender { cluster, lineage, id, address });
-wire!(struct Health { is_low_on_space });
+wire!(struct Health { spare_bytes, needs_reserves });
 wire!(struct Chunk { vote, base, transfer, sequence, bytes });
 wire!(struct AppendEntriesRequest<Types> { vote, prev_log_id, leader_commit, entries });
 wire!(struct Candidacy { vote, last_log_id, is_transfer });
@@ -156,6 +189,7 @@ wire!(enum Request {
     3 => Vote(request),
     4 => TransferLeader(vote, to, last),
     5 => Snapshot(chunk),
+    6 => Manifest(chunk),
 });
 wire!(enum Response {
     0 => Probe(sender, founders),
@@ -164,6 +198,7 @@ wire!(enum Response {
     3 => Accepted,
     4 => Failed(reason),
     5 => SnapshotEnded(vote),
+    6 => Inventory(bytes),
 });
 
 impl Message {
@@ -172,6 +207,9 @@ impl Message {
         version.put(&mut out);
         self.put(&mut out);
         if version > 0 {
+            health.is_low_on_space().put(&mut out);
+        }
+        if version >= versions::DISKS {
             health.put(&mut out);
         }
         let checksum = crc32c::crc32c(&out[4..]);
@@ -189,7 +227,7 @@ impl Message {
             version @ 1..=versions::NEWEST => Ok((
                 Self::take(&mut bytes)?,
                 version,
-                Some(Health::take(&mut bytes)?),
+                Some(Health::take_in(version, &mut bytes)?),
             )),
             version => Err(FormatError::Unknown { kind: 0, version }),
         }
@@ -277,7 +315,8 @@ mod tests {
     #[test]
     fn a_message_round_trips_and_every_corrupt_byte_is_detected() {
         let health = Health {
-            is_low_on_space: true,
+            spare_bytes: 0,
+            needs_reserves: true,
         };
         for version in 0..=versions::NEWEST {
             let sealed = append().seal(version, health);

@@ -134,6 +134,9 @@ impl RaftNetworkV2<Types> for Client {
             return Err(unreachable().into());
         };
         self.watch_for_reversion(&response, previous, last);
+        if lane == Lane::Data {
+            self.rpc.transfers.borrow_mut().remove(&self.peer.id);
+        }
         Ok(match response {
             AppendResponse::Success => Ok(last),
             AppendResponse::Conflict => Err(AppendError::Conflict {

@@ -11,7 +11,6 @@ use openraft_rt::WatchReceiver;
 use crate::log::Log;
 use crate::log_store::LogStore;
 use crate::membership::replicated;
-use crate::message::Health;
 use crate::rpc::Rpc;
 use crate::runtime::sleep;
 use crate::state_machine::{Raft, StateMachine};
@@ -24,13 +23,17 @@ pub(crate) async fn run(rpc: Rc<Rpc>, raft: Raft, store: LogStore, machine: Stat
         if metrics.state.is_leader() {
             rpc.needed_from
                 .set(needed_from(&rpc, &metrics, &store.log()));
-        }
-        let is_low_on_space = machine.is_low_on_space();
-        rpc.health.set(Health { is_low_on_space });
-        machine.advance_base(if is_low_on_space {
-            u64::MAX
         } else {
+            rpc.rejecting.take();
+            rpc.transfers.take();
+        }
+        // A log that is kept for others may take half of the spare space, so that it never causes a write to be rejected.
+        let spare = machine.free_space().spare();
+        let is_affordable = store.log().bytes_after(rpc.needed_from.get()) < spare;
+        machine.advance_base(if is_affordable {
             rpc.needed_from.get()
+        } else {
+            u64::MAX
         });
         let has_advanced = store.log().state().base.last > metrics.snapshot;
         if has_advanced && raft.trigger().snapshot().await.is_err() {
@@ -42,10 +45,17 @@ pub(crate) async fn run(rpc: Rc<Rpc>, raft: Raft, store: LogStore, machine: Stat
 /// The limit does not apply to a member that responds. It could otherwise need a new snapshot after each one.
 fn needed_from(rpc: &Rpc, metrics: &Metrics, log: &Log) -> u64 {
     let start = log.state().base.last.next_index();
+    // A snapshot's receiver would be sent the entries that are kept for an absent member, although its files hold them.
+    let is_sending = rpc
+        .transfers
+        .borrow()
+        .keys()
+        .any(|id| rpc.is_reachable(*id));
     let needs = metrics.membership_config.nodes().filter_map(|(id, _)| {
         let next = replicated(metrics, *id).unwrap_or(start);
-        let is_within_limit =
-            next >= start && log.bytes_after(next) <= rpc.host.config.retention_bytes;
+        let is_within_limit = !is_sending
+            && next >= start
+            && log.bytes_after(next) <= rpc.host.config.retention_bytes;
         // openraft sends a snapshot only in place of purged entries.
         let accepts_entries = !rpc.rejecting.borrow().contains(id);
         (accepts_entries && (is_within_limit || rpc.is_reachable(*id))).then_some(next)

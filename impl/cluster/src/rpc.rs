@@ -14,6 +14,7 @@ use crate::identity::ReplicaId;
 use crate::log_store::LogStore;
 use crate::message::{Body, Health, Message, Request, Response, Sender};
 use crate::runtime::{Instant, SteppedRuntime, sleep, timeout};
+use crate::transfers::Transfer;
 use crate::versions::{self, Versions};
 
 /// Before a request is reported as slow, its timeout grows by a second for this many bytes.
@@ -41,8 +42,11 @@ pub(crate) struct Rpc {
     pub(crate) addresses: RefCell<BTreeMap<ReplicaId, String>>,
     /// The first index that some member still needs. The leader computes it and sends it along with its appends.
     pub(crate) needed_from: Cell<u64>,
-    /// The members that reject the entries of this node's log, because they have discarded their data.
+    /// The members that need none of this node's entries, because they lack space or data, or will get a later snapshot.
     pub(crate) rejecting: RefCell<BTreeSet<ReplicaId>>,
+    pub(crate) transfers: RefCell<BTreeMap<ReplicaId, Transfer>>,
+    /// Set when a snapshot needs a file that this node cannot read.
+    pub(crate) needs_other_sender: Cell<bool>,
     /// When this node last accepted an append or a heartbeat.
     pub(crate) leader_seen: Cell<Option<Instant>>,
 }
@@ -64,6 +68,8 @@ impl Rpc {
             responded: RefCell::default(),
             needed_from: Cell::new(0),
             rejecting: RefCell::default(),
+            transfers: RefCell::default(),
+            needs_other_sender: Cell::new(false),
             leader_seen: Cell::new(None),
         }
     }
@@ -71,12 +77,6 @@ impl Rpc {
     pub(crate) fn unique_id(&self) -> u64 {
         self.last_id.update(|it| it.wrapping_add(1));
         self.last_id.get()
-    }
-
-    /// Whether no other member could lead.
-    pub(crate) fn is_only_voter(&self) -> bool {
-        let membership = self.store.log().membership();
-        membership.is_ok_and(|membership| membership.voter_ids().eq([self.host.identity.id]))
     }
 
     /// This node, as its messages describe it.
@@ -143,9 +143,30 @@ impl Rpc {
         id == self.host.identity.id || self.versions.borrow().towards(id) >= versions::SHARDS
     }
 
+    pub(crate) fn supports_manifests(&self, id: ReplicaId) -> bool {
+        self.versions.borrow().towards(id) >= versions::DISKS
+    }
+
     /// `None` for a member whose version does not report it.
     pub(crate) fn health_of(&self, id: ReplicaId) -> Option<Health> {
-        self.peer_health.borrow().get(&id).copied()
+        match id == self.host.identity.id {
+            true => Some(self.health.get()),
+            false => self.peer_health.borrow().get(&id).copied(),
+        }
+    }
+
+    pub(crate) fn set_spare_bytes(&self, spare_bytes: u64) {
+        self.health.update(|health| Health {
+            spare_bytes,
+            ..health
+        });
+    }
+
+    /// Whether a member responds to this leader and accepts its entries.
+    pub(crate) fn is_replicating(&self, id: ReplicaId) -> bool {
+        self.is_reachable(id)
+            && !self.rejecting.borrow().contains(&id)
+            && !self.transfers.borrow().contains_key(&id)
     }
 
     /// Returns `None` if the request or its response is lost.

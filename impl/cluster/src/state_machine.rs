@@ -18,6 +18,7 @@ use crate::directory::corrupt;
 use crate::host::Host;
 use crate::log_store::LogStore;
 use crate::runtime::sleep;
+use crate::space::FreeSpace;
 use crate::types::{Base, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types};
 
 pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
@@ -84,8 +85,10 @@ impl StateMachine {
         self.applied.borrow().applier.corruption()
     }
 
-    pub(crate) fn is_low_on_space(&self) -> bool {
-        self.applied.borrow().applier.is_low_on_space()
+    pub(crate) fn free_space(&self) -> FreeSpace {
+        let (applied, log) = (self.applied.borrow(), self.store.log());
+        let unapplied = log.bytes_beyond(applied.applier.applied());
+        FreeSpace::new(applied.applier.space(), unapplied, log.preallocated())
     }
 
     pub(crate) fn is_discarded(&self) -> bool {
@@ -100,7 +103,7 @@ impl StateMachine {
     /// Replaces the store's data, and shows the result to the broker.
     pub(crate) async fn reopen(
         &self,
-        replace: fn(&mut ReplicaStore) -> io::Result<()>,
+        replace: impl FnOnce(&mut ReplicaStore) -> io::Result<()> + Send + 'static,
     ) -> io::Result<()> {
         let tracked = self.host.config.tracked;
         let reopened = self.host.with_store(move |store| {
@@ -204,7 +207,7 @@ impl RaftStateMachine<Types> for StateMachine {
                 }
                 sleep(self.host.config.heartbeat()).await;
             }
-            // The stream has no payloads: see `LogStore::entries_stream`.
+            // The stream has no groups: see `LogStore::entries_stream`.
             let entry = self.store.log().read(log_id.index)?;
             let entry = entry.ok_or_else(|| {
                 io::Error::other(format!("the log lacks the committed entry {log_id}"))

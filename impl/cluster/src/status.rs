@@ -9,8 +9,10 @@ use openraft_rt::{Instant as _, WatchReceiver};
 use crate::api::{Event, ReplicaStatus, Status};
 use crate::directory::corrupt;
 use crate::membership::{NOT_A_MEMBER, replicated};
+use crate::message::Health;
 use crate::rpc::Rpc;
 use crate::runtime::Instant;
+use crate::space;
 use crate::state_machine::{Raft, StateMachine};
 use crate::types::{LogId, Metrics, Types};
 
@@ -142,6 +144,17 @@ impl Reporter {
                 ));
             }
         }
+        self.rpc.set_spare_bytes(self.machine.free_space().spare());
+        let of_quorum = metrics
+            .state
+            .is_leader()
+            .then(|| self.spare_bytes_of_quorum(&metrics));
+        let spare_bytes = of_quorum.map(|spare| spare.min(self.rpc.health.get().spare_bytes));
+        self.rpc.health.update(|health| Health {
+            needs_reserves: spare_bytes == Some(0),
+            ..health
+        });
+        let transfers = self.rpc.transfers.borrow();
         let replicas = membership.nodes().map(|(id, node)| ReplicaStatus {
             id: *id,
             address: node.addr.clone(),
@@ -150,6 +163,8 @@ impl Reporter {
             is_reachable: self.rpc.is_reachable(*id),
             silent_for: self.rpc.silent_for(*id),
             supports_shards: self.rpc.supports_shards(*id),
+            is_low_on_space: self.rpc.health_of(*id).is_some_and(Health::is_low_on_space),
+            transfer: transfers.get(id).map(|transfer| transfer.status.clone()),
         });
         host.emit(Event::Status(Status {
             term: summary.term,
@@ -159,10 +174,25 @@ impl Reporter {
             is_in_sync: summary.is_in_sync,
             replicas: replicas.collect(),
             lineage: self.rpc.sender().lineage,
+            spare_bytes,
         }));
     }
 
-    /// Whether the other voters that respond are a majority.
+    fn spare_bytes_of_quorum(&self, metrics: &Metrics) -> u64 {
+        let quorums = metrics
+            .membership_config
+            .get_joint_config()
+            .iter()
+            .map(|voters| {
+                let replicating = voters.iter().filter(|id| self.rpc.is_replicating(**id));
+                let spare =
+                    replicating.map(|id| self.rpc.health_of(*id).unwrap_or_default().spare_bytes);
+                space::of_majority(voters.len(), spare.collect())
+            });
+        quorums.min().unwrap_or(u64::MAX)
+    }
+
+    /// Whether the other voters that accept entries are a majority.
     fn is_dispensable(&self, metrics: &Metrics) -> bool {
         metrics
             .membership_config
@@ -170,7 +200,7 @@ impl Reporter {
             .iter()
             .all(|voters| {
                 let others = voters.iter().filter(|it| **it != metrics.id);
-                others.filter(|it| self.rpc.is_reachable(**it)).count() > voters.len() / 2
+                others.filter(|it| self.rpc.is_replicating(**it)).count() > voters.len() / 2
             })
     }
 

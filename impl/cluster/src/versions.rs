@@ -7,13 +7,15 @@
 //! |---|---|
 //! | 1 | each message ends with the sender's [`Health`](crate::message::Health), and bytes after that are ignored |
 //! | 2 | messages between shards; the member can apply the metadata records of shards |
+//! | 3 | `Health` has the spare bytes; a snapshot begins with a manifest |
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::identity::ReplicaId;
 
-pub(crate) const NEWEST: u8 = 2;
+pub(crate) const NEWEST: u8 = 3;
+pub(crate) const DISKS: u8 = 3;
 pub(crate) const SHARDS: u8 = 2;
 /// A release without negotiation logs each offer as an unknown message, so offers become rare.
 const OFFER_INTERVALS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(3600)];

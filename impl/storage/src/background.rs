@@ -24,6 +24,7 @@ use crate::metadata::{Metadata, MetadataImage, PartitionId, remove_topic};
 use crate::reserve;
 use crate::segments::{self, StoredLog};
 use crate::settings::{Defaults, METADATA_TOPIC_ID};
+use crate::transfer::Export;
 
 /// Which dirty logs a checkpoint stores.
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +61,7 @@ pub struct Background {
     pub(crate) cuts: u64,
     /// A deleted topic that the next entry creates again under the same ID, as a recovered controller does.
     returning: Option<Uuid>,
-    /// Counts the removals of files that ignored the `pin`.
+    /// Counts the removals of files that an export may still need.
     pub(crate) forced_removals: Arc<AtomicU64>,
     pub(crate) leftovers: Leftovers,
     /// Progress that the caller has not received yet.
@@ -68,7 +69,7 @@ pub struct Background {
     pub(crate) cleaner: CleanerState,
     /// A replica's journal belongs to Raft, and is replayed only after recovery.
     pub(crate) is_replica: bool,
-    /// While a clone exists, no file is removed or compacted.
+    /// While a clone exists, no log is compacted.
     pub(crate) pin: Arc<()>,
 }
 
@@ -124,7 +125,26 @@ impl Background {
     }
 
     pub(crate) fn is_pinned(&self) -> bool {
-        Arc::strong_count(&self.pin) > 1
+        Arc::strong_count(&self.pin) > 1 || self.leftovers.exports().next().is_some()
+    }
+
+    /// Whether an export waits for a checkpoint.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_export_request(&self) -> bool {
+        self.logs.export_requests.first_position().is_some()
+    }
+
+    /// Begins to export the last checkpoint.
+    pub(crate) fn export(&mut self) -> io::Result<Export> {
+        let manifest = Arc::new(Checkpoint::read_swapped(self.logs.disk.as_ref())?);
+        self.leftovers.keep(&manifest);
+        Ok(Export::new(
+            self.logs.disk.clone(),
+            manifest,
+            self.forced_removals.clone(),
+            self.bounds.snapshot_files,
+        ))
     }
 
     pub(crate) fn metadata(&self) -> &MetadataImage {
@@ -269,12 +289,18 @@ impl Background {
     /// Applies new journal entries in memory. Returns `false` if a checkpoint must precede the rest.
     pub(crate) fn follow(&mut self) -> io::Result<bool> {
         self.chunks.extend(self.logs.backlog.take());
+        // A request precedes all entries beyond its position, so it must be read after them.
+        let exported = self.logs.export_requests.first_position();
         while !self.must_store
             && let Some(chunk) = self.chunks.front_mut()
         {
             while !self.must_store
                 && let Some(entry) = chunk.entries.front()
             {
+                if exported == Some(chunk.applied) {
+                    self.journal = chunk.begins();
+                    return Ok(false);
+                }
                 // The new logs use the same file names and offsets, so nothing of the old ones may remain, even after a crash.
                 if let Entry::Metadata(Metadata::TopicCreated { id, .. }) = entry
                     && self.leftovers.has_topic(*id)
@@ -313,8 +339,32 @@ impl Background {
         Ok(!self.must_store)
     }
 
-    /// Writes segments and one checkpoint.
+    /// Writes segments and one checkpoint, and begins the exports that wait for it.
     pub(crate) fn store(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
+        let requests = self.logs.export_requests.take_due(self.journal.applied);
+        let stored = self.store_logs(
+            now,
+            if requests.is_empty() {
+                scope
+            } else {
+                Scope::All
+            },
+        );
+        for (position, requester) in requests {
+            let export =
+                self.export()
+                    .and_then(|export| match (export.position() == position, &stored) {
+                        (true, _) => Ok(export),
+                        (false, Err(error)) => Err(io::Error::new(error.kind(), error.to_string())),
+                        (false, Ok(())) => Err(io::Error::other("a partition cannot be written")),
+                    });
+            // The requester may have given up.
+            let _ = requester.try_send(export);
+        }
+        stored
+    }
+
+    fn store_logs(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
         let mut logs = self.logs.all();
         logs.retain(|(_, log)| read(log).is_dirty());
         let (changed, lagging) = self.write_segments(&logs, now, scope)?;
@@ -414,15 +464,12 @@ impl Background {
     }
 
     fn remove_leftovers(&mut self, now: Timestamp) -> io::Result<()> {
-        // Waiting for the pin could deadlock: a replica that is catching up holds it.
+        // No further entry can be applied before this, so it cannot wait for an export.
         if let Some(topic) = self.returning {
             self.forced_removals.fetch_add(1, Ordering::Relaxed);
             self.leftovers.remove_topic_now(&self.logs, topic)?;
             self.returning = None;
             self.must_store = false;
-        }
-        if self.is_pinned() {
-            return Ok(());
         }
         let due = |at| self.defaults.of(&self.metadata, at).file_removal_time(now);
         self.leftovers.delay(&self.logs, due);

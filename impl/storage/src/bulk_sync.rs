@@ -17,13 +17,13 @@ pub trait BulkSync: Debug {
 }
 
 #[cfg(not(target_os = "linux"))]
-pub(crate) fn open(_root: &Path, _dir: &str) -> Option<Box<dyn BulkSync>> {
+pub(crate) fn open(_root: &Path, _dir: &str) -> Option<Box<dyn BulkSync + Send>> {
     None
 }
 
 /// Returns `None` unless `syncfs` is known to be as safe as fsync here.
 #[cfg(target_os = "linux")]
-pub(crate) fn open(root: &Path, dir: &str) -> Option<Box<dyn BulkSync>> {
+pub(crate) fn open(root: &Path, dir: &str) -> Option<Box<dyn BulkSync + Send>> {
     Some(Box::new(linux::Syncfs::open(root, dir)?))
 }
 

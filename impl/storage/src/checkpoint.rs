@@ -79,6 +79,18 @@ impl Checkpoint {
         Self::decode(disk, bytes)
     }
 
+    /// Reads the checkpoint of a running broker, which has completed the swaps that it lists.
+    pub(crate) fn read_swapped(disk: &dyn Disk) -> io::Result<Self> {
+        let mut checkpoint = Self::read_existing(disk).map_err(io::Error::other)?;
+        for log in checkpoint.partitions.values_mut() {
+            Arc::make_mut(log)
+                .segments
+                .iter_mut()
+                .for_each(|segment| segment.is_swapping = false);
+        }
+        Ok(checkpoint)
+    }
+
     /// `disk` only locates the file in errors.
     pub(crate) fn decode(disk: &dyn Disk, mut bytes: Bytes) -> Result<Self, OpenError> {
         let is_whole = bytes.len() >= HEADER_LEN

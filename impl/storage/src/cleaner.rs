@@ -88,7 +88,8 @@ impl Background {
         });
         let mut errors = Vec::new();
         while !(round.passes.is_empty() && round.waiting.is_empty()) && self.is_settled() {
-            if self.cleaner.throttle.is_exhausted() {
+            // Any checkpoint, also one between two steps, can begin an export.
+            if self.cleaner.throttle.is_exhausted() || self.is_pinned() {
                 self.cleaner.paused = Some(round);
                 break;
             }
@@ -287,7 +288,7 @@ impl Background {
                 .file_removal_time(now)
             {
                 self.leftovers
-                    .delay_files(self.logs.files(it.at).mark_deleted(&it.new), due);
+                    .delay_files(self.logs.files(it.at).mark_deleted(&it.new, &[]), due);
             }
             let swapped = self.logs.files(it.at).swap(&it.new);
             log.install_compacted(self.logs.sync_failure.record(swapped)?);

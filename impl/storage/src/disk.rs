@@ -67,8 +67,20 @@ pub trait Disk: Debug + Send + Sync {
     fn sync_dir(&self, dir: &str) -> io::Result<()>;
 
     /// A way to make everything below a directory durable in one call, if the disk has one.
-    fn bulk_sync(&self, _dir: &str) -> Option<Box<dyn BulkSync>> {
+    fn bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync>> {
+        Some(self.shared_bulk_sync(dir)?)
+    }
+
+    /// As [`Self::bulk_sync`], with a result that can move between threads.
+    #[doc(hidden)]
+    fn shared_bulk_sync(&self, _dir: &str) -> Option<Box<dyn BulkSync + Send>> {
         None
+    }
+
+    /// Creates a hard link, if the disk has them.
+    #[doc(hidden)]
+    fn link(&self, _from: &str, _to: &str) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     /// Creates a file if necessary, and locks it until the result is dropped or the process ends.
@@ -110,6 +122,17 @@ pub(crate) fn read_file(disk: &dyn Disk, path: &str) -> io::Result<bytes::Bytes>
     let mut bytes = vec![0; file.len()? as usize];
     file.read_at(&mut bytes, 0)?;
     Ok(bytes.into())
+}
+
+/// Copies the first `length` bytes.
+pub(crate) fn copy_file(from: &dyn DiskFile, to: &dyn DiskFile, length: u64) -> io::Result<()> {
+    const PIECE: u64 = 1 << 20;
+    (0..length).step_by(PIECE as usize).try_for_each(|offset| {
+        to.write_at(
+            &from.read_vec(PIECE.min(length - offset) as usize, offset)?,
+            offset,
+        )
+    })
 }
 
 /// Replaces a file of the root directory atomically and durably, by way of `NAME.tmp`.
@@ -319,7 +342,11 @@ impl Disk for RealDisk {
         }
     }
 
-    fn bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync>> {
+    fn link(&self, from: &str, to: &str) -> io::Result<()> {
+        fs::hard_link(self.root.join(from), self.root.join(to))
+    }
+
+    fn shared_bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync + Send>> {
         bulk_sync::open(&self.root, dir).filter(|_| self.is_kept)
     }
 

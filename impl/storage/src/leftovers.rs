@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
+use std::sync::{Arc, Weak};
 
 use fencepost::types::Timestamp;
 use uuid::Uuid;
 
+use crate::checkpoint::Checkpoint;
 use crate::journal::{self, FileName, Position};
 use crate::logs::{Logs, read};
 use crate::metadata::PartitionId;
@@ -27,6 +29,8 @@ pub(crate) struct Leftovers {
     deletions: BTreeMap<Uuid, Position>,
     /// The files that each compaction in progress is writing.
     unfinished: BTreeMap<PartitionId, Vec<String>>,
+    /// The checkpoints that are being exported, whose files must stay.
+    exports: Vec<Weak<Checkpoint>>,
     /// The last error, which is not reported twice.
     reported: Option<String>,
 }
@@ -38,6 +42,23 @@ impl Leftovers {
             && self.journal.is_none()
             && self.delayed.is_empty()
             && self.delayed_topics.is_empty()
+    }
+
+    /// Keeps a checkpoint's files until it is dropped.
+    pub(crate) fn keep(&mut self, checkpoint: &Arc<Checkpoint>) {
+        self.exports.retain(|export| export.strong_count() > 0);
+        self.exports.push(Arc::downgrade(checkpoint));
+    }
+
+    pub(crate) fn exports(&self) -> impl Iterator<Item = Arc<Checkpoint>> {
+        self.exports.iter().filter_map(Weak::upgrade)
+    }
+
+    fn exported_names(&self, at: PartitionId) -> Vec<String> {
+        let logs = self
+            .exports()
+            .filter_map(|export| export.partitions.get(&at).cloned());
+        logs.flat_map(|log| log.names()).collect()
     }
 
     pub(crate) fn topic_deleted(&mut self, topic: Uuid, position: Position) {
@@ -88,7 +109,8 @@ impl Leftovers {
     pub(crate) fn delay(&mut self, logs: &Logs, due: impl Fn(PartitionId) -> Option<Timestamp>) {
         for at in self.logs.clone() {
             if let Some((due, log)) = due(at).zip(logs.get(at)) {
-                self.delay_files(logs.files(at).mark_deleted(read(&log).stored()), due);
+                let keep = self.exported_names(at);
+                self.delay_files(logs.files(at).mark_deleted(read(&log).stored(), &keep), due);
             }
         }
         // A deleted topic has no configs, so as in Kafka the broker's default applies.
@@ -129,16 +151,24 @@ impl Leftovers {
     /// Removes deleted topics and unreferenced partition files.
     pub(crate) fn remove_deleted(&mut self, logs: &Logs) -> io::Result<()> {
         let mut result = Ok(());
-        if !self.topics.is_empty() {
-            result = segments::remove_topics(logs.disk.as_ref(), &self.topics)
-                .map(|()| self.topics.clear());
+        let mut topics = self.topics.clone();
+        topics.retain(|topic| {
+            !self
+                .exports()
+                .any(|export| export.metadata.topics.contains_key(topic))
+        });
+        if !topics.is_empty() {
+            result = segments::remove_topics(logs.disk.as_ref(), &topics)
+                .map(|()| self.topics.retain(|topic| !topics.contains(topic)));
         }
         for at in std::mem::take(&mut self.logs) {
-            let keep = self.unfinished.get(&at).map_or(&[][..], Vec::as_slice);
-            let tidied = logs
-                .get(at)
-                .map_or(Ok(()), |log| logs.files(at).tidy(read(&log).stored(), keep));
-            if tidied.is_err() {
+            let mut keep = self.exported_names(at);
+            let is_exported = !keep.is_empty();
+            keep.extend(self.unfinished.get(&at).into_iter().flatten().cloned());
+            let tidied = logs.get(at).map_or(Ok(()), |log| {
+                logs.files(at).tidy(read(&log).stored(), &keep)
+            });
+            if tidied.is_err() || is_exported {
                 self.logs.insert(at);
             }
             result = result.and(tidied);

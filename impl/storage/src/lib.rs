@@ -79,6 +79,7 @@ mod codec;
 pub mod compression;
 mod directory;
 mod disk;
+mod dry_run;
 mod emptied;
 mod error;
 mod failure;
@@ -106,6 +107,8 @@ mod reserve;
 mod segments;
 mod settings;
 mod sim_disk;
+mod subdirectory;
+mod transfer;
 
 #[cfg(test)]
 mod tests;

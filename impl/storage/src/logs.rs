@@ -16,6 +16,7 @@ use crate::partition_log::PartitionLog;
 use crate::read_ahead::Plans;
 use crate::segments::{LogFiles, StoredLog};
 use crate::sync_failure::SyncFailure;
+use crate::transfer::ExportRequests;
 
 pub(crate) type SharedLog = Arc<RwLock<PartitionLog>>;
 
@@ -29,6 +30,7 @@ pub(crate) struct Logs {
     pub(crate) corruption: OnceLock<String>,
     pub(crate) emptied: Emptied,
     pub(crate) read_ahead: Plans,
+    pub(crate) export_requests: ExportRequests,
     /// Partitions whose segments cannot be written.
     pub(crate) stuck: RwLock<BTreeSet<PartitionId>>,
     /// The journal is needed only after this position.
@@ -65,6 +67,7 @@ impl Logs {
             corruption: OnceLock::new(),
             emptied: Emptied::default(),
             read_ahead: Plans::default(),
+            export_requests: ExportRequests::default(),
             stuck: RwLock::default(),
             checkpointed: RwLock::default(),
             producer_expiration_ms: options.producer_expiration_ms,

@@ -7,11 +7,13 @@ use fencepost::batch::RecordBatch;
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::findings::Finding;
+use crate::journal::Position;
 use crate::logs::{Logs, read};
 use crate::metadata::PartitionId;
 use crate::partition_log::PartitionLog;
 use crate::read_ahead::{Key, Planned};
 use crate::segments;
+use crate::transfer::PendingExport;
 
 /// Reads stored batches. Clones share the logs. An appended batch is readable once a checkpoint has reported it.
 #[derive(Clone, Debug)]
@@ -153,6 +155,20 @@ impl Reader {
             self.logs.disk.volume_bytes()?,
             self.logs.disk.available().ok()?,
         ])
+    }
+
+    /// Requests an export of exactly the entries up to `last`. No later entry may have been appended yet.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn request_export(&self, last: Position) -> PendingExport {
+        self.logs.export_requests.add(last)
+    }
+
+    /// The number of partitions that are [stuck](Self::is_stuck).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stuck_partitions(&self) -> usize {
+        read(&self.logs.stuck).len()
     }
 
     /// The path of the data directory, for display.

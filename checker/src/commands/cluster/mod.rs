@@ -29,8 +29,9 @@ pub(super) fn run(args: &Cluster, json: bool) -> Result<Exit, Failure> {
             member: (node, address),
             shard,
             access,
-        } => admin(access)?.add(*node, address, *shard, || {
-            eprintln!("node {node} is catching up")
+        } => admin(access)?.add(*node, address, *shard, |notices| match notices {
+            [] => eprintln!("node {node} is catching up"),
+            _ => eprintln!("{}", notices.join("; ")),
         }),
         Cluster::Remove { node, access } => admin(access)?.remove(*node),
         Cluster::TransferLeader {

@@ -14,7 +14,7 @@ use crate::{plan, shrink};
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub(crate) workload: plan::Plan,
-    pub(super) swarm: Swarm,
+    pub(crate) swarm: Swarm,
     /// A lasting condition under which a transaction must still commit.
     pub(super) degradation: Option<Degradation>,
     pub(super) topology: Topology,

@@ -49,6 +49,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("request limits", node::limits::check_requests),
     ("snapshot transfer", storage::snapshot::check),
     ("timers in every state", node::timers::check),
+    ("unequal disks", quorum::disks::check),
 ];
 
 /// Consecutive seeds take the checks in turn.

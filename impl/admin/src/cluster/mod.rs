@@ -104,13 +104,13 @@ impl Admin {
 
     /// Adds a voter, by default to the shard that has its ID, or else to shard 0.
     ///
-    /// Calls `on_progress` before each attempt while the node is catching up.
+    /// Calls `on_progress` with the leader's notices before each attempt while the node is catching up.
     pub fn add(
         &mut self,
         node: i32,
         address: &str,
         shard: Option<u16>,
-        on_progress: impl Fn(),
+        on_progress: impl Fn(&[String]),
     ) -> Result<Status, Error> {
         self.restart_timeout();
         let shard = match shard {
@@ -130,7 +130,7 @@ impl Admin {
         self.prepare(shard)?;
         self.with_leader(shard, |admin, status| {
             if status.is_catching_up(node) {
-                on_progress();
+                on_progress(&status.notices);
                 admin.restart_timeout();
             }
             let response = admin.client.call(0, &request)?;

@@ -7,6 +7,10 @@ use kafka_protocol::messages::describe_quorum_response::{Node, PartitionData};
 use serde::ser::SerializeStruct;
 use serde::{Serialize, Serializer};
 
+/// The broker's tagged fields of a partition, with one message on each line.
+const REJECTIONS_TAG: i32 = 10_000;
+const NOTICES_TAG: i32 = 10_001;
+
 #[derive(Debug)]
 pub struct Status {
     /// By number, and never empty.
@@ -22,6 +26,10 @@ pub(super) struct ShardStatus {
     members: Vec<Member>,
     /// The broken links and the unfinished recoveries that its leader reports.
     warnings: Vec<String>,
+    /// Why its leader rejects writes. A rolling restart may be the remedy, so the shard still counts as healthy.
+    write_rejections: Vec<String>,
+    /// Nearly full disks, and the progress of snapshots.
+    pub(super) notices: Vec<String>,
     /// It comes from a broker of another shard, which cannot tell an outage from a cut.
     #[serde(skip)]
     pub(super) is_indirect: bool,
@@ -127,9 +135,21 @@ impl ShardStatus {
             });
         let message = quorum.error_message.iter().filter(|_| leader.is_some());
         let warnings = message.flat_map(|text| text.lines());
+        let tagged = |tag| {
+            let text = quorum
+                .unknown_tagged_fields
+                .get(&tag)
+                .map(|bytes| String::from_utf8_lossy(bytes));
+            text.unwrap_or_default()
+                .lines()
+                .map(|line| line.replace(char::is_control, " "))
+                .collect()
+        };
         Self {
             shard,
             leader,
+            write_rejections: tagged(REJECTIONS_TAG),
+            notices: tagged(NOTICES_TAG),
             term: quorum.leader_epoch,
             committed_entries: quorum.high_watermark,
             members: members.collect(),
@@ -199,8 +219,11 @@ impl fmt::Display for ShardStatus {
                 self.term
             )?,
         }
-        for warning in &self.warnings {
+        for warning in self.warnings.iter().chain(&self.write_rejections) {
             writeln!(out, "warning: {warning}")?;
+        }
+        for notice in &self.notices {
+            writeln!(out, "note: {notice}")?;
         }
         writeln!(out, "node  role          lag  last response  peer address")?;
         for it in &self.members {

@@ -17,12 +17,22 @@ use super::convert::text;
 use super::quorum::listener_name;
 use crate::metadata_log::METADATA_TOPIC;
 use crate::security::authorization::acl::Resource;
+use crate::state::rejections::Rejection;
 use crate::state::topology::{Cluster, OtherShard, Topology};
 
 /// The first version with directory IDs and addresses.
 const ENDPOINTS_VERSION: i16 = 2;
 
-pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: i32) -> Handled {
+/// Tagged fields of a partition, with one message on each line. Unlike a warning, neither holds up a rolling restart.
+const REJECTIONS_TAG: i32 = 10_000;
+const NOTICES_TAG: i32 = 10_001;
+
+pub(super) fn handle(
+    cx: RequestContext<'_>,
+    topology: &Topology,
+    leader_epoch: i32,
+    rejections: &[Rejection],
+) -> Handled {
     let request: DescribeQuorumRequest = cx.decode()?;
     let mut response = DescribeQuorumResponse::default();
     if let Err(error) = cx.access.require(Resource::Cluster) {
@@ -81,6 +91,21 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
         .with_observers(replicas(false));
     if cx.version() >= ENDPOINTS_VERSION {
         partition.error_message = Some(topology.warnings().join("\n").into());
+        let rejections = rejections
+            .iter()
+            .map(|rejection| rejection.message())
+            .join("\n");
+        let notices = status
+            .replicas
+            .iter()
+            .filter(|replica| replica.is_reachable)
+            .filter_map(notice)
+            .join("\n");
+        let fields = [(REJECTIONS_TAG, rejections), (NOTICES_TAG, notices)].into_iter();
+        let fields = fields.filter(|(_, text)| !text.is_empty());
+        partition
+            .unknown_tagged_fields
+            .extend(fields.map(|(tag, text)| (tag, text.into())));
         response.nodes.extend(
             status
                 .replicas
@@ -91,6 +116,23 @@ pub(super) fn handle(cx: RequestContext<'_>, topology: &Topology, leader_epoch: 
     }
     response.topics.push(metadata_topic(partition));
     cx.respond(&response)
+}
+
+fn notice(replica: &ReplicaStatus) -> Option<String> {
+    let node = replica.id.node;
+    let Some(transfer) = &replica.transfer else {
+        return replica
+            .is_low_on_space
+            .then(|| format!("the disk of node {node} is nearly full"));
+    };
+    let [remaining, total] =
+        [transfer.remaining_bytes, transfer.total_bytes].map(|bytes| bytes.div_ceil(1 << 20));
+    let time = transfer.time_left.map_or_else(String::new, |time| {
+        format!(", about {} s", time.as_secs() + 1)
+    });
+    let progress =
+        format!("node {node} is receiving a snapshot: {remaining} of {total} MiB left{time}");
+    transfer.problem.clone().or((total > 0).then_some(progress))
 }
 
 /// The last known members of another shard. If it had a leader, the request would have been forwarded.

@@ -88,6 +88,7 @@ use crate::state::ids::IdGenerator;
 use crate::state::jobs::Job;
 use crate::state::metadata_writer::MetadataWriter;
 use crate::state::pending::Origin;
+use crate::state::rejections::Rejection;
 use crate::state::replicas::Replicas;
 use crate::state::store::Store;
 use crate::state::topic_admin::TopicAdmin;
@@ -300,7 +301,10 @@ fn dispatch(key: ApiKey, cx: RequestContext<'_>, parts: Parts<'_>) -> Handled {
             describe_topic_partitions::handle(cx, &replicas.topics, &config.topology)
         }
         ApiKey::EndQuorumEpoch => end_quorum_epoch::handle(cx, controller, &config.topology),
-        ApiKey::DescribeQuorum => describe_quorum::handle(cx, &config.topology, leader_epoch.get()),
+        ApiKey::DescribeQuorum => {
+            let rejections = Rejection::current(store, &replicas.topics, &config.topology, image);
+            describe_quorum::handle(cx, &config.topology, leader_epoch.get(), &rejections)
+        }
         ApiKey::AddRaftVoter => add_raft_voter::handle(cx, controller, &config.topology),
         ApiKey::RemoveRaftVoter => {
             remove_raft_voter::handle(cx, config, controller, image, &replicas.topics)

@@ -3,7 +3,6 @@
 use fencepost::error_code::ErrorCode;
 use fencepost::partition::{Acks, CheckedRecords, Event, ProduceBatch, TransactionSupport};
 use fencepost::types::{ProducerEpoch, ProducerId, Timestamp, TopicPartition, TransactionalId};
-use fencepost_storage::Config;
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::ProduceResponse;
@@ -15,12 +14,10 @@ use super::context::{Handled, RequestContext};
 use crate::metadata_log::image::Image;
 use crate::protocol::rejection::RequestError;
 use crate::security::authorization::acl::Resource;
-use crate::settings::cluster::check_min_isr;
-use crate::settings::describe::MIN_ISR;
-use crate::settings::dynamic::Scope;
 use crate::state::checks::{RejectedBatch, transaction_of};
 use crate::state::pending::Outcome;
 use crate::state::queue::Work;
+use crate::state::rejections::lacks_replicas;
 use crate::state::store::Store;
 use crate::state::topics::{Topics, is_internal};
 use crate::state::topology::Topology;
@@ -57,7 +54,9 @@ pub(super) fn handle(
         let verdict = transaction
             .and_then(|()| name.map_or(Ok(()), |it| cx.access.require(Resource::Topic(it))));
         let verdict = verdict.and_then(|()| match name.and_then(|it| topics.topic(it)) {
-            Some(topic) if request.acks == -1 => check_replicas(&topic.config, topology, image),
+            Some(topic) if request.acks == -1 && lacks_replicas(&topic.config, topology, image) => {
+                Err(ResponseError::NotEnoughReplicas)
+            }
             Some(_) | None => Ok(()),
         });
         let indexes = topic.partition_data.iter().map(|it| it.index).collect_vec();
@@ -134,30 +133,6 @@ pub(super) fn handle(
         });
         ProduceResponse::default().with_responses(responses.collect())
     })
-}
-
-/// No request can put `min.insync.replicas` above the majority, but `fencepost cluster recover` leaves one voter.
-fn check_replicas(topic: &Config, topology: &Topology, image: &Image) -> Result<(), ResponseError> {
-    let Some(cluster) = &topology.cluster else {
-        return Ok(());
-    };
-    let defaults =
-        [Scope::Broker(topology.node), Scope::Cluster].map(|it| image.configs().get(&it));
-    let mut layers = [topic].into_iter().chain(defaults.into_iter().flatten());
-    let voters = || {
-        cluster
-            .status
-            .replicas
-            .iter()
-            .filter(|it| it.is_voter)
-            .count()
-    };
-    match layers.find_map(|it| it.get(MIN_ISR)?.parse().ok()) {
-        Some(required) => {
-            check_min_isr(MIN_ISR, required, voters()).or(Err(ResponseError::NotEnoughReplicas))
-        }
-        None => Ok(()),
-    }
 }
 
 fn admit(

@@ -250,6 +250,9 @@ impl Member {
             }
             engine::Event::Status(status) => {
                 self.membership.reported();
+                if let Some(leader) = &mut self.nodes.leader {
+                    leader.node.set_spare_bytes(status.spare_bytes);
+                }
                 self.update_status(status);
             }
             engine::Event::Received(from, payload) => match PeerMessage::decode(payload) {
@@ -276,6 +279,9 @@ impl Member {
         let mut leader = Leader::open(self.config.clone(), term, state, self.clock)?;
         // After its first step, the leader would take the inherited deletions for new ones.
         leader.node.inherit(&self.nodes.follower);
+        leader
+            .node
+            .set_spare_bytes(self.membership.status().spare_bytes);
         for event in self.clients.opened() {
             leader.step(event, self.clock);
         }

@@ -138,7 +138,10 @@ impl Scheduler {
         let is_old = self
             .backlog_since
             .is_some_and(|since| elapsed >= since + self.schedule.checkpoint_age);
-        if is_old || storage.new_bytes() >= self.schedule.checkpoint_bytes {
+        if is_old
+            || storage.has_export_request()
+            || storage.new_bytes() >= self.schedule.checkpoint_bytes
+        {
             self.checkpoint(storage, host)?;
         }
         if self.may_delete(host) && self.retention.fire(elapsed) {

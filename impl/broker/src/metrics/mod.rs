@@ -330,7 +330,8 @@ impl Metrics {
             let counter = self.denials.get_or_create(&Request(*api));
             counter.inc_by(total.saturating_sub(counter.get()));
         }
-        self.quorum.update(&node.topology, node.shard_requests);
+        self.quorum
+            .update(&node.topology, node.shard_requests, &node.rejections);
         self.usage.update(&node.usage);
         self.lags.clear();
         for (at, lag) in &node.lags {

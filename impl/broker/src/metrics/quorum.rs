@@ -6,6 +6,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
+use crate::state::rejections::Rejection;
 use crate::state::topology::Topology;
 
 type ById<M> = Family<[(&'static str, i32); 1], M>;
@@ -22,6 +23,8 @@ pub(super) struct QuorumMetrics {
     committed: Gauge,
     lag: ById<Gauge>,
     in_sync: ById<Gauge>,
+    snapshot_bytes: ById<Gauge>,
+    rejections: Family<[(&'static str, &'static str); 1], Gauge>,
     silence: ById<Gauge<f64, AtomicU64>>,
 }
 
@@ -83,10 +86,30 @@ impl QuorumMetrics {
             "1 for each shard without which this leader cannot complete a recovery",
             this.recovery_awaits.clone(),
         );
+        registry.register(
+            "fencepost_cluster_replica_snapshot_remaining_bytes",
+            "On the leader: what each node still lacks of a snapshot",
+            this.snapshot_bytes.clone(),
+        );
+        registry.register(
+            "fencepost_writes_rejected",
+            "On the leader: 1 for each reason for which it rejects valid writes now",
+            this.rejections.clone(),
+        );
         this
     }
 
-    pub(super) fn update(&self, topology: &Topology, shard_requests: usize) {
+    pub(super) fn update(
+        &self,
+        topology: &Topology,
+        shard_requests: usize,
+        rejections: &[Rejection],
+    ) {
+        for reason in Rejection::ALL {
+            self.rejections
+                .get_or_create(&[("reason", reason.label())])
+                .set(rejections.contains(&reason).into());
+        }
         self.shard.set(topology.shard().into());
         self.shard_requests.set(shard_requests as i64);
         for shard in topology.shards() {
@@ -111,6 +134,7 @@ impl QuorumMetrics {
         self.term.set(status.term.cast_signed());
         self.committed.set(status.committed.cast_signed());
         self.lag.clear();
+        self.snapshot_bytes.clear();
         self.silence.clear();
         self.in_sync.clear();
         for replica in status
@@ -119,6 +143,13 @@ impl QuorumMetrics {
             .filter(|_| topology.leader == Some(topology.node))
         {
             let label = [("node", replica.id.node)];
+            let remaining = replica
+                .transfer
+                .as_ref()
+                .map_or(0, |transfer| transfer.remaining_bytes);
+            self.snapshot_bytes
+                .get_or_create(&label)
+                .set(remaining.cast_signed());
             self.in_sync
                 .get_or_create(&label)
                 .set(topology.is_online(replica.id.node.into()).into());

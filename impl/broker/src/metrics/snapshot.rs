@@ -12,6 +12,7 @@ use fencepost::types::{Timestamp, TopicPartition};
 use super::usage::Usage;
 use crate::state::State;
 use crate::state::budget::{Pool, transaction_bytes};
+use crate::state::rejections::Rejection;
 use crate::state::replicas::{Groups, Replicas};
 use crate::state::topics::{Topics, is_internal};
 use crate::state::topology::Topology;
@@ -35,6 +36,7 @@ pub(crate) struct Measured {
     pub(crate) topics: usize,
     pub(crate) partitions: usize,
     pub(crate) topology: Topology,
+    pub(crate) rejections: Vec<Rejection>,
     /// Markers and verifications that await a response from another shard.
     pub(super) shard_requests: usize,
     /// The high watermark minus the last stable offset, where it is positive.
@@ -69,6 +71,12 @@ impl Measured {
             topics: topics.iter().filter(|(name, _)| !is_internal(name)).count(),
             partitions: own_partitions(topics),
             lags: lags(topics),
+            rejections: Rejection::current(
+                &state.store,
+                topics,
+                &state.config.topology,
+                &state.metadata,
+            ),
             topology: state.config.topology.clone(),
             shard_requests: state.remote_markers().count() + verifications.count(),
             groups: groups_by_state(groups),

@@ -177,6 +177,10 @@ impl Node {
         }
     }
 
+    pub(crate) fn set_spare_bytes(&mut self, spare: Option<u64>) {
+        self.state.store.set_spare_bytes(spare);
+    }
+
     /// Takes over what only the member's follower remembers.
     pub(crate) fn inherit(&mut self, follower: &Self) {
         let former = &follower.state.replicas.topics.former_placements;

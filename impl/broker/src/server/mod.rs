@@ -364,7 +364,12 @@ async fn render(
             node.topology.readiness()?;
             let lines = ["ok".to_owned()]
                 .into_iter()
-                .chain(node.topology.warnings());
+                .chain(node.topology.warnings())
+                .chain(
+                    node.rejections
+                        .iter()
+                        .map(|rejection| rejection.message().to_owned()),
+                );
             Ok(lines.map(|line| line + "\n").collect())
         }
     }

@@ -24,6 +24,7 @@ pub(crate) mod offset_search;
 pub(crate) mod pending;
 pub(crate) mod queue;
 pub(crate) mod recovery;
+pub(crate) mod rejections;
 pub(crate) mod replicas;
 pub(crate) mod router;
 pub(crate) mod shard_message;
@@ -38,6 +39,7 @@ mod txn_events;
 pub(crate) mod txn_log;
 pub(crate) mod verification;
 pub(crate) mod watch;
+mod write_budget;
 
 use fencepost::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost::coordinator::{Coordinator, Ownership, Slot};

@@ -12,6 +12,7 @@ use super::config::NodeConfig;
 use super::replicas::Replicas;
 use super::tail_cache::TailCache;
 use super::topics::Topics;
+use super::write_budget::WriteBudget;
 use crate::metadata_log::{METADATA_PARTITION, METADATA_TOPIC};
 
 /// A change that may complete a waiting fetch.
@@ -41,6 +42,7 @@ pub(crate) struct Store {
     recovered: Position,
     position: Position,
     is_low_on_space: bool,
+    budget: WriteBudget,
     /// Whether segment writes lag too far behind the journal.
     is_far_behind: bool,
     changes: Vec<LogChange>,
@@ -132,6 +134,7 @@ impl Store {
 
     /// Appends a batch that no replica keeps in memory.
     pub(crate) fn append_uncached(&mut self, id: PartitionId, batch: RecordBatch) {
+        self.budget.append(batch.bytes().len());
         self.position = self.append_entry(Entry::Batch { at: id, batch });
     }
 
@@ -155,6 +158,7 @@ impl Store {
     }
 
     pub(crate) fn take_group(&mut self) -> Option<Group> {
+        self.budget.propose();
         self.disk.as_mut()?.journal.take_group()
     }
 
@@ -252,13 +256,30 @@ impl Store {
         }
     }
 
+    /// See [`fencepost_cluster::Status::spare_bytes`].
+    pub(crate) fn set_spare_bytes(&mut self, spare: Option<u64>) {
+        let was_full = self.budget.is_quorum_full();
+        self.budget.report(spare);
+        match (was_full, spare) {
+            (false, Some(0)) => self.report(
+                "the quorum's disks are nearly full: Produce is rejected until space is freed",
+            ),
+            (true, Some(1..)) => self.report("the quorum's disks have free space again"),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn lacks_space(&self) -> bool {
+        self.is_low_on_space || self.budget.is_exhausted()
+    }
+
     /// Whether clients may write to a partition.
     pub(crate) fn accepts_writes(&self, id: Option<PartitionId>) -> bool {
         let is_stuck = self
             .reader()
             .zip(id)
             .is_some_and(|(reader, id)| reader.is_stuck(id));
-        !(self.is_low_on_space || self.is_far_behind || is_stuck)
+        !(self.lacks_space() || self.is_far_behind || is_stuck)
     }
 
     /// Queues a warning for the operator.

@@ -12,7 +12,7 @@ use fencepost_storage::replica::{LeaderState, ReplicaStore};
 use fencepost_storage::{Disk, Entry, Metadata, MetadataImage, Options, PartitionId, SimDisk};
 use uuid::Uuid;
 
-use crate::{Command, Config, Engine, Event, Input, Output, Status};
+use crate::{Command, Config, Engine, Event, Input, Lane, Output, Status};
 
 const STEPS_PER_CHECKPOINT: u32 = 50;
 const PARTITION: PartitionId = PartitionId {
@@ -48,9 +48,16 @@ pub(super) struct Cluster {
     pub(super) step: Duration,
     /// How many messages were sent.
     pub(super) messages: usize,
+    /// The size of the snapshot messages among them.
+    pub(super) snapshot_bytes: u64,
+    /// The additional delay of each snapshot message.
+    pub(super) snapshot_delay: Duration,
+    delayed: VecDeque<(Duration, String, Bytes)>,
     steps: u32,
     /// The number of records that were proposed.
     written: i64,
+    /// The log start offset.
+    start: i64,
 }
 
 impl Cluster {
@@ -74,6 +81,10 @@ impl Cluster {
             now: Duration::ZERO,
             step: Duration::from_millis(10),
             messages: 0,
+            snapshot_bytes: 0,
+            snapshot_delay: Duration::ZERO,
+            delayed: VecDeque::new(),
+            start: 0,
             steps: 0,
             written: 0,
         };
@@ -109,6 +120,7 @@ impl Cluster {
         (config.retention_bytes, config.message_bytes) = (0, 32 << 10);
         let options = Options {
             journal_file_bytes: 32 << 10,
+            segment_bytes: 16 * RECORD_BYTES,
             ..Options::default()
         };
         let disk = Arc::new(member.disk.clone());
@@ -127,6 +139,8 @@ impl Cluster {
 
     /// Starts a member on an empty disk, and makes the leader add it.
     pub(super) fn replace(&mut self, node: usize) {
+        self.stop(node);
+        self.run_for(Duration::from_secs(3));
         self.members[node].disk = SimDisk::new(self.steps.into());
         let disk: Arc<dyn Disk> = Arc::new(self.members[node].disk.clone());
         let address = format!("node{node}:9191");
@@ -172,6 +186,15 @@ impl Cluster {
                 batch: batch.write().unwrap(),
             });
         }
+    }
+
+    /// Deletes all but the last records.
+    pub(super) fn retain(&mut self, records: u64) {
+        self.start = self.written - records as i64;
+        self.commit(Entry::Metadata(Metadata::LogStart {
+            at: PARTITION,
+            offset: Offset::new(self.start),
+        }));
     }
 
     fn commit(&mut self, entry: Entry) {
@@ -228,7 +251,7 @@ impl Cluster {
             it.status(node).is_in_sync && it.has_stored_everything(node)
         });
         let reader = self.process(node).store.reader();
-        for offset in 0..self.written {
+        for offset in self.start..self.written {
             let read = reader.read(PARTITION, Offset::new(offset), end, 1).unwrap();
             let expected = value(offset);
             assert_eq!(read[0].base_offset(), Offset::new(offset));
@@ -267,7 +290,22 @@ impl Cluster {
                 Vec::new()
             });
         self.messages += sent.len();
-        for (address, message) in sent {
+        let mut arriving = Vec::new();
+        for (address, lane, message) in sent {
+            if lane == Lane::Snapshot {
+                self.snapshot_bytes += message.len() as u64;
+                self.delayed
+                    .push_back((self.now + self.snapshot_delay, address, message));
+            } else {
+                arriving.push((address, message));
+            }
+        }
+        while let Some((_, address, message)) =
+            self.delayed.pop_front_if(|(due, ..)| *due <= self.now)
+        {
+            arriving.push((address, message));
+        }
+        for (address, message) in arriving {
             let to: usize = address["node".len()..][..1].parse().unwrap();
             if let Some(receiver) = &mut self.members[to].process {
                 receiver.inputs.push_back(Input::Message(message));
@@ -283,7 +321,7 @@ impl Process {
         now: Duration,
         checkpoints: bool,
         flushes: bool,
-    ) -> io::Result<Vec<(String, Bytes)>> {
+    ) -> io::Result<Vec<(String, Lane, Bytes)>> {
         if checkpoints {
             // A checkpoint that fails is repeated later, as by the broker's scheduler.
             let _ = self
@@ -303,8 +341,10 @@ impl Process {
             for output in self.engine.step(input, now)? {
                 match output {
                     Output::Send {
-                        address, message, ..
-                    } => sent.push((address, message)),
+                        address,
+                        lane,
+                        message,
+                    } => sent.push((address, lane, message)),
                     Output::Task(task) => {
                         task.run(&mut self.store);
                         self.inputs.push_back(Input::Wake);

@@ -142,15 +142,26 @@ fn a_member_without_data_cannot_be_recovered() {
 }
 
 #[test]
-fn a_disk_that_is_too_small_stops_the_node_until_it_is_enlarged() {
-    let (mut cluster, _, follower) = with_outdated_follower(6, |cluster, _| {
-        cluster.write(OLD_RECORDS);
-    });
-    cluster.restart(follower);
-    cluster.run_until("the exit", |it| it.members[follower].failure.is_some());
-    let error = cluster.members[follower].failure.take().unwrap();
-    assert!(error.to_string().contains("enlarge the disk"), "{error}");
-    cluster.members[follower].disk.set_capacity(u64::MAX);
-    cluster.restart(follower);
-    cluster.assert_catches_up(follower);
+fn a_follower_whose_disk_is_too_small_keeps_its_data_until_the_shortage_ends() {
+    for is_enlarged in [true, false] {
+        let (mut cluster, leader, follower) = with_outdated_follower(6, |cluster, _| {
+            cluster.write(OLD_RECORDS);
+        });
+        cluster.restart(follower);
+        cluster.run_for(SETTLE * 4);
+        let transfer = cluster.status(leader).replicas[follower].transfer.clone();
+        assert!(
+            transfer
+                .unwrap()
+                .problem
+                .unwrap()
+                .contains("enlarge the disk")
+        );
+        assert!(!cluster.is_discarded(follower));
+        match is_enlarged {
+            true => cluster.members[follower].disk.set_capacity(u64::MAX),
+            false => cluster.retain(OLD_RECORDS),
+        }
+        cluster.assert_catches_up(follower);
+    }
 }

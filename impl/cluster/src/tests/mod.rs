@@ -4,3 +4,4 @@ mod cluster;
 mod discard;
 mod recovery;
 mod rounds;
+mod transfers;

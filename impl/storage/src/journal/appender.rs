@@ -72,6 +72,11 @@ impl Appender {
         self.written
     }
 
+    /// The bytes that can be written without growing the file.
+    pub(super) fn preallocated(&self) -> u64 {
+        self.filled.saturating_sub(self.offset)
+    }
+
     pub(super) fn is_synced(&self) -> bool {
         self.synced >= self.written
     }

@@ -104,6 +104,11 @@ impl RecordLog {
         self.bounds.last.term
     }
 
+    /// The bytes that can be appended even on a full disk.
+    pub fn preallocated(&self) -> u64 {
+        self.appender.preallocated()
+    }
+
     /// Writes and fsyncs records.
     pub fn append(&mut self, records: &[Bytes]) -> io::Result<Vec<Address>> {
         self.write(records)

@@ -76,12 +76,24 @@ impl fmt::Debug for EncodedGroup {
     }
 }
 
-/// Queues committed entries for the maintenance thread, without I/O.
+/// One measurement of the disk, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct Space {
+    /// What the file system reports as free.
+    pub available: u64,
+    /// The applied batches that are not in segments yet.
+    pub backlog: u64,
+    /// The size of a journal file.
+    pub journal_file: u64,
+}
+
+/// Queues committed entries for the maintenance thread, without reading or writing a file.
 #[derive(Debug)]
 pub struct Applier {
     logs: Arc<Logs>,
     applied: Position,
     stored: StoredEnds,
+    journal_file_bytes: u64,
     /// A replica's checkpoints refer to the journal by position alone, so this never changes.
     location: Location,
     /// Some logs of a checkpoint are ahead of its position, so replay can bring back a `cleanup.policy` that is older than
@@ -96,6 +108,7 @@ impl Applier {
             applied: storage.journal.applied,
             stored: StoredEnds::new(storage.logs.ends().into_iter().collect()),
             location: storage.journal.at,
+            journal_file_bytes: storage.defaults.options.journal_file_bytes,
             pin: Some(storage.pin.clone()),
         }
     }
@@ -154,8 +167,18 @@ impl Applier {
         Some(self.logs.disk.display(&segments::dir(at)))
     }
 
-    /// Whether the disk was nearly full when it was last checked.
-    pub fn is_low_on_space(&self) -> bool {
-        self.logs.backlog.was_low_on_space()
+    /// The position up to which storage has everything, in its segments or in its backlog.
+    pub fn applied(&self) -> Position {
+        self.applied
+    }
+
+    /// Measures the disk.
+    pub fn space(&self) -> Space {
+        Space {
+            // The maintenance thread reports the error.
+            available: self.logs.disk.available().unwrap_or(u64::MAX),
+            backlog: self.logs.backlog.bytes() as u64,
+            journal_file: self.journal_file_bytes,
+        }
     }
 }

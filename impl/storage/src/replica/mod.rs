@@ -9,10 +9,7 @@
 
 mod applier;
 mod contents;
-mod dry_run;
-mod snapshot;
 mod store;
-mod subdirectory;
 pub(crate) mod verification;
 
 use std::collections::BTreeSet;
@@ -27,17 +24,17 @@ use uuid::Uuid;
 use crate::checkpoint::Checkpoint;
 use crate::directory::{self, UNFINISHED_MEMBER};
 use crate::disk::{read_file, replace_file};
+use crate::dry_run::DryRun;
 use crate::format::{self, Format};
 use crate::settings::Defaults;
+use crate::subdirectory::Subdirectory;
 use crate::{Config, Disk, FormatError, Lock, OpenError, Options, Position, Storage, journal};
-use dry_run::DryRun;
-use subdirectory::Subdirectory;
 
 pub use crate::journal::{Address, RecordLog};
-pub use applier::{Applier, EncodedGroup};
+pub use crate::transfer::{Export, Import, PendingExport};
+pub use applier::{Applier, EncodedGroup, Space};
 pub use contents::Contents;
-pub use snapshot::Export;
-pub use store::{FollowerState, LeaderState, ReplicaStore};
+pub use store::{FollowerState, LeaderState, ReplicaStore, SnapshotFit};
 pub use verification::CorruptSegment;
 
 const RAFT: &str = "raft";
@@ -215,7 +212,11 @@ impl Directory {
 }
 
 fn sync_tree(disk: &dyn Disk, dir: &str) -> io::Result<()> {
-    for name in disk.list(dir)? {
+    for name in disk
+        .list(dir)?
+        .into_iter()
+        .filter(|name| !directory::is_ignorable(name))
+    {
         let path = format!("{dir}/{name}");
         let path = path.trim_start_matches('/');
         let synced = match disk.open(path) {

@@ -2,6 +2,7 @@
 
 use std::collections::{HashSet, VecDeque};
 use std::io;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -9,14 +10,14 @@ use fencepost::batch::RecordBatch;
 use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use super::applier::Applier;
-use super::snapshot::{Export, Import};
-use super::subdirectory::Subdirectory;
 use crate::background::Scope;
 use crate::checkpoint::{self, Checkpoint};
 use crate::disk::replace_file;
 use crate::journal::{Chunk, FileName, Location, Position, Start};
 use crate::logs::{Logs, write};
 use crate::settings::Defaults;
+use crate::subdirectory::Subdirectory;
+use crate::transfer::{self, Export, Import, Seed};
 use crate::{
     Background, Disk, Journal, Lock, MetadataImage, OpenError, PartitionId, Reader, Recovered,
     segments,
@@ -54,8 +55,19 @@ pub struct FollowerState {
 
 #[derive(Debug)]
 enum Staged {
-    Receiving(Import),
+    Receiving(Box<Import>),
     Complete(Box<Background>),
+}
+
+/// Whether the disk can hold a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SnapshotFit {
+    /// Together with the current generation.
+    Beside,
+    /// Only after [`ReplicaStore::discard`].
+    Instead,
+    /// Even then, this many bytes are missing.
+    Lacks(u64),
 }
 
 /// The current generation, and the next one while a snapshot arrives.
@@ -78,7 +90,7 @@ impl ReplicaStore {
         generation: u64,
     ) -> Result<Self, OpenError> {
         let current = open_generation(&disk, generation, lock.clone(), defaults)?;
-        let mut store = Self {
+        let store = Self {
             is_discarded: is_discarded(&disk, generation)?,
             disk,
             lock,
@@ -86,8 +98,9 @@ impl ReplicaStore {
             current,
             staged: None,
         };
+        // A transfer may continue.
         store
-            .remove_other_generations()
+            .remove_generations_except(generation..=generation + 1)
             .map_err(|it| OpenError::io(store.disk.as_ref(), "", it))?;
         Ok(store)
     }
@@ -172,20 +185,73 @@ impl ReplicaStore {
             // A full disk must not prevent a new replica. The next checkpoint reports the error.
             let _ = self.current.store_or_free_space(now, Scope::All);
         }
-        Export::new(
-            self.current.logs.disk.clone(),
-            self.current.pin.clone(),
-            self.current.forced_removals.clone(),
-            self.current.bounds.snapshot_files,
-        )
+        self.current.export()
     }
 
-    /// Starts to receive a snapshot, discarding any unfinished one.
+    /// Starts to receive a snapshot without a manifest, discarding any unfinished one.
     pub fn begin_import(&mut self) -> io::Result<()> {
         self.staged = None;
-        let disk = Subdirectory::create(&self.disk, &directory(self.generation + 1))?;
-        self.staged = Some(Staged::Receiving(Import::new(disk)?));
+        Subdirectory::create(&self.disk, &directory(self.generation + 1))?;
+        self.staged = Some(Staged::Receiving(self.take_import()?));
         Ok(())
+    }
+
+    fn take_import(&mut self) -> io::Result<Box<Import>> {
+        match self.staged.take() {
+            Some(Staged::Receiving(import)) => Ok(import),
+            Some(Staged::Complete(_)) | None => {
+                Import::open(&self.disk, &directory(self.generation + 1)).map(Box::new)
+            }
+        }
+    }
+
+    /// Compares the size of the snapshot with the disk.
+    pub fn fit(&mut self, manifest: Bytes) -> io::Result<SnapshotFit> {
+        let manifest =
+            Checkpoint::decode(self.disk.as_ref(), manifest).map_err(io::Error::other)?;
+        let mut usable = self.disk.available()?;
+        // A full disk has no space even for an empty directory.
+        if !self.disk.list(&directory(self.generation + 1))?.is_empty() {
+            let import = self.take_import()?;
+            usable = usable.saturating_add(import.bytes());
+            self.staged = Some(Staged::Receiving(import));
+        }
+        let own = self
+            .seed(true)?
+            .map_or(0, |seed| transfer::total_bytes(&seed.checkpoint));
+        let needed =
+            transfer::total_bytes(&manifest) + self.current.defaults.options.journal_file_bytes;
+        Ok(match needed.saturating_sub(usable) {
+            0 => SnapshotFit::Beside,
+            missing if missing <= own => SnapshotFit::Instead,
+            missing => SnapshotFit::Lacks(missing - own),
+        })
+    }
+
+    /// Starts or continues to receive a snapshot. See [`Import::begin_round`].
+    pub fn begin_round(&mut self, manifest: Bytes) -> io::Result<Bytes> {
+        let seed = self.seed(true)?;
+        self.begin_round_from(seed, manifest)
+    }
+
+    fn begin_round_from(&mut self, seed: Option<Seed>, manifest: Bytes) -> io::Result<Bytes> {
+        let mut import = self.take_import()?;
+        seed.into_iter().for_each(|seed| import.set_seed(seed));
+        let inventory = import.begin_round(manifest)?;
+        self.staged = Some(Staged::Receiving(import));
+        Ok(inventory)
+    }
+
+    fn seed(&self, is_live: bool) -> io::Result<Option<Seed>> {
+        if self.is_discarded {
+            return Ok(None);
+        }
+        let checkpoint = Checkpoint::read_swapped(self.current.logs.disk.as_ref())?;
+        Ok(Some(Seed {
+            dir: directory(self.generation),
+            checkpoint,
+            is_live,
+        }))
     }
 
     /// Writes the next chunk of an [`Export`]. After the last one, verifies the snapshot and returns its generation.
@@ -227,12 +293,19 @@ impl ReplicaStore {
         self.is_discarded
     }
 
-    /// Deletes the current generation to make room for a snapshot. Nothing may be applied until that is installed.
+    /// Deletes the current generation to make room for a snapshot, which takes over the files that its manifest shares. Nothing may be
+    /// applied until that is installed.
     #[doc(hidden)]
-    pub fn discard(&mut self) -> io::Result<()> {
+    pub fn discard(&mut self, manifest: Option<Bytes>) -> io::Result<()> {
+        let seed = self.seed(false)?;
         let disk = &self.current.logs.disk;
         disk.rename(checkpoint::NAME, DISCARDED)?;
+        disk.sync_dir("")?;
         self.is_discarded = true;
+        if let Some(manifest) = manifest {
+            // If the disk is too full even for this, those files are received instead.
+            let _ = self.begin_round_from(seed, manifest);
+        }
         let empty = open_generation(
             &self.disk,
             self.generation,
@@ -256,17 +329,22 @@ impl ReplicaStore {
     /// Frees the space of replaced generations and of any snapshot that was not installed.
     pub fn remove_other_generations(&mut self) -> io::Result<()> {
         self.staged = None;
+        self.remove_generations_except(self.generation..=self.generation)
+    }
+
+    fn remove_generations_except(&self, kept: RangeInclusive<u64>) -> io::Result<()> {
         for name in self.disk.list("")? {
             let generation = name
                 .strip_prefix(GENERATION)
                 .and_then(|it| it.parse::<u64>().ok());
-            if generation.is_some_and(|it| it != self.generation) {
+            if generation.is_some_and(|it| !kept.contains(&it)) {
                 self.disk.remove_dir(&name)?;
             }
         }
         if self.generation > 0 {
             self.disk.remove(checkpoint::NAME)?;
             self.disk.remove(DISCARDED)?;
+            self.current.logs.disk.remove(transfer::PROGRESS)?;
             segments::remove_others(self.disk.as_ref(), &[])?;
         }
         Ok(())
@@ -274,7 +352,10 @@ impl ReplicaStore {
 }
 
 fn directory(generation: u64) -> String {
-    format!("{GENERATION}{generation}")
+    match generation {
+        0 => String::new(),
+        _ => format!("{GENERATION}{generation}"),
+    }
 }
 
 pub(super) fn disk_of(root: &Arc<dyn Disk>, generation: u64) -> Arc<dyn Disk> {

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use fencepost::types::Offset;
 use uuid::Uuid;
 
-use super::dry_run::DryRun;
 use crate::checkpoint::Checkpoint;
+use crate::dry_run::DryRun;
 use crate::findings::Findings;
 use crate::metadata::PartitionId;
 use crate::segments::{self, Kind, LogFiles, StoredLog};

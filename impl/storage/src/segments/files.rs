@@ -108,6 +108,7 @@ impl<'a> LogFiles<'a> {
 
     /// Removes the unreferenced files, except those to `keep`.
     pub(crate) fn tidy(&self, log: &StoredLog, keep: &[String]) -> io::Result<()> {
+        let keep: HashSet<&String> = keep.iter().collect();
         for name in Self::unreferenced(log, &self.names()?) {
             if !keep.contains(name) {
                 self.disk.remove(&self.path(name))?;
@@ -118,9 +119,12 @@ impl<'a> LogFiles<'a> {
 
     /// Renames the `.log` files of deleted or replaced segments, which [`Self::tidy`] then leaves alone. Returns their new
     /// paths. `log` must be checkpointed, and its swap not begun.
-    pub(crate) fn mark_deleted(&self, log: &StoredLog) -> Vec<String> {
+    pub(crate) fn mark_deleted(&self, log: &StoredLog, keep: &[String]) -> Vec<String> {
         let live = log.segments.iter().filter(|it| !it.is_swapping);
-        let live: HashSet<String> = live.map(|it| Kind::Log.name(it.base)).collect();
+        let live: HashSet<String> = live
+            .map(|it| Kind::Log.name(it.base))
+            .chain(keep.iter().cloned())
+            .collect();
         // After an error, `tidy` removes the file without a delay or reports why it cannot.
         let names = self.names().unwrap_or_default();
         let deleted = names

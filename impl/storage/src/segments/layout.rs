@@ -110,6 +110,6 @@ fn remove_dirs(disk: &dyn Disk, is_gone: impl Fn(PartitionId) -> bool) -> io::Re
 }
 
 /// The leader epochs, for Kafka's tools only.
-pub(super) const EPOCHS: &str = "leader-epoch-checkpoint";
+pub(crate) const EPOCHS: &str = "leader-epoch-checkpoint";
 /// The file that names the topic, for Kafka's tools.
-pub(super) const PARTITION_METADATA: &str = "partition.metadata";
+pub(crate) const PARTITION_METADATA: &str = "partition.metadata";

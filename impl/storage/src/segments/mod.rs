@@ -31,7 +31,9 @@ pub(crate) use files::{LogFiles, is_unusable};
 pub(crate) use filter::Filter;
 #[cfg(test)]
 pub(crate) use filter::KEY_OVERHEAD;
-pub(crate) use layout::{DIR, Kind, dir, partitions, remove_others, remove_topics};
+pub(crate) use layout::{
+    DIR, EPOCHS, Kind, PARTITION_METADATA, dir, partitions, remove_others, remove_topics,
+};
 pub(crate) use limits::{CompactionLimits, SegmentLimits};
 pub(crate) use segment::Segment;
 pub(crate) use stored_log::StoredLog;

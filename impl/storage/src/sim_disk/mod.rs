@@ -12,6 +12,7 @@ mod names;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -287,8 +288,12 @@ impl State {
     }
 
     fn used(&self) -> u64 {
-        let files = self.names.files();
-        files.map(|(_, file)| self.files[file].len() as u64).sum()
+        // A file can have several names.
+        let files = BTreeSet::from_iter(self.names.files().map(|(_, file)| file));
+        files
+            .into_iter()
+            .map(|file| self.files[file].len() as u64)
+            .sum()
     }
 
     fn check_space(&self, file: usize, length: usize) -> io::Result<()> {
@@ -394,7 +399,13 @@ impl Disk for SimDisk {
         }
     }
 
-    fn bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync>> {
+    fn link(&self, from: &str, to: &str) -> io::Result<()> {
+        let mut state = self.state();
+        let node = state.names.get(from).ok_or_else(|| not_found(from))?;
+        state.change_names(vec![(to.to_string(), Some(node))])
+    }
+
+    fn shared_bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync + Send>> {
         let (disk, dir) = (self.clone(), dir.to_owned());
         Some(Box::new(bulk::SimBulkSync { disk, dir }))
     }
@@ -418,7 +429,10 @@ impl Disk for SimDisk {
 
     fn available(&self) -> io::Result<u64> {
         let state = self.state();
-        Ok(state.capacity.saturating_sub(state.used()))
+        Ok(match state.capacity {
+            u64::MAX => u64::MAX,
+            capacity => capacity.saturating_sub(state.used()),
+        })
     }
 
     fn random(&self) -> u64 {

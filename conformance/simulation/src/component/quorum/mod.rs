@@ -1,6 +1,7 @@
 //! One operation or failure in an otherwise healthy cluster of three nodes.
 
 mod discovery;
+pub(super) mod disks;
 mod fixture;
 mod membership;
 mod retention;

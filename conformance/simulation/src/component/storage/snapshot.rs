@@ -16,7 +16,7 @@ pub(in crate::component) fn check(random: &mut Random) {
     let (receiver, mut target) = convert(random);
     for generation in 1..=2 {
         if random.chance(40) {
-            target.discard().expect(HEALTHY);
+            target.discard(None).expect(HEALTHY);
             if random.chance(50) {
                 target = reopen(&receiver, generation - 1);
             }

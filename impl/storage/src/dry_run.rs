@@ -8,14 +8,14 @@ use crate::disk::{Disk, DiskFile, Lock};
 use crate::logs::{read, write};
 
 #[derive(Debug)]
-pub(super) struct DryRun {
+pub(crate) struct DryRun {
     disk: Arc<dyn Disk>,
     /// The paths that would exist by now, each with the existing file that was renamed to it.
     created: RwLock<BTreeMap<String, Option<String>>>,
 }
 
 impl DryRun {
-    pub(super) fn new(disk: Arc<dyn Disk>) -> Self {
+    pub(crate) fn new(disk: Arc<dyn Disk>) -> Self {
         Self {
             disk,
             created: RwLock::default(),

@@ -7,13 +7,13 @@ use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile, Lock};
 
 #[derive(Clone, Debug)]
-pub(super) struct Subdirectory {
+pub(crate) struct Subdirectory {
     disk: Arc<dyn Disk>,
     name: String,
 }
 
 impl Subdirectory {
-    pub(super) fn open(disk: &Arc<dyn Disk>, name: &str) -> Arc<dyn Disk> {
+    pub(crate) fn open(disk: &Arc<dyn Disk>, name: &str) -> Arc<dyn Disk> {
         Arc::new(Self {
             disk: disk.clone(),
             name: name.to_owned(),
@@ -21,7 +21,7 @@ impl Subdirectory {
     }
 
     /// Creates the directory durably, replacing any of that name.
-    pub(super) fn create(disk: &Arc<dyn Disk>, name: &str) -> io::Result<Arc<dyn Disk>> {
+    pub(crate) fn create(disk: &Arc<dyn Disk>, name: &str) -> io::Result<Arc<dyn Disk>> {
         disk.remove_dir(name)?;
         disk.create_dir(name)?;
         disk.sync_dir("")?;
@@ -29,10 +29,15 @@ impl Subdirectory {
     }
 
     fn path(&self, path: &str) -> String {
-        match path {
-            "" => self.name.clone(),
-            _ => format!("{}/{path}", self.name),
-        }
+        join(&self.name, path)
+    }
+}
+
+/// Either part may be empty.
+pub(crate) fn join(dir: &str, path: &str) -> String {
+    match (dir, path) {
+        (only, "") | ("", only) => only.to_owned(),
+        _ => format!("{dir}/{path}"),
     }
 }
 
@@ -69,10 +74,14 @@ impl Disk for Subdirectory {
         self.disk.sync_dir(&self.path(dir))
     }
 
-    fn bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync>> {
+    fn link(&self, from: &str, to: &str) -> io::Result<()> {
+        self.disk.link(&self.path(from), &self.path(to))
+    }
+
+    fn shared_bulk_sync(&self, dir: &str) -> Option<Box<dyn BulkSync + Send>> {
         Some(Box::new(Bulk(
             self.clone(),
-            self.disk.bulk_sync(&self.path(dir))?,
+            self.disk.shared_bulk_sync(&self.path(dir))?,
         )))
     }
 
@@ -88,6 +97,10 @@ impl Disk for Subdirectory {
         self.disk.available()
     }
 
+    fn volume_bytes(&self) -> Option<u64> {
+        self.disk.volume_bytes()
+    }
+
     fn random(&self) -> u64 {
         self.disk.random()
     }
@@ -98,7 +111,7 @@ impl Disk for Subdirectory {
 }
 
 #[derive(Debug)]
-struct Bulk(Subdirectory, Box<dyn BulkSync>);
+struct Bulk(Subdirectory, Box<dyn BulkSync + Send>);
 
 impl BulkSync for Bulk {
     fn covers(&self, dir: &str) -> bool {
