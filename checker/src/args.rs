@@ -1,5 +1,6 @@
 //! The command line, as clap reads it.
 
+mod backup;
 mod broker;
 mod chaos;
 mod client;
@@ -8,6 +9,7 @@ mod conform;
 mod simulate;
 mod txn;
 
+pub(crate) use backup::{Backup, Restore};
 pub(crate) use broker::{LogFormat, Serve};
 pub(crate) use chaos::{Chaos, Compared, RecordsFormat};
 pub(crate) use client::ClientArgs;
@@ -89,6 +91,16 @@ pub(crate) enum Command {
         after_help = "Example:\n  fencepost cluster status --bootstrap localhost:9092"
     )]
     Cluster(Cluster),
+    /// Take a consistent backup of a running broker or cluster.
+    ///
+    /// A second backup into the same directory copies only what has changed. With an authorizer, it needs a super user.
+    #[command(after_help = "Example:\n  fencepost backup --bootstrap localhost:9092 --to backup")]
+    Backup(Backup),
+    /// Verify a backup, and make a new broker or cluster from it.
+    ///
+    /// The result has another cluster ID and cannot contact the original. Exits with 1 if the backup is corrupt.
+    #[command(after_help = "Example:\n  fencepost restore --from backup --to restored")]
+    Restore(Restore),
     /// List, describe, audit or abort a cluster's transactions.
     #[command(after_help = "Example:\n  fencepost txn hanging --bootstrap localhost:9092")]
     Txn(Txn),

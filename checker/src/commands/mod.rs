@@ -1,6 +1,7 @@
 //! One file for each command.
 
 mod answers;
+mod backup;
 mod chaos;
 mod cluster;
 mod completions;
@@ -16,6 +17,7 @@ mod replay;
 mod replay_impl;
 mod replay_list;
 mod replay_shards;
+mod restore;
 mod serve;
 pub(crate) mod simulate;
 mod txn;
@@ -44,6 +46,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Command::Conform(args) => conform::run(args, json),
         Command::Simulate(args) => simulate::run(args, json, progress),
         Command::Cluster(args) => cluster::run(args, json),
+        Command::Backup(args) => backup::run(args, json),
+        Command::Restore(args) => restore::run(args, json),
         Command::Serve(args) => serve::run(args, json),
         Command::Chaos(args) => chaos::run(args, json, progress),
         Command::Txn(args) => txn::run(args, json),

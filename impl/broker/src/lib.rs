@@ -37,6 +37,8 @@ pub mod testing;
 
 // Public for the simulator only, and not covered by the compatibility promise.
 #[doc(hidden)]
+pub mod backup;
+#[doc(hidden)]
 pub mod cluster;
 #[doc(hidden)]
 pub mod commit;

@@ -81,10 +81,41 @@ pub fn init_shard(
         },
         sharding,
     };
-    let first_record = |inherited| Ok(Record::State(first_state(&identity, inherited)?).to_bytes());
-    replica::convert(disk, Options::default(), &identity.text(), first_record)
-        .map_err(io::Error::other)?;
+    convert(disk, &identity, |inherited| {
+        check_inherited(&identity, inherited)
+    })?;
     Ok(identity)
+}
+
+/// Makes an unpacked backup the only voter of its shard, whose lineage is then the directory ID.
+pub fn init_restored(
+    disk: &Arc<dyn Disk>,
+    cluster: &str,
+    id: ReplicaId,
+    address: &str,
+    sharding: Sharding,
+) -> io::Result<()> {
+    let identity = Identity {
+        cluster: cluster.to_owned(),
+        id,
+        address: address.to_owned(),
+        founders: [(id.node, address.to_owned())].into(),
+        sharding,
+    };
+    convert(disk, &identity, |_| Ok(()))
+}
+
+fn convert(
+    disk: &Arc<dyn Disk>,
+    identity: &Identity,
+    check: impl FnOnce(Inherited) -> io::Result<()>,
+) -> io::Result<()> {
+    let first_record = |inherited| {
+        check(inherited)?;
+        Ok(Record::State(first_state(identity, inherited)?).to_bytes())
+    };
+    replica::convert(disk, Options::default(), &identity.text(), first_record)
+        .map_err(io::Error::other)
 }
 
 pub(crate) fn check_cluster_id(cluster: &str) -> io::Result<()> {
@@ -98,12 +129,9 @@ pub(crate) fn check_cluster_id(cluster: &str) -> io::Result<()> {
     Ok(())
 }
 
-fn first_state(
-    identity: &Identity,
-    Inherited { position, term }: Inherited,
-) -> io::Result<HardState> {
-    if position == Position(0) {
-        return Ok(HardState::default());
+fn check_inherited(identity: &Identity, inherited: Inherited) -> io::Result<()> {
+    if inherited.position == Position(0) {
+        return Ok(());
     }
     if identity.sharding.shard != CONTROLLER || identity.sharding.shards > 1 {
         return Err(io::Error::other(
@@ -116,6 +144,16 @@ fn first_state(
             "the directory holds a single node's data. To keep it, initialise this node as the only voter, then add the others \
              with `fencepost cluster add`",
         ));
+    }
+    Ok(())
+}
+
+fn first_state(
+    identity: &Identity,
+    Inherited { position, term }: Inherited,
+) -> io::Result<HardState> {
+    if position == Position(0) {
+        return Ok(HardState::default());
     }
     // The existing data counts as a purged entry, so every later member receives it in a snapshot. Terms continue above its epochs.
     let (id, term) = (identity.id, u64::from(term.cast_unsigned()));

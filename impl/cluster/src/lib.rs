@@ -52,7 +52,7 @@ pub use api::{
     Task, TransferStatus,
 };
 pub use codec::Wire;
-pub use directory::{Replica, init, init_shard, open};
+pub use directory::{Replica, init, init_restored, init_shard, open};
 pub use engine::Engine;
 pub use identity::{Identity, ReplicaId, parse_member, parse_members};
 #[doc(hidden)]

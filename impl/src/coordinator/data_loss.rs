@@ -6,14 +6,35 @@
 use super::Coordinator;
 use super::effect::{Effects, Then};
 use super::ownership::Ownership;
+use super::transaction_metadata::TransactionTimeout;
 use crate::types::Timestamp;
 
 impl Coordinator {
     /// The first step: aborts every open transaction. That includes two-phase transactions, which may lack records too.
     #[doc(hidden)]
     pub fn abort_all_transactions(&mut self, now: Timestamp) -> Effects {
+        self.abort_where(|_| true, now)
+    }
+
+    /// The first step after a consistent backup. The outcome of a two-phase transaction is its application's decision (KIP-939).
+    #[doc(hidden)]
+    pub fn abort_all_but_two_phase(&mut self, now: Timestamp) -> Effects {
+        self.abort_where(|timeout| timeout != TransactionTimeout::Never, now)
+    }
+
+    fn abort_where(
+        &mut self,
+        is_selected: fn(TransactionTimeout) -> bool,
+        now: Timestamp,
+    ) -> Effects {
         let ids = self.partitions.values().filter_map(|it| match it {
-            Ownership::Led(led) => Some(led.transactions().keys().cloned()),
+            Ownership::Led(led) => {
+                let selected = led
+                    .transactions()
+                    .iter()
+                    .filter(|(_, slot)| is_selected(slot.current().timeout));
+                Some(selected.map(|(id, _)| id.clone()))
+            }
             Ownership::Loading(_) => None,
         });
         let mut effects = Effects::new();

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use crate::bounds::Bounds;
 use crate::checkpoint::Checkpoint;
 use crate::cleaner_state::CleanerState;
+use crate::downtime::Downtime;
 use crate::failure::Failure;
 use crate::findings::Finding;
 use crate::journal::{Chunk, Entry, Position, Start};
@@ -534,6 +535,8 @@ impl Background {
         self.logs.backlog.peek(note_changes);
         let applied = |id| self.metadata.topics.get(&id).map(|it| &it.config);
         let config = |id| changed.get(&id).or_else(|| applied(id));
+        let downtime =
+            Downtime::parse(config(METADATA_TOPIC_ID).and_then(|config| config.get(Downtime::KEY)));
         let mut expired = Vec::new();
         for (at, log) in self.logs.all() {
             let settings = self
@@ -543,7 +546,12 @@ impl Background {
             if !settings.deletes() || deleted.contains(&at.topic) {
                 continue;
             }
-            let start = stored.expired(now, settings.retention_ms(), settings.retention_bytes());
+            let start = stored.expired(
+                now,
+                settings.retention_ms(),
+                settings.retention_bytes(),
+                &downtime,
+            );
             expired.extend(start.map(|start| (at, start)));
         }
         expired

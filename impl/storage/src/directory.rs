@@ -80,7 +80,7 @@ pub(crate) fn is_broker_owned(disk: &dyn Disk) -> Result<bool, OpenError> {
 }
 
 /// Entries that an interrupted first start, a file system, a file manager or version control puts into an empty directory.
-pub(crate) fn is_ignorable(name: &str) -> bool {
+pub fn is_ignorable(name: &str) -> bool {
     const NAMES: &[&str] = &[
         LOCK,
         format::UNFINISHED,

@@ -117,7 +117,7 @@ pub trait Disk: Debug + Send + Sync {
 }
 
 /// Reads a whole file.
-pub(crate) fn read_file(disk: &dyn Disk, path: &str) -> io::Result<bytes::Bytes> {
+pub fn read_file(disk: &dyn Disk, path: &str) -> io::Result<bytes::Bytes> {
     let file = disk.open(path)?;
     let mut bytes = vec![0; file.len()? as usize];
     file.read_at(&mut bytes, 0)?;
@@ -136,7 +136,7 @@ pub(crate) fn copy_file(from: &dyn DiskFile, to: &dyn DiskFile, length: u64) -> 
 }
 
 /// Replaces a file of the root directory atomically and durably, by way of `NAME.tmp`.
-pub(crate) fn replace_file(disk: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
+pub fn replace_file(disk: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
     let unfinished = format!("{name}.tmp");
     let file = disk.create(&unfinished)?;
     file.write_at(bytes, 0)?;

@@ -70,6 +70,9 @@ compile_error!(
 );
 
 mod background;
+// Public for `fencepost-broker` only.
+#[doc(hidden)]
+pub mod backup;
 mod bounds;
 mod bulk_sync;
 mod checkpoint;
@@ -79,6 +82,7 @@ mod codec;
 pub mod compression;
 mod directory;
 mod disk;
+mod downtime;
 mod dry_run;
 mod emptied;
 mod error;

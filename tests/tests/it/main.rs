@@ -4,6 +4,7 @@
 
 mod agreement;
 mod applications;
+mod backup;
 mod bad_input;
 mod bench;
 mod browser;

@@ -12,7 +12,9 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Test an application", &["chaos"]),
     (
         "Run and test brokers",
-        &["serve", "cluster", "conform", "simulate", "bench"],
+        &[
+            "serve", "cluster", "backup", "restore", "conform", "simulate", "bench",
+        ],
     ),
     (
         "Diagnose a cluster",

@@ -325,12 +325,16 @@ impl Testbed {
 
     pub(crate) fn send<R: Request>(
         &mut self,
-        (host, connection): (i32, ConnectionId),
+        connection: (i32, ConnectionId),
         version: i16,
         request: &R,
     ) {
         let request = Encoder("testbed").encode(version, request);
-        let request = request.expect("a valid request").into();
+        self.send_frame(connection, request.expect("a valid request"));
+    }
+
+    pub(super) fn send_frame(&mut self, (host, connection): (i32, ConnectionId), frame: Bytes) {
+        let request = frame.into();
         self.input(
             host,
             Input::Client(Event::Request {
@@ -343,9 +347,19 @@ impl Testbed {
     #[track_caller]
     pub(crate) fn receive<R: Request>(
         &mut self,
-        (host, connection): (i32, ConnectionId),
+        connection: (i32, ConnectionId),
         version: i16,
     ) -> Option<R::Response> {
+        let frame = self.receive_frame(connection)?;
+        Some(decode::<R>(version, frame).expect("a valid response"))
+    }
+
+    /// Without its length.
+    #[track_caller]
+    pub(super) fn receive_frame(
+        &mut self,
+        (host, connection): (i32, ConnectionId),
+    ) -> Option<Bytes> {
         let has_ended = |bed: &Self| {
             bed.responses.contains_key(&connection) || !bed.processes.contains_key(&host)
         };
@@ -356,7 +370,7 @@ impl Testbed {
         let Reply::Frame(frame) = self.responses.remove(&connection)? else {
             return None;
         };
-        Some(decode::<R>(version, frame.slice(4..)).expect("a valid response"))
+        Some(frame.slice(4..))
     }
 
     /// As [`Self::call`], on a connection of its own.

@@ -11,6 +11,7 @@ mod alter_partition_reassignments;
 mod alter_replica_log_dirs;
 mod alter_user_scram_credentials;
 mod api_versions;
+pub(crate) mod backup;
 mod classic_member;
 mod consumer_group_describe;
 mod consumer_group_heartbeat;
@@ -74,6 +75,7 @@ use crate::metadata_log::image::Image;
 use crate::pattern::resolver::RegexResolver;
 use crate::pattern::visible::VisibleMatches;
 use crate::protocol::apis::Api;
+use crate::protocol::backup::{API_KEY, API_VERSION};
 use crate::protocol::rejection::RequestError;
 use crate::protocol::split;
 use crate::security::authorization::access::Access;
@@ -103,6 +105,19 @@ pub(crate) fn handle(
     request: Request,
 ) -> Result<(Origin, Response), RequestError> {
     let (head, body) = split(request.frame.clone())?;
+    if (head.api_key, head.version) == (API_KEY, API_VERSION) {
+        let response = backup::handle(state, connection, number, &request.session, body)?;
+        // A recording has only Kafka's APIs.
+        return Ok((
+            Origin {
+                connection,
+                exchange: None,
+                head,
+                awaits_commit: true,
+            },
+            response,
+        ));
+    }
     let api = Api::find(head.api_key, head.version)
         .filter(|it| state.config.topology.cluster.is_some() || !it.needs_cluster());
     let response = match api {

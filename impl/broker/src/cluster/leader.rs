@@ -299,7 +299,7 @@ impl Leader {
         let notes = self.node.state().controller.notes.iter();
         notes.filter_map(|(note, text)| match note {
             Note::Progress(shard) => Some((*shard, Progress::from_text(text)?)),
-            Note::Unreported | Note::Listeners(_) => None,
+            Note::Unreported | Note::Listeners(_) | Note::Restoring | Note::Downtime => None,
         })
     }
 
@@ -319,6 +319,10 @@ impl Leader {
 
     /// The next quorum round, if one is needed and none is in flight.
     pub(super) fn propose(&mut self) -> Option<Input> {
+        let state = self.node.state();
+        if state.backups.is_holding(state.timers.clock().elapsed) {
+            return None;
+        }
         self.gate.propose(|| self.node.take_group());
         self.gate.journal().round.take()
     }

@@ -11,6 +11,7 @@ mod sizes;
 use std::collections::BTreeMap;
 
 use fencepost_cluster::{CONTROLLER, MAX_SHARDS, ShardId};
+use fencepost_storage::backup::Downtime;
 use fencepost_storage::{Config, DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID, Metadata, PartitionId};
 
 /// Kafka reserves this name and this topic ID for its own metadata log.
@@ -30,16 +31,22 @@ pub(crate) enum Note {
     Unreported,
     /// The client addresses of another shard's leader, or of this shard's members.
     Listeners(ShardId),
+    /// The transactions of a restored backup have not all ended yet.
+    Restoring,
+    /// See [`Downtime`].
+    Downtime,
 }
 
 pub(crate) type Notes = BTreeMap<Note, String>;
 
 impl Note {
-    fn key(self) -> String {
+    pub(crate) fn key(self) -> String {
         match self {
             Self::Progress(CONTROLLER) => "controller.progress".to_owned(),
             Self::Progress(shard) => format!("shard.{shard}.progress"),
             Self::Listeners(shard) => format!("shard.{shard}.listeners"),
+            Self::Restoring => "restore.pending".to_owned(),
+            Self::Downtime => Downtime::KEY.to_owned(),
             Self::Unreported => "unreported.since".to_owned(),
         }
     }
@@ -49,7 +56,7 @@ impl Note {
 pub(crate) fn notes(config: &Config) -> Notes {
     let all = (0..MAX_SHARDS)
         .flat_map(|shard| [Note::Progress(shard), Note::Listeners(shard)])
-        .chain([Note::Unreported]);
+        .chain([Note::Unreported, Note::Restoring, Note::Downtime]);
     all.filter_map(|note| Some((note, config.get(&note.key())?.clone())))
         .collect()
 }
@@ -79,7 +86,7 @@ pub(crate) fn config_entry(defaults: &Config, notes: &Notes) -> Metadata {
     }
 }
 
-fn topic_config() -> Config {
+pub(crate) fn topic_config() -> Config {
     let config = [
         ("cleanup.policy", "compact"),
         // A revoked permission must stay revoked after a power loss, also with fsync=never.

@@ -108,6 +108,7 @@ impl Node {
             .apply(coordinator::Effect::AllocateProducerIds);
         node.router().run();
         data_loss::fence_producers(&mut node.router());
+        data_loss::complete_restore(&mut node.router());
         node.state.store.report_findings(&node.state.replicas, None);
         Ok(node)
     }
@@ -262,12 +263,14 @@ impl Node {
             Event::Closed { connection } => {
                 self.state.connections.closed(connection);
                 self.state.fetches.closed(connection);
+                self.state.backups.close(connection);
             }
             Event::Done(JobDone(result)) => self.job_done(result),
             Event::Wake => {}
         }
         if let Some(due) = self.state.timers.tick() {
             self.router().tick(due);
+            data_loss::complete_restore(&mut self.router());
             self.shards
                 .tick(&mut Router::new(&mut self.state, &mut self.injector));
             self.flush_watch();
@@ -286,6 +289,7 @@ impl Node {
 
     /// The journal entries appended since the last call.
     pub fn take_group(&mut self) -> Option<Group> {
+        api::backup::propose(&mut self.state);
         self.state.store.take_group()
     }
 
@@ -507,6 +511,9 @@ impl Node {
         self.state.store.catch_up(&mut self.state.replicas);
         match result {
             TaskResult::Read(number, reads) => self.evaluate_fetch(number, Some(reads)),
+            TaskResult::Encoded(token, body) => {
+                self.router().complete(token, Outcome::Encoded(body))
+            }
             TaskResult::Checked(connection, request) => self.request(connection, request),
             TaskResult::Found(token, search, found) => {
                 match search.revalidate(found, &self.state.replicas, &self.state.store) {

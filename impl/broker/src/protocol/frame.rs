@@ -4,7 +4,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::ApiKey;
 
 use super::lengths::skip_tagged_fields;
-use super::{Reader, WireError, malformed};
+use super::{Reader, WireError, backup, malformed};
 
 /// A request's header.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,14 +28,17 @@ pub fn split(frame: Bytes) -> Result<(Head, Bytes), WireError> {
     let mut reader = Reader::new(frame);
     let (api_key, version) = (reader.i16()?, reader.i16()?);
     let correlation_id = reader.i32()?;
-    let api = ApiKey::try_from(api_key).map_err(|()| malformed("unknown API key"))?;
+    let api = ApiKey::try_from(api_key);
+    if api.is_err() && api_key != backup::API_KEY {
+        return Err(malformed("unknown API key"));
+    }
     let client_id = match usize::try_from(reader.i16()?) {
         Ok(length) => String::from_utf8(reader.take(length)?.to_vec())
             .map_err(|_| malformed("the client ID is not valid UTF-8"))?,
         Err(_) => String::new(),
     };
     let mut body = reader.rest();
-    if api.request_header_version(version) >= 2 {
+    if api.is_ok_and(|api| api.request_header_version(version) >= 2) {
         let tags = skip_tagged_fields(&body)?;
         body = body.slice(tags..);
     }
@@ -44,7 +47,7 @@ pub fn split(frame: Bytes) -> Result<(Head, Bytes), WireError> {
         version,
         correlation_id,
         client_id,
-        flexible_response: api.response_header_version(version) >= 1,
+        flexible_response: api.is_ok_and(|api| api.response_header_version(version) >= 1),
     };
     Ok((head, body))
 }

@@ -3,6 +3,7 @@
 // `apis` and `limits` are public for the test of the largest requests only.
 #[doc(hidden)]
 pub mod apis;
+pub(crate) mod backup;
 #[doc(hidden)]
 pub mod client;
 pub mod compression;

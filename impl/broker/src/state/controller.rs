@@ -116,6 +116,6 @@ impl Controller {
 }
 
 /// How the journal records a cluster's name.
-fn id_of(name: &str) -> Uuid {
+pub(crate) fn id_of(name: &str) -> Uuid {
     Uuid::from_slice(&digest(&SHA256, name.as_bytes()).as_ref()[..16]).expect("16 bytes")
 }

@@ -4,15 +4,19 @@
 
 use std::io;
 
+use bytes::Bytes;
 use fencepost::batch::RecordBatch;
 use fencepost::partition::StoredRange;
 use fencepost::types::Timestamp;
+use fencepost_cluster::Wire;
 use fencepost_storage::{PartitionId, ReadAhead, Reader};
 use kafka_protocol::ResponseError;
 
+use super::backups::Round;
 use super::checks::{Checks, Request, Unchecked};
 use super::connections::ConnectionId;
 use super::offset_search::{FoundOffset, Search};
+use crate::protocol::backup::Step;
 
 /// Work for another thread.
 #[derive(Debug)]
@@ -26,6 +30,8 @@ pub(crate) enum Task {
     Search(u64, Box<Search>),
     /// Validates the records of a Produce request.
     Check(ConnectionId, Box<Unchecked>, Checks, Timestamp),
+    /// Serves a backup's request for the operation with this token.
+    Backup(u64, Round, Step),
 }
 
 /// The result of a [`Job`], which the node receives as `Event::Done`.
@@ -37,6 +43,7 @@ pub(crate) enum TaskResult {
     Read(u64, Vec<SegmentRead>),
     Found(u64, Box<Search>, Result<FoundOffset, ResponseError>),
     Checked(ConnectionId, Request),
+    Encoded(u64, Bytes),
 }
 
 /// A range of a log, identified by topic ID because the name may be reused before it is read.
@@ -58,7 +65,7 @@ impl Job {
     #[must_use]
     pub fn takes_disk(&self) -> bool {
         match self.0 {
-            Task::Read(..) | Task::Search(..) => true,
+            Task::Read(..) | Task::Search(..) | Task::Backup(..) => true,
             Task::Check(..) => false,
         }
     }
@@ -79,6 +86,9 @@ impl Job {
     pub fn run(self) -> JobDone {
         JobDone(match self.0 {
             Task::Read(fetch, ranges, reader) => TaskResult::Read(fetch, read(&ranges, &reader)),
+            Task::Backup(token, round, step) => {
+                TaskResult::Encoded(token, round.run(step).encode())
+            }
             Task::Search(token, search) => {
                 let found = search.run();
                 TaskResult::Found(token, search, found)

@@ -1,5 +1,6 @@
 //! The parts of a node. Each owns its state; [`router::Router`] carries effects between them.
 
+pub(crate) mod backups;
 mod bounds;
 pub(crate) mod budget;
 pub(crate) mod checks;
@@ -44,6 +45,7 @@ mod write_budget;
 use fencepost::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost::coordinator::{Coordinator, Ownership, Slot};
 use fencepost_cluster::ShardId;
+use fencepost_storage::backup::Downtime;
 
 use crate::clock::Clock;
 use crate::metadata_log::Note;
@@ -51,6 +53,7 @@ use crate::metadata_log::image::Image;
 use crate::metadata_log::record::Record;
 use crate::pattern::resolver::RegexResolver;
 use crate::pattern::visible::VisibleMatches;
+use backups::Backups;
 use budget::{Admission, Budget};
 use config::NodeConfig;
 use config_admin::ConfigAdmin;
@@ -74,6 +77,7 @@ use watch::Watch;
 pub(crate) struct State {
     pub(crate) config: NodeConfig,
     pub(crate) budget: Budget,
+    pub(crate) backups: Backups,
     pub(crate) timers: Timers,
     pub(crate) ids: IdGenerator,
     pub(crate) controller: Controller,
@@ -109,6 +113,7 @@ impl State {
         replicas.topics.checks.set_authorizer(metadata.authorizer());
         Self {
             budget: Budget::default(),
+            backups: Backups::default(),
             timers,
             ids,
             controller,
@@ -168,8 +173,16 @@ impl State {
     }
 
     /// Whether the transaction coordinator is out of service, because a shard may have lost acknowledged writes.
-    fn is_recovering(&self) -> bool {
-        self.metadata.registry().needs_fencing() || self.awaits_registration()
+    pub(crate) fn is_recovering(&self) -> bool {
+        self.controller.notes.contains_key(&Note::Restoring)
+            || self.metadata.registry().needs_fencing()
+            || self.awaits_registration()
+    }
+
+    /// Whether offsets must not expire yet, because no group could commit between a backup and its restore.
+    fn awaits_restored_groups(&self) -> bool {
+        let downtime = Downtime::parse(self.controller.notes.get(&Note::Downtime));
+        downtime.is_recent(self.timers.now(), self.config.group.offsets_retention_ms)
     }
 
     /// Whether this shard was recovered, and its metadata does not show that yet.

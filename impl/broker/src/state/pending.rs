@@ -28,6 +28,8 @@ pub(crate) enum Outcome {
     Verified(Vec<i16>),
     /// Of a change to the Raft quorum.
     Command(Result<(), ApiError>),
+    /// The body of the response.
+    Encoded(Bytes),
     Rejected(ResponseError),
 }
 
@@ -58,6 +60,7 @@ impl Outcome {
             | Self::Produced(_)
             | Self::Offset(_)
             | Self::MarkerWritten
+            | Self::Encoded(_)
             | Self::Verified(_) => 0,
         }
     }

@@ -87,10 +87,12 @@ impl<'a> Router<'a> {
         for coordinator in replicas.groups.iter() {
             group_log::log_expired_members(coordinator, timers.now());
         }
-        self.broadcast(&match due.offset_expiry {
-            true => group::Event::Tick,
-            false => group::Event::ExpireMembers,
-        });
+        self.broadcast(
+            &match due.offset_expiry && !self.state.awaits_restored_groups() {
+                true => group::Event::Tick,
+                false => group::Event::ExpireMembers,
+            },
+        );
     }
 
     fn stop_waiting_for_shards(&mut self) {

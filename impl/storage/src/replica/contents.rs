@@ -29,7 +29,7 @@ pub struct Contents {
 }
 
 impl Contents {
-    pub(super) fn new(disk: &dyn Disk, checkpoint: Checkpoint) -> io::Result<Self> {
+    pub(crate) fn new(disk: &dyn Disk, checkpoint: Checkpoint) -> io::Result<Self> {
         for (at, log) in &checkpoint.partitions {
             segments::check_unopened(disk, *at, log)?;
         }

@@ -4,6 +4,7 @@ use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use super::layout::{EPOCHS, Kind, PARTITION_METADATA};
 use super::segment::Segment;
+use crate::downtime::Downtime;
 
 /// The valid part of one partition's files.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,6 +64,7 @@ impl StoredLog {
         now: Timestamp,
         retention_ms: Option<i64>,
         retention_bytes: Option<u64>,
+        downtime: &Downtime,
     ) -> Option<Offset> {
         let mut bytes = self.bytes();
         let mut start = self.start;
@@ -70,7 +72,7 @@ impl StoredLog {
             bytes -= segment.log_bytes;
             // A segment without a timestamp is at least as old as its successors.
             let time = self.segments[number..].iter().find_map(Segment::latest);
-            let age = time.map(|time| now.millis_since(time));
+            let age = time.map(|time| now.millis_since(time).saturating_sub(downtime.since(time)));
             let is_old = age
                 .zip(retention_ms)
                 .is_some_and(|(age, limit)| age > limit);

@@ -2,6 +2,7 @@
 //!
 //! The programs are in `tests/clients/applications/`. `.ci/nightly` runs the ignored tests.
 
+mod backup;
 pub(crate) mod brokers;
 mod chaos;
 pub(crate) mod harness;

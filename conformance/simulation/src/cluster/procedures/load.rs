@@ -37,6 +37,9 @@ pub(super) struct Load {
 
 impl Load {
     pub(super) fn enable(&mut self, cluster: &mut Deployment) {
+        if self.phase != Phase::Absent {
+            return;
+        }
         let is_compacted = cluster.random.chance(25);
         run(cluster, "creating the workload's topics", |context| {
             client::create_topics(context, is_compacted)

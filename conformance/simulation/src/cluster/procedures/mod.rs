@@ -3,6 +3,7 @@
 //! A recovery loses acknowledged writes by design, so the reference model of the other runs does not apply. Here the [`clients`]
 //! know what each backup holds, and require everything else. In most seeds, the workload of the first cluster adds [`load`].
 
+mod backups;
 mod bystanders;
 mod calls;
 mod clients;
@@ -127,6 +128,10 @@ pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violatio
             }
         }
         operator.conclude();
+        if random.chance(30) {
+            coverage.reach(Category::Fault, "consistent backup");
+            backups::back_up_and_restore(&mut operator);
+        }
     });
     result.map_err(|message| Violation {
         property: PROPERTY,
@@ -140,6 +145,20 @@ pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violatio
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_backup_under_load_restores_whole_transactions() {
+        for seed in 0..8 {
+            let plan = Plan::sharded(
+                seed,
+                2 + seed as usize % 2,
+                if seed % 4 == 2 { 3 } else { 1 },
+            );
+            let mut operator = Operator::new(&plan, Random::new(seed));
+            operator.found();
+            backups::back_up_and_restore(&mut operator);
+        }
+    }
 
     #[test]
     fn the_first_seeds_reach_every_procedure() {

@@ -22,6 +22,35 @@ fn secured(configure: fn(&mut NodeConfig)) -> Fixture {
 }
 
 #[test]
+fn no_acl_grants_a_backup() {
+    use crate::protocol::backup::{API_KEY, Request, Response, Step};
+    use fencepost_cluster::Wire;
+
+    let mut broker = Fixture::new(|config| config.enable_authorizer(ADMIN));
+    broker.grant([
+        permit(ALICE, All, Cluster, "kafka-cluster"),
+        permit(ALICE, All, Topic, "*"),
+    ]);
+    for request in [
+        Request::Locate,
+        Request::Begin(true),
+        Request::Release,
+        Request::Transfer(Step::Read),
+    ] {
+        for principal in [ALICE, ADMIN] {
+            let frame = [&API_KEY.to_be_bytes()[..], &[0; 8], &request.encode()].concat();
+            let response = broker.login(principal).exchange(frame.into()).unwrap();
+            let response = Response::decode(response.slice(4..)).unwrap();
+            assert_eq!(
+                matches!(response, Response::Failed(_)),
+                principal == ALICE,
+                "{request:?}: {response:?}"
+            );
+        }
+    }
+}
+
+#[test]
 fn cve_2018_17196_a_transactional_batch_needs_its_transactional_id() {
     // Without verification, only authorization stands between the batch and the log.
     let mut broker = secured(|config| config.partition.verification = false);

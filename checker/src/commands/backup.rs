@@ -1,0 +1,152 @@
+//! `fencepost backup`.
+
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use fencepost_broker::backup::{self, Error, Network};
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{print_json, print_text};
+use fencepost_storage::{Disk, RealDisk};
+use fencepost_wire::{Connection, Endpoint, Frame, WireError};
+use rustix::fs::Mode;
+use serde_json::json;
+
+use crate::args::Backup;
+use crate::bootstrap;
+
+const FRAME: Frame = Frame {
+    api_key: backup::API_KEY,
+    api_version: backup::API_VERSION,
+    request_header: 1,
+    response_header: 0,
+};
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
+    let mut sockets = Sockets {
+        bootstrap: bootstrap::endpoints(&args.bootstrap, &args.client)?,
+        // A leader that hangs leaves half of the time to its successor.
+        response_timeout: (args.timeout / 2).max(Duration::from_secs(1)),
+        started: Instant::now(),
+        reported: Instant::now(),
+    };
+    let summary = backup::take(&mut sockets, &private_directory(&args.to)?, args.timeout).map_err(
+        |error| match error {
+            Error::Unavailable(reason) => Failure::Unreachable(reason),
+            Error::Rejected(_) | Error::Disk(_) => Failure::Usage(error.to_string()),
+        },
+    )?;
+    let (shards, pause_ms) = (&summary.manifest.shards, summary.pause.as_millis());
+    if json {
+        let fields = json!({ "shards": shards, "total_bytes": summary.total_bytes, "copied_bytes": summary.copied_bytes, "pause_ms": pause_ms });
+        print_json(true, &fields)?;
+    } else {
+        print_text(&format!(
+            "{} holds a backup of cluster {}: {}, of which {} were copied now. Responses were held for at most {pause_ms} ms.\n",
+            args.to.display(),
+            shards[0].cluster_id.escape_debug(),
+            mebibytes(summary.total_bytes),
+            mebibytes(summary.copied_bytes.min(summary.total_bytes)),
+        ))?;
+    }
+    Ok(Exit::AsExpected)
+}
+
+/// From now on, only their owner can read the files that this process creates. They hold records and credentials.
+pub(super) fn private_directory(path: &Path) -> Result<Arc<dyn Disk>, Failure> {
+    rustix::process::umask(Mode::RWXG | Mode::RWXO);
+    let disk = RealDisk::new(path)
+        .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;
+    Ok(Arc::new(disk))
+}
+
+fn mebibytes(bytes: u64) -> String {
+    format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
+}
+
+struct Sockets {
+    bootstrap: Vec<Endpoint>,
+    response_timeout: Duration,
+    started: Instant,
+    reported: Instant,
+}
+
+impl Network for Sockets {
+    type Connection = (Endpoint, Connection);
+
+    fn connect(&mut self, address: Option<(String, u16)>) -> Result<Self::Connection, Error> {
+        let mut endpoint = self.bootstrap[0].clone();
+        match address {
+            Some((host, port)) => endpoint = endpoint.sibling(&host, port),
+            None => self.bootstrap.rotate_left(1),
+        }
+        let connection = Connection::connect(&endpoint, CONNECT_TIMEOUT)
+            .and_then(|connection| {
+                connection
+                    .set_timeout(self.response_timeout)
+                    .map(|()| connection)
+            })
+            .map_err(|error| failure(&endpoint, error))?;
+        Ok((endpoint, connection))
+    }
+
+    fn send(
+        &mut self,
+        (endpoint, connection): &mut Self::Connection,
+        body: Bytes,
+    ) -> Result<(), Error> {
+        connection
+            .send(FRAME, &body)
+            .map_err(|error| failure(endpoint, error))
+    }
+
+    fn receive(&mut self, (endpoint, connection): &mut Self::Connection) -> Result<Bytes, Error> {
+        connection
+            .receive(FRAME)
+            .map_err(|error| failure(endpoint, error))
+    }
+
+    fn close(&mut self, _: Self::Connection) {}
+
+    fn elapsed(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    fn sleep(&mut self, time: Duration) {
+        std::thread::sleep(time);
+    }
+
+    fn progress(&mut self, copied: u64, remaining: u64) {
+        if self.reported.elapsed() >= REPORT_INTERVAL {
+            self.reported = Instant::now();
+            eprintln!(
+                "{} copied, {} left",
+                mebibytes(copied),
+                mebibytes(remaining)
+            );
+        }
+    }
+}
+
+fn failure(endpoint: &Endpoint, error: WireError) -> Error {
+    let WireError::Io(cause) = &error else {
+        return Error::Rejected(format!("{endpoint}: {error}"));
+    };
+    match cause.kind() {
+        ErrorKind::PermissionDenied => Error::Rejected(format!("{endpoint}: {cause}")),
+        ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset => {
+            match fencepost_admin::check_sasl_is_not_required(endpoint) {
+                Ok(()) => Error::Unavailable(format!(
+                    "{endpoint} closed the connection: it has no leader, or is not a Fencepost broker that supports backups"
+                )),
+                Err(error) => Error::Rejected(error.to_string()),
+            }
+        }
+        ErrorKind::WouldBlock => Error::Unavailable(format!("{endpoint} did not respond in time")),
+        _ => Error::Unavailable(format!("{endpoint}: {error}")),
+    }
+}

@@ -1,0 +1,222 @@
+//! `fencepost restore`.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use fencepost::types::Timestamp;
+use fencepost_broker::backup::{self, Point, Verified};
+use fencepost_broker::node::timestamp;
+use fencepost_model::exit::{Exit, Failure};
+use fencepost_model::output::{print_json, print_text};
+use fencepost_storage::backup::is_ignorable;
+use fencepost_storage::{Disk, METADATA_TOPIC_ID, PartitionId, RealDisk};
+use itertools::Itertools;
+use serde::Serialize;
+use serde_json::json;
+
+use super::backup::private_directory;
+use crate::args::Restore;
+
+/// Away from the usual ports, so that a drill can run beside the original.
+const FIRST_CLIENT_PORT: u16 = 19092;
+const FIRST_PEER_PORT: u16 = 19191;
+/// Holds the data directories until all are complete.
+const UNFINISHED: &str = "unfinished-restore";
+
+/// A restored data directory.
+#[derive(Serialize)]
+struct Node {
+    shard: u16,
+    data_dir: String,
+    /// `ID@HOST:PORT`, unless it is a single broker.
+    member: Option<String>,
+    command: String,
+}
+
+pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
+    let from: Arc<dyn Disk> = Arc::new(RealDisk::read_only(&args.from));
+    let backup = match backup::verify(&from) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            match json {
+                true => print_json(false, &json!({ "corruption": error.to_string() }))?,
+                false => print_text(&format!(
+                    "The backup is corrupt: {error}\nIf the cluster still runs, delete the corrupt files and take the backup again.\n"
+                ))?,
+            }
+            return Ok(Exit::Finding);
+        }
+        verified => verified.map_err(|error| Failure::Usage(error.to_string()))?,
+    };
+    let (now, topics) = (timestamp(SystemTime::now()), end_offsets(&backup));
+    let mut text = describe(&backup.manifest.shards, &topics, now);
+    let mut fields = json!({ "shards": backup.manifest.shards, "end_offsets": topics });
+    if let Some(to) = args.to.as_ref().filter(|_| !args.dry_run) {
+        let (cluster, nodes) = restore(&backup, to, &args.peers, now)?;
+        text += "\nAdd your listener, security and other settings, and start:\n";
+        text.extend(nodes.iter().map(|node| format!("  {}\n", node.command)));
+        if !backup.manifest.is_single_broker() {
+            let members = nodes
+                .iter()
+                .filter_map(|node| node.member.as_ref())
+                .join(", ");
+            text += &format!(
+                "The new cluster ID is {cluster}. Each shard has one voter ({members}); add the others with `fencepost cluster add`.\n"
+            );
+            fields["cluster_id"] = json!(cluster);
+        }
+        fields["nodes"] = json!(nodes);
+    }
+    match json {
+        true => print_json(true, &fields)?,
+        false => print_text(&text)?,
+    }
+    Ok(Exit::AsExpected)
+}
+
+fn restore(
+    backup: &Verified,
+    to: &Path,
+    peers: &[String],
+    now: Timestamp,
+) -> Result<(String, Vec<Node>), Failure> {
+    let shards = &backup.manifest.shards;
+    let peers = match peers {
+        [] => shards
+            .iter()
+            .map(|point| format!("127.0.0.1:{}", FIRST_PEER_PORT + point.shard))
+            .collect(),
+        _ if backup.manifest.is_single_broker() => {
+            return Err(Failure::Usage("a single broker has no --peers".to_owned()));
+        }
+        _ if peers.len() == shards.len() && peers.iter().all_unique() => peers.to_vec(),
+        _ => {
+            return Err(Failure::Usage(format!(
+                "--peers needs a different address for each shard, and the backup has {}",
+                shards.len()
+            )));
+        }
+    };
+    let failed =
+        |error: io::Error| Failure::Usage(format!("restoring into {}: {error}", to.display()));
+    let root = private_directory(to)?;
+    if let Some(name) = root
+        .list("")
+        .map_err(failed)?
+        .iter()
+        .find(|name| !is_ignorable(name) && *name != UNFINISHED)
+    {
+        return Err(Failure::Usage(format!(
+            "{} is not empty: it has {name:?}",
+            to.display()
+        )));
+    }
+    root.remove_dir(UNFINISHED).map_err(failed)?;
+    let name = |point: &Point| format!("shard-{}", point.shard);
+    let staged = |point| to.join(UNFINISHED).join(name(point));
+    let targets = shards
+        .iter()
+        .zip(&peers)
+        .map(|(point, peer)| private_directory(&staged(point)).map(|disk| (disk, peer.clone())));
+    let cluster =
+        backup::restore(backup, &targets.collect::<Result<Vec<_>, _>>()?, now).map_err(failed)?;
+    for point in shards {
+        std::fs::rename(staged(point), to.join(name(point))).map_err(failed)?;
+    }
+    root.remove_dir(UNFINISHED)
+        .and_then(|()| root.sync_dir(""))
+        .map_err(failed)?;
+    let nodes = shards
+        .iter()
+        .zip(&peers)
+        .map(|(point, peer)| node(point, &to.join(name(point)), peer));
+    Ok((cluster, nodes.collect()))
+}
+
+fn node(point: &Point, directory: &Path, peer: &str) -> Node {
+    let member = point.voters.first().map(|id| format!("{id}@{peer}"));
+    let (data_dir, listen) = (
+        directory.display().to_string(),
+        format!("127.0.0.1:{}", FIRST_CLIENT_PORT + point.shard),
+    );
+    let own = member.as_ref().map(|_| format!("cluster.listen={peer}"));
+    let settings = own
+        .iter()
+        .chain(&point.settings)
+        .flat_map(|setting| ["--set", setting]);
+    let words = [
+        "fencepost",
+        "serve",
+        "--data-dir",
+        &data_dir,
+        "--listen",
+        &listen,
+    ]
+    .into_iter()
+    .chain(settings);
+    let command = words
+        .filter_map(|word| shlex::try_quote(word).ok())
+        .join(" ");
+    Node {
+        shard: point.shard,
+        data_dir,
+        member,
+        command,
+    }
+}
+
+/// Of each topic's partitions. The controller's metadata is the newest.
+fn end_offsets(backup: &Verified) -> BTreeMap<&str, Vec<i64>> {
+    let end = |at| {
+        backup
+            .contents
+            .iter()
+            .filter_map(|contents| contents.ends.get(&at))
+            .max()
+            .map_or(0, |end| end.get())
+    };
+    let topics = backup.contents[0]
+        .metadata
+        .topics
+        .iter()
+        .filter(|(id, _)| **id != METADATA_TOPIC_ID);
+    let ends = |topic, count| {
+        (0..count)
+            .map(|partition| end(PartitionId { topic, partition }))
+            .collect()
+    };
+    topics
+        .map(|(id, topic)| (topic.name.as_str(), ends(*id, topic.partitions)))
+        .collect()
+}
+
+fn describe(shards: &[Point], topics: &BTreeMap<&str, Vec<i64>>, now: Timestamp) -> String {
+    let minutes = now.millis_since(Timestamp::from_millis(shards[0].unix_ms)) / 60_000;
+    let mut text = format!(
+        "The backup of cluster {} is intact. It is {} h {} min old; that time does not count towards retention.\n",
+        shards[0].cluster_id.escape_debug(),
+        minutes / 60,
+        minutes % 60
+    );
+    let width = topics.keys().map(|name| name.len()).max().unwrap_or(0);
+    text += &format!("\n{:width$}  partitions  sum of end offsets\n", "topic");
+    for (name, ends) in topics {
+        text += &format!(
+            "{name:width$}  {:>10}  {:>18}\n",
+            ends.len(),
+            ends.iter().sum::<i64>()
+        );
+    }
+    let two_phase = shards
+        .iter()
+        .flat_map(|point| &point.two_phase)
+        .map(|id| format!("  {id:?}\n"))
+        .join("");
+    if !two_phase.is_empty() {
+        text += "\nThese two-phase transactions stay open. Commit one only if it was prepared before the backup, because it may otherwise lack records:\n";
+        text += &two_phase;
+    }
+    text
+}

@@ -1,0 +1,216 @@
+//! `fencepost backup` under load and with faults, then `fencepost restore`. Unlike a recovery, it must keep every guarantee.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use fencepost_broker::backup::{self, API_KEY, API_VERSION, Error, Network};
+use fencepost_broker::cluster::Input;
+use fencepost_broker::node::{ConnectionId, Event};
+use fencepost_storage::{Disk, SimDisk};
+
+use super::deployment::Deployment;
+use super::operator::Operator;
+use super::{calls, load};
+use crate::cluster::peers::address;
+use crate::history::{self, Kind, What};
+use crate::swarm::pick;
+
+/// It ends the run, because the restored cluster replaces the original.
+pub(super) fn back_up_and_restore(operator: &mut Operator) {
+    operator.note("take consistent backups, and restore the last".to_owned());
+    let Operator { cluster, load, .. } = operator;
+    load.enable(cluster);
+    let medium = SimDisk::new(cluster.random.number());
+    let disk: Arc<dyn Disk> = Arc::new(medium.clone());
+    let mut before = (0, load::Records::new());
+    for number in 0..=cluster.random.below(3) {
+        let is_interrupted = number > 0 && cluster.random.chance(50);
+        if is_interrupted {
+            medium.cut_power_at(medium.operations() + 1 + cluster.random.below(400));
+        }
+        let began = (events(cluster).len(), load::received(cluster));
+        let timeout = cluster.bed.time_limit();
+        let crash_in = cluster.random.chance(40).then(|| cluster.random.below(60));
+        match backup::take(&mut Tool { cluster, crash_in }, &disk, timeout) {
+            Ok(_) => before = began,
+            Err(error) => assert!(medium.is_off(), "a backup fails: {error}"),
+        }
+        medium.lose_power();
+        cluster.bed.traffic.workload.shared.borrow_mut().until = cluster.bed.now;
+        load.check(cluster);
+    }
+    let original = events(cluster);
+    load.stop(cluster);
+    restore(cluster, &disk);
+    load.restart(
+        cluster,
+        &(0..cluster.shards.len())
+            .map(|shard| (shard, &before.1))
+            .collect(),
+    );
+    check_transactions(cluster, &original, before.0);
+    calls::await_no_open_transaction(cluster);
+    load.apply(cluster);
+    load.check(cluster);
+}
+
+fn events(cluster: &Deployment) -> Vec<history::Event> {
+    cluster.bed.traffic.workload.shared.borrow().history.clone()
+}
+
+fn restore(cluster: &mut Deployment, disk: &Arc<dyn Disk>) {
+    cluster
+        .all_hosts()
+        .into_iter()
+        .for_each(|host| cluster.bed.kill(host));
+    let verified = backup::verify(disk).expect("the backup is intact");
+    let targets = Vec::from_iter(verified.manifest.shards.iter().map(|point| {
+        cluster.shards[usize::from(point.shard)].clear();
+        let host = cluster.relocate(point.voters[0]);
+        (cluster.bed.replace_disk(host), address(host))
+    }));
+    backup::restore(&verified, &targets, cluster.bed.clock().now)
+        .expect("an intact backup can be restored");
+    for host in cluster.all_hosts() {
+        cluster.bed.disks[&host].lose_power();
+        cluster.bed.start(host);
+    }
+    let shard = cluster.any_shard();
+    let (host, changes) = (cluster.any_host(shard), cluster.random.below(5));
+    cluster.bed.lose_power_after(host, changes);
+    cluster.bed.start(host);
+    cluster.await_health();
+}
+
+/// Compares the restored cluster with the original's history, of which the first `before_backup` events precede the backup.
+fn check_transactions(cluster: &Deployment, original: &[history::Event], before_backup: usize) {
+    let restored =
+        BTreeSet::from_iter(load::received(cluster).into_iter().map(|(.., value)| value));
+    let mut processed = BTreeMap::new();
+    for (index, event) in original.iter().enumerate() {
+        let What::Txn(transaction) = &event.what else {
+            continue;
+        };
+        let present = transaction
+            .sent
+            .iter()
+            .filter(|sent| restored.contains(&sent.value))
+            .count();
+        let (is_absent, is_whole) = (present == 0, present == transaction.sent.len());
+        let is_right = match event.kind {
+            Kind::Invoke => continue,
+            Kind::Fail => is_absent,
+            Kind::Ok if index < before_backup => is_whole,
+            Kind::Ok | Kind::Info => is_absent || is_whole,
+        };
+        assert!(is_right, "a restore has {present} records of {event:?}");
+        for (key, offset) in transaction.offsets.iter().filter(|_| !is_absent) {
+            let last = processed.entry(key).or_insert(0);
+            *last = (*offset).max(*last);
+        }
+    }
+    let Some(What::Assign { offsets, .. }) = events(cluster).pop().map(|event| event.what) else {
+        unreachable!("the committed offsets are read last");
+    };
+    for (key, offset) in offsets {
+        assert_eq!(
+            offset,
+            processed.get(&key).copied().unwrap_or(0),
+            "the restored offset of {key} disagrees with the output"
+        );
+    }
+}
+
+/// The command's connections. Its requests reach the shards at different times.
+struct Tool<'a> {
+    cluster: &'a mut Deployment,
+    /// The number of requests until a leader crashes.
+    crash_in: Option<u64>,
+}
+
+impl Tool<'_> {
+    fn process(&self, host: i32) -> Option<u64> {
+        self.cluster
+            .bed
+            .processes
+            .get(&host)
+            .map(|process| process.number)
+    }
+}
+
+fn closed() -> Error {
+    Error::Unavailable("the connection is closed".to_owned())
+}
+
+impl Network for Tool<'_> {
+    /// With the process that has accepted it.
+    type Connection = ((i32, ConnectionId), Option<u64>);
+
+    fn connect(&mut self, address: Option<(String, u16)>) -> Result<Self::Connection, Error> {
+        let shard = self.cluster.any_shard();
+        let host = match address {
+            Some((name, _)) => name["node-".len()..].parse().expect("a simulated host"),
+            None => self.cluster.any_host(shard),
+        };
+        Ok((self.cluster.bed.connect(host), self.process(host)))
+    }
+
+    fn send(
+        &mut self,
+        (connection, process): &mut Self::Connection,
+        body: Bytes,
+    ) -> Result<(), Error> {
+        let delay = match self.cluster.random.below(100) {
+            // Longer than a hold.
+            0 => 1200,
+            _ => pick(&mut self.cluster.random, &[0, 1, 20, 250]),
+        };
+        self.sleep(Duration::from_millis(delay));
+        if self.crash_in == Some(0) {
+            self.cluster.bed.start(connection.0);
+        }
+        self.crash_in = self.crash_in.and_then(|count| count.checked_sub(1));
+        if self.process(connection.0) != *process {
+            return Err(closed());
+        }
+        // The correlation ID is 0, and the client ID is empty.
+        let frame = [
+            &API_KEY.to_be_bytes()[..],
+            &API_VERSION.to_be_bytes(),
+            &[0; 6],
+            &body,
+        ]
+        .concat();
+        self.cluster.bed.send_frame(*connection, frame.into());
+        Ok(())
+    }
+
+    fn receive(&mut self, (connection, _): &mut Self::Connection) -> Result<Bytes, Error> {
+        self.cluster
+            .bed
+            .receive_frame(*connection)
+            .map(|frame| frame.slice(4..))
+            .ok_or_else(closed)
+    }
+
+    fn close(&mut self, ((host, connection), _): Self::Connection) {
+        self.cluster
+            .bed
+            .input(host, Input::Client(Event::Closed { connection }));
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.cluster.bed.now
+    }
+
+    fn sleep(&mut self, time: Duration) {
+        self.cluster
+            .bed
+            .traffic
+            .workload
+            .resume(time + Duration::from_secs(1));
+        self.cluster.bed.run_at_most(time, |_| false);
+    }
+}

@@ -1,0 +1,211 @@
+//! Makes a new cluster from a backup. It has another cluster ID, and knows no address of the original.
+//!
+//! The first leaders end the backup's transactions: see [`crate::state::data_loss::complete_restore`].
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use fencepost::batch::{NewBatch, NewRecord};
+use fencepost::types::{Offset, Timestamp};
+use fencepost_cluster::{self as engine, CONTROLLER, ReplicaId, Sharding};
+use fencepost_storage::backup::{self, Downtime};
+use fencepost_storage::replica::Contents;
+use fencepost_storage::{Disk, Entry, Lock, Metadata, Options, Recovered, Storage};
+use itertools::Itertools;
+use uuid::Uuid;
+
+use super::manifest::{self, Manifest};
+use crate::metadata_log::record::Record;
+use crate::metadata_log::shard_record::{Registration, ShardMember, ShardRecord};
+use crate::metadata_log::{self, METADATA_PARTITION, Note};
+use crate::protocol::backup::Point;
+use crate::state::controller::id_of;
+use crate::state::recovery::epoch_of_term;
+
+/// A backup whose every batch is intact. No new backup can replace it meanwhile.
+#[derive(Debug)]
+pub struct Verified {
+    pub manifest: Manifest,
+    /// By shard.
+    pub contents: Vec<Contents>,
+    disk: Arc<dyn Disk>,
+    _lock: Option<Lock>,
+}
+
+/// Changes no file. The error is `InvalidData` if the backup is corrupt.
+pub fn verify(disk: &Arc<dyn Disk>) -> io::Result<Verified> {
+    // A copy of a backup may lack the lock file, or be on a medium without locks.
+    let lock = match disk.lock("lock") {
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+            return Err(io::Error::other("another process is using the directory"));
+        }
+        lock => lock.ok(),
+    };
+    let manifest = Manifest::read(disk.as_ref())?.ok_or_else(|| {
+        io::Error::other(format!("{} holds no complete backup", disk.display("")))
+    })?;
+    let contents = manifest.shards.iter().map(|point| {
+        let dir = manifest::directory(point.shard.into(), manifest.generation);
+        verify_shard(disk, &dir, point)
+            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, format!("{dir}: {error}")))
+    });
+    Ok(Verified {
+        contents: contents.try_collect()?,
+        manifest,
+        disk: disk.clone(),
+        _lock: lock,
+    })
+}
+
+fn verify_shard(disk: &Arc<dyn Disk>, dir: &str, point: &Point) -> io::Result<Contents> {
+    let contents = backup::contents(disk, dir)?;
+    if contents.checkpointed.0 != point.position {
+        return Err(io::Error::other("its checkpoint belongs to another backup"));
+    }
+    match &backup::corrupt_segments(disk, dir, &contents)?[..] {
+        [] => Ok(contents),
+        corrupt => Err(io::Error::other(format!(
+            "corrupt batches in {}",
+            corrupt.iter().map(|segment| &segment.path).join(", ")
+        ))),
+    }
+}
+
+/// Fills one empty directory for each shard, whose only voter gets that peer address. They must not be used unless this succeeds.
+/// Returns the cluster ID for `cluster init --join`.
+pub fn restore(
+    backup: &Verified,
+    targets: &[(Arc<dyn Disk>, String)],
+    now: Timestamp,
+) -> io::Result<String> {
+    let Manifest {
+        generation, shards, ..
+    } = &backup.manifest;
+    let random = || targets[0].0.random();
+    let cluster = format!("restored-{:016x}", random());
+    let members = shards
+        .iter()
+        .zip_eq(targets)
+        .filter_map(|(point, (_, address))| {
+            let directory = Uuid::from_u64_pair(random(), random());
+            Some((
+                ReplicaId {
+                    node: *point.voters.first()?,
+                    directory,
+                },
+                address.clone(),
+            ))
+        });
+    let members = Vec::from_iter(members);
+    let seconds = now.as_millis().max(0).cast_unsigned() / 1000;
+    let term = engine::term_after_recovery(
+        shards.iter().map(|point| point.term).max().unwrap_or(0),
+        seconds,
+    );
+    let term = i32::try_from(term).map_err(io::Error::other)?;
+    for (point, (disk, _)) in shards.iter().zip(targets) {
+        backup::unpack(
+            &backup.disk,
+            &manifest::directory(point.shard.into(), *generation),
+            disk,
+            term,
+        )?;
+        let (mut storage, recovered) =
+            Storage::open(disk.clone(), Options::default()).map_err(io::Error::other)?;
+        let next_id = engine::producer_id_after_recovery(
+            point.shard,
+            recovered.metadata.next_producer_id,
+            seconds,
+        );
+        let changes = [
+            Metadata::Cluster {
+                id: id_of(&cluster),
+            },
+            Metadata::NextProducerId(next_id),
+        ];
+        for change in changes.into_iter().chain(notes(&recovered, point, now)) {
+            storage.journal.append(Entry::Metadata(change));
+        }
+        if shards.len() > 1 {
+            storage.journal.append(registry(&recovered, &members, now)?);
+        }
+        storage
+            .writer
+            .write(storage.journal.take_group().as_slice())?;
+        drop(storage);
+        if let Some((id, address)) = members.get(usize::from(point.shard)) {
+            let controllers = match point.shard {
+                CONTROLLER => BTreeMap::new(),
+                _ => [(members[0].0.node, members[0].1.clone())].into(),
+            };
+            let sharding = Sharding {
+                shard: point.shard,
+                controllers,
+                ..Sharding::default()
+            };
+            engine::init_restored(disk, &cluster, *id, address, sharding)?;
+        }
+    }
+    Ok(cluster)
+}
+
+/// Replaces what the original's leaders have noted, such as each other's addresses.
+fn notes(recovered: &Recovered, point: &Point, now: Timestamp) -> impl Iterator<Item = Metadata> {
+    let topic = recovered.metadata.topics.get(&METADATA_PARTITION.topic);
+    let mut config = topic.map_or_else(metadata_log::topic_config, |topic| topic.config.clone());
+    let mut downtime = Downtime::parse(config.get(Downtime::KEY));
+    downtime.0.push(point.unix_ms..now.as_millis());
+    for note in metadata_log::notes(&config).into_keys() {
+        config.remove(&note.key());
+    }
+    config.extend([
+        (Note::Restoring.key(), String::new()),
+        (Note::Downtime.key(), downtime.to_string()),
+    ]);
+    let configured = Metadata::TopicConfigured {
+        id: METADATA_PARTITION.topic,
+        config,
+    };
+    topic
+        .is_none()
+        .then(metadata_log::creation)
+        .into_iter()
+        .chain([configured])
+}
+
+/// Registers each shard as if it had just been founded, so that no rule for a recovered shard applies.
+fn registry(
+    recovered: &Recovered,
+    members: &[(ReplicaId, String)],
+    now: Timestamp,
+) -> io::Result<Entry> {
+    let records = (0..).zip(members).map(|(shard, (id, address))| {
+        let member = ShardMember {
+            node: id.node,
+            address: address.clone(),
+            is_voter: true,
+        };
+        let registration = Registration {
+            lineages: vec![id.directory],
+            members: vec![member],
+        };
+        let (key, value) = Record::Shard(ShardRecord::Registration(shard, registration)).encode();
+        NewRecord::new(now, Some(key), value)
+    });
+    let batch = NewBatch {
+        base_offset: recovered
+            .partitions
+            .get(&METADATA_PARTITION)
+            .map_or(Offset::ZERO, |log| log.log_end_offset),
+        leader_epoch: Some(epoch_of_term(recovered.leader_epoch.get())),
+        producer: None,
+        is_transactional: false,
+        is_control: false,
+        records: records.collect(),
+    };
+    Ok(Entry::Batch {
+        at: METADATA_PARTITION,
+        batch: batch.write().map_err(io::Error::other)?,
+    })
+}
