@@ -410,7 +410,10 @@ impl Settings {
         variables: impl Iterator<Item = (String, String)>,
     ) -> Vec<SettingError> {
         self.apply_source(variables.filter_map(|(name, value)| {
-            let key = environment::key(name.strip_prefix(ENVIRONMENT)?);
+            let key = environment::key(
+                name.strip_prefix(ENVIRONMENT)
+                    .filter(|name| !environment::is_service_link(name))?,
+            );
             Some((key, Some(value), format!("environment variable {name}")))
         }))
     }

@@ -213,3 +213,23 @@ fn an_invalid_value_of_a_lenient_setting_is_a_warning() {
         ["f: `log.cleaner.backoff.ms` cannot be `1s`: expected a number of at least 0"]
     );
 }
+
+#[test]
+fn the_links_of_a_kubernetes_service_are_not_settings() {
+    for (name, errors) in [
+        ("SERVICE_HOST", 0),
+        ("PORT", 0),
+        ("PORT_9092_TCP_ADDR", 0),
+        ("SERVICE_PORT", 0),
+        ("NUM_PARTITION", 1),
+    ] {
+        let variables = [(format!("FENCEPOST_BROKER_{name}"), "1".to_owned())];
+        assert_eq!(
+            Settings::default()
+                .take_environment(variables.into_iter())
+                .len(),
+            errors,
+            "{name}"
+        );
+    }
+}
