@@ -56,6 +56,8 @@ pub(super) struct ShardDirectory {
     heartbeats_sent: u64,
     /// When each shard last reported that it receives no heartbeats from this one.
     unheard: BTreeMap<ShardId, Duration>,
+    /// Until when each shard counts as full.
+    full: BTreeMap<ShardId, Duration>,
     /// The last reason for which each shard was rejected.
     rejections: BTreeMap<ShardId, String>,
 }
@@ -71,6 +73,7 @@ impl ShardDirectory {
             owns_address: false,
             heartbeats_sent: 0,
             unheard: BTreeMap::new(),
+            full: BTreeMap::new(),
             rejections: BTreeMap::new(),
         }
     }
@@ -174,6 +177,10 @@ impl ShardDirectory {
     /// Whether the sender belongs to a shard whose heartbeats are accepted.
     pub(super) fn knows(&self, from: &ShardSender) -> bool {
         self.of(from).is_some()
+    }
+
+    pub(super) fn note_full(&mut self, shard: ShardId, now: Duration) {
+        self.full.insert(shard, now + self.timeout);
     }
 
     pub(super) fn note_unheard(&mut self, by: ShardId, now: Duration) {
@@ -293,7 +300,10 @@ impl ShardDirectory {
             .iter()
             .filter(|(id, _)| **id != self.own.shard);
         let others = others.map(|(id, registration)| match self.last.get(id) {
-            Some(received) => (*id, received.describe(brokers, now)),
+            Some(received) => (
+                *id,
+                received.describe(brokers, self.full.get(id) > Some(&now), now),
+            ),
             None => (
                 *id,
                 OtherShard {
@@ -333,7 +343,7 @@ impl Received {
         }
     }
 
-    fn describe(&self, brokers: &mut Brokers, now: Duration) -> OtherShard {
+    fn describe(&self, brokers: &mut Brokers, is_full: bool, now: Duration) -> OtherShard {
         let Self {
             from,
             heartbeat,
@@ -363,6 +373,7 @@ impl Received {
             term: progress.term,
             members: heartbeat.members.clone(),
             fenced_below: heartbeat.fenced_below,
+            is_full,
         }
     }
 }

@@ -142,7 +142,10 @@ impl ShardLinks {
                     self.freshness.doubt(now);
                 }
             }
-            ShardPeerMessage::Unheard => {}
+            ShardPeerMessage::Full if self.directory.knows(&from) => {
+                self.directory.note_full(from.shard, now)
+            }
+            ShardPeerMessage::Unheard | ShardPeerMessage::Full => {}
             ShardPeerMessage::Heartbeat(progress, heartbeat) => {
                 let registry = local.nodes.registry();
                 match (self.directory).admit(&from, (&progress, &heartbeat), registry, now) {
@@ -257,6 +260,13 @@ impl ShardLinks {
             let heartbeat = (leader.progress(), heartbeat);
             let inputs = (self.directory).broadcast(heartbeat, is_current, registry, now);
             local.outputs.extend(inputs.into_iter().map(Output::Engine));
+            if local.membership.status().spare_bytes == Some(0) {
+                local.outputs.extend(
+                    self.directory
+                        .send(CONTROLLER, &ShardPeerMessage::Full)
+                        .map(Output::Engine),
+                );
+            }
         }
     }
 

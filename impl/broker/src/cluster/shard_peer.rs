@@ -31,6 +31,8 @@ pub(super) enum ShardPeerMessage {
     ProbeResponse(bool),
     /// From the controller to a shard whose heartbeats do not arrive, and which therefore gets no metadata.
     Unheard,
+    /// Follows each heartbeat to the controller while the sender's shard rejects writes for lack of space.
+    Full,
 }
 
 /// The state of the sender's shard.
@@ -98,6 +100,7 @@ wire!(enum ShardPeerMessage {
     6 => Probe,
     7 => ProbeResponse(is_leader),
     8 => Unheard,
+    9 => Full,
 });
 
 impl ShardPeerMessage {
@@ -116,7 +119,8 @@ impl ShardPeerMessage {
             | Self::Fenced(..)
             | Self::Probe
             | Self::ProbeResponse(_)
-            | Self::Unheard => Lane::Shard,
+            | Self::Unheard
+            | Self::Full => Lane::Shard,
             Self::Stream(packet) => packet.lane(),
             Self::Forward(..) | Self::Reply(..) => Lane::ShardBulk,
         };

@@ -134,17 +134,17 @@ impl Registry {
         &self.placements
     }
 
-    /// Chooses shards for `added` more partitions of a topic: those with the fewest of that topic, and then of all topics. It avoids
-    /// unsuitable shards, unless all are.
-    pub(crate) fn choose(
+    /// Chooses shards for `added` more partitions of a topic: those with the fewest of that topic, and then of all topics. It uses
+    /// only the shards of the highest rank.
+    pub(crate) fn choose<R: Ord>(
         &self,
         current: &[ShardId],
         added: usize,
-        is_suitable: impl Fn(ShardId) -> bool,
+        rank: impl Fn(ShardId) -> R,
     ) -> Vec<ShardId> {
         let of_topic = current.iter().counts();
         let count = |it: Option<&usize>| it.copied().unwrap_or(0);
-        let shards = self.shards.keys().max_set_by_key(|it| is_suitable(**it));
+        let shards = self.shards.keys().max_set_by_key(|it| rank(**it));
         let mut loads = shards
             .into_iter()
             .map(|it| (count(of_topic.get(it)), count(self.loads.get(it)), *it))

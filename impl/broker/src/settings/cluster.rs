@@ -30,6 +30,7 @@ pub(crate) struct ClusterSettings {
     pub(crate) listen: String,
     /// Where to look for the controller, if not at the addresses from `cluster init`.
     pub(crate) controllers: String,
+    pub(super) closed_shards: String,
     /// The values of those replication settings, which are checked against the data directory.
     expected: BTreeMap<&'static str, usize>,
 }
@@ -42,6 +43,7 @@ impl Default for ClusterSettings {
             retention_bytes: Config::RETENTION_BYTES,
             listen: String::new(),
             controllers: String::new(),
+            closed_shards: String::new(),
             expected: BTreeMap::new(),
         }
     }

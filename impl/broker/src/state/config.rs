@@ -8,6 +8,7 @@ use fencepost::group::consumer::ConsumerGroupConfig;
 use fencepost::group::{GroupConfig, GroupCoordinator};
 use fencepost::partition::{Partition, PartitionConfig};
 use fencepost::types::{Timestamp, TransactionVersion};
+use fencepost_cluster::ShardId;
 use fencepost_storage::Config;
 
 use super::bounds::Bounds;
@@ -22,7 +23,7 @@ use crate::settings::authorizer::AuthorizerConfig;
 use crate::settings::cluster::ClusterSettings;
 use crate::settings::describe::Describer;
 use crate::settings::dynamic::{
-    ASSIGNMENT_INTERVAL, DynamicSettings, GroupLimits, Scope, VERIFICATION,
+    ASSIGNMENT_INTERVAL, CLOSED_SHARDS, DynamicSettings, GroupLimits, Scope, VERIFICATION,
 };
 
 /// The settings of a node.
@@ -255,6 +256,17 @@ impl NodeConfig {
             .into_iter()
             .chain(self.dynamic.topic_defaults())
             .collect()
+    }
+
+    /// Whether the operator has closed a shard to new partitions.
+    pub(crate) fn is_closed(&self, shard: ShardId) -> bool {
+        let configured = self
+            .described
+            .iter()
+            .find(|(name, _)| name == CLOSED_SHARDS)
+            .map(|(_, value)| value);
+        let list = self.dynamic.get(CLOSED_SHARDS).or(configured);
+        list.is_some_and(|list| list.split(',').any(|item| item.parse() == Ok(shard)))
     }
 
     pub(crate) fn effective_partition_config(&self) -> PartitionConfig {

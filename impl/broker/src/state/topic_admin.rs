@@ -274,9 +274,16 @@ impl<'a> TopicAdmin<'a> {
         min_isr: usize,
     ) {
         // A shard that was added or recovered with too few voters would reject every write. A founding shard has none until it starts.
-        let is_suitable = |shard| match self.config.topology.replicas_of(shard).len() {
+        let has_voters = |shard| match self.config.topology.replicas_of(shard).len() {
             0 => true,
             voters => check_min_isr(MIN_ISR, min_isr, voters).is_ok(),
+        };
+        let rank = |shard| {
+            (
+                has_voters(shard),
+                !self.config.is_closed(shard),
+                !self.config.topology.is_full(shard),
+            )
         };
         let registry = self.log.image.registry();
         if registry.is_sharded() {
@@ -291,14 +298,14 @@ impl<'a> TopicAdmin<'a> {
                 let predecessors = former
                     .iter()
                     .filter_map(|shards| shards.get(index).copied());
-                let candidates = predecessors.filter(|shard| is_suitable(*shard));
+                let candidates = predecessors.filter(|shard| has_voters(*shard));
                 candidates
                     .chain([chosen])
                     .max_by_key(|shard| epoch(*shard))
                     .unwrap_or(chosen)
             };
             let added = assigned.unwrap_or_else(|| {
-                let chosen = registry.choose(&shards, added as usize, is_suitable);
+                let chosen = registry.choose(&shards, added as usize, rank);
                 (shards.len()..).zip(chosen).map(keep_epoch).collect()
             });
             shards.extend(added);

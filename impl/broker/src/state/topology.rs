@@ -57,6 +57,8 @@ pub(crate) struct OtherShard {
     pub(crate) members: Vec<ShardMember>,
     /// The shard's producer IDs below this one have no coordinator.
     pub(crate) fenced_below: i64,
+    /// On the controller, whether it has recently reported that its disks are nearly full.
+    pub(crate) is_full: bool,
 }
 
 /// The brokers of a shard's partitions, as responses carry them.
@@ -216,6 +218,17 @@ impl Topology {
         match shard == self.shard() {
             true => self.leader,
             false => self.others.get(&shard)?.leader,
+        }
+    }
+
+    /// Whether a shard is known to reject writes for lack of space.
+    pub(crate) fn is_full(&self, shard: ShardId) -> bool {
+        match self.others.get(&shard) {
+            Some(other) => other.is_full,
+            None => self
+                .cluster
+                .as_ref()
+                .is_some_and(|cluster| cluster.status.spare_bytes == Some(0)),
         }
     }
 

@@ -161,6 +161,59 @@ mod tests {
     }
 
     #[test]
+    fn new_partitions_avoid_a_shard_while_it_is_full_or_closed() {
+        use crate::requests::{BROKER_CONFIG, create_topic, metadata, set_config};
+
+        let mut operator = Operator::new(&Plan::sharded(0, 3, 1), Random::new(0));
+        let cluster = &mut operator.cluster;
+        (0..3).for_each(|_| cluster.found_shard());
+        cluster.await_health();
+        let file =
+            crate::broker::Settings::new(&cluster.bed.plan.workload, &cluster.bed.plan.swarm)
+                .storage
+                .journal_file_bytes;
+        let cases = [
+            (Some(1), "", &[0, 2][..]),
+            (Some(0), "2", &[1]),
+            (None, "0, 1", &[2]),
+            (None, "", &[0, 1, 2]),
+        ];
+        for (number, (full, closed, expected)) in cases.into_iter().enumerate() {
+            cluster.administer(
+                1,
+                &set_config((BROKER_CONFIG, ""), "cluster.closed.shards", closed),
+                None,
+            );
+            cluster.bed.run_for(30);
+            for shard in 0..3 {
+                let disk = &cluster.bed.disks[&cluster.hosts(shard)[0]];
+                let used: u64 = disk.files().iter().map(|(_, size)| size).sum();
+                disk.set_capacity(if full == Some(shard) {
+                    used + file * 3 / 2
+                } else {
+                    u64::MAX
+                });
+            }
+            cluster.bed.run_for(6);
+            let (name, host) = (format!("topic-{number}"), cluster.any_host(0));
+            cluster.administer(4, &create_topic(&name, 6), None);
+            let topic = cluster
+                .succeed(host, 12, &metadata(&name))
+                .unwrap()
+                .topics
+                .remove(0);
+            let shards = topic
+                .partitions
+                .iter()
+                .map(|partition| cluster.shard_of(partition.leader_id.0));
+            assert_eq!(
+                Vec::from_iter(std::collections::BTreeSet::from_iter(shards)),
+                expected
+            );
+        }
+    }
+
+    #[test]
     fn the_first_seeds_reach_every_procedure() {
         let mut coverage = Coverage::default();
         coverage.expect(Category::Fault, &PROCEDURES.map(|(name, ..)| name));
