@@ -124,7 +124,7 @@ pub(crate) struct ClusterInit {
 /// `fencepost cluster recover`.
 #[derive(Debug, Args)]
 pub(crate) struct ClusterRecover {
-    /// The member's data directory, or a backup of it.
+    /// The member's data directory, or a copy of it. For the output of `fencepost backup`, use `fencepost restore`.
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
     /// This member with its peer address, which may be a new one.
@@ -147,6 +147,10 @@ pub(crate) struct ClusterRecover {
     /// TLS and SASL for --bootstrap.
     #[command(flatten)]
     pub client: ClientArgs,
+    /// Give up the records of each missing or corrupt segment of a user's topic, from its first unreadable batch on. With --dry-run:
+    /// only list them.
+    #[arg(long)]
+    pub drop_corrupt_records: bool,
     /// Confirm that no member of the old cluster runs, and that writes which this member lacks may be lost.
     #[arg(long, required_unless_present = "dry_run")]
     pub accept_data_loss: bool,

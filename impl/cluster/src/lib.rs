@@ -59,7 +59,8 @@ pub use identity::{Identity, ReplicaId, parse_member, parse_members};
 pub use message::message_kind;
 pub use recovery::{
     DATA_LOSS_LAST_TERM, DATA_LOSS_MARKER, DATA_LOSS_TERM, LastEntry, contents, corrupt_segments,
-    differ_by_recovery, inspect, recover, set_cluster_id, term_after_recovery,
+    differ_by_recovery, drop_corrupt_records, inspect, recover, set_cluster_id,
+    term_after_recovery,
 };
 pub use sharding::{
     CONTROLLER, MAX_SHARDS, ShardId, Sharding, first_producer_id, is_clock_usable,

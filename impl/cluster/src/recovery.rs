@@ -75,6 +75,23 @@ pub fn corrupt_segments(
         .map_err(describe)
 }
 
+/// Gives up the unreadable records of the topics with these names. The member then differs from the others, so [`recover`] must follow.
+pub fn drop_corrupt_records(
+    disk: &Arc<dyn Disk>,
+    is_selected: fn(&str) -> bool,
+    is_dry_run: bool,
+) -> io::Result<Vec<(String, CorruptSegment)>> {
+    let (_, log, _, directory) = open(
+        disk,
+        if is_dry_run {
+            Directory::open_dry_run
+        } else {
+            Directory::open
+        },
+    )?;
+    directory.drop_corrupt_records(log.state().base.generation, is_selected)
+}
+
 /// Gives a stopped member another cluster ID, so that the members of its former cluster ignore it.
 pub fn set_cluster_id(disk: &Arc<dyn Disk>, cluster: &str) -> io::Result<()> {
     check_cluster_id(cluster)?;

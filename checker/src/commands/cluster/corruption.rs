@@ -4,12 +4,16 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 use fencepost_storage::Disk;
-use fencepost_storage::replica::Contents;
+use fencepost_storage::replica::{Contents, CorruptSegment};
 use itertools::Itertools;
 use serde::Serialize;
 
 /// A leader loads these whole, and exits at a corrupt batch.
-const INTERNAL_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+const INTERNAL_TOPICS: [&str; 3] = [
+    "__cluster_metadata",
+    "__consumer_offsets",
+    "__transaction_state",
+];
 
 #[derive(Serialize)]
 pub(super) struct Segment {
@@ -18,6 +22,25 @@ pub(super) struct Segment {
     path: String,
     intact_below: i64,
     end_offset: i64,
+}
+
+impl Segment {
+    fn new(topic: String, segment: CorruptSegment) -> Self {
+        Self {
+            topic,
+            partition: segment.at.partition,
+            path: segment.path,
+            intact_below: segment.offsets.start.get(),
+            end_offset: segment.offsets.end.get(),
+        }
+    }
+
+    pub(super) fn describe_loss(&self) -> String {
+        format!(
+            "{}-{} loses its records from offset {} to before {}.\n",
+            self.topic, self.partition, self.intact_below, self.end_offset
+        )
+    }
 }
 
 impl fmt::Display for Segment {
@@ -40,14 +63,22 @@ pub(super) fn find(
     let selected = topics.iter().filter(|(_, topic)| is_selected(&topic.name));
     let corrupt =
         fencepost_cluster::corrupt_segments(disk, &selected.map(|(id, _)| *id).collect())?;
-    let segments = corrupt.into_iter().map(|segment| Segment {
-        topic: topics[&segment.at.topic].name.clone(),
-        partition: segment.at.partition,
-        path: segment.path,
-        intact_below: segment.offsets.start.get(),
-        end_offset: segment.offsets.end.get(),
-    });
+    let segments = corrupt
+        .into_iter()
+        .map(|segment| Segment::new(topics[&segment.at.topic].name.clone(), segment));
     Ok(segments.sorted_by(|a, b| a.topic.cmp(&b.topic)).collect())
+}
+
+pub(super) fn drop_records(disk: &Arc<dyn Disk>, is_dry_run: bool) -> io::Result<Vec<Segment>> {
+    let dropped = fencepost_cluster::drop_corrupt_records(
+        disk,
+        |name| !INTERNAL_TOPICS.contains(&name),
+        is_dry_run,
+    )?;
+    Ok(dropped
+        .into_iter()
+        .map(|(topic, segment)| Segment::new(topic, segment))
+        .collect())
 }
 
 pub(super) fn check_internal_topics(disk: &Arc<dyn Disk>, contents: &Contents) -> io::Result<()> {
@@ -66,7 +97,7 @@ pub(super) fn describe(segments: &[Segment]) -> String {
         return "Every batch is intact.".to_owned();
     }
     format!(
-        "{}\nPrefer another directory. After a recovery of this one, delete the records of these segments before you add a member.",
+        "{}\nPrefer another directory. If there is none, recover this one with --drop-corrupt-records.",
         segments.iter().join("\n")
     )
 }

@@ -1,7 +1,9 @@
 //! `fencepost cluster`: founds a replicated cluster, and shows or changes its members.
 
+mod caveats;
 mod corruption;
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -151,7 +153,46 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     let mut text = format!("Its last entry has term {term} and index {index}. ");
     let mut fields = json!({ "last_term": term, "last_index": index });
     let mut exit = Exit::AsExpected;
-    let contents = fencepost_cluster::contents(&unchanged).map_err(usage)?;
+    if !args.dry_run {
+        check_owner(&args.data_dir)?;
+    }
+    if args.drop_corrupt_records {
+        // A member that has dropped records must not be left without its recovery.
+        if args
+            .voters
+            .as_ref()
+            .is_some_and(|voters| !voters.keys().eq([&identity.id.node]))
+        {
+            return Err(Failure::Usage(format!(
+                "the voters must be node {} alone",
+                identity.id.node
+            )));
+        }
+        let disk = if args.dry_run {
+            unchanged.clone()
+        } else {
+            open(&args.data_dir)?
+        };
+        let dropped = corruption::drop_records(&disk, args.dry_run).map_err(usage)?;
+        text += "\n";
+        text.extend(dropped.iter().map(corruption::Segment::describe_loss));
+        fields["dropped_segments"] = json!(dropped);
+        if args.dry_run && !dropped.is_empty() {
+            return report_identity(
+                &args.data_dir,
+                &identity,
+                text.trim_end(),
+                json.then_some(fields),
+                Exit::Finding,
+            );
+        }
+    }
+    let contents = fencepost_cluster::contents(&unchanged).map_err(|error| {
+        Failure::Usage(format!(
+            "{error}. If there is none, --drop-corrupt-records gives up a segment of a user's topic"
+        ))
+    })?;
+    let caveats = caveats::of(identity.sharding.shard, &contents);
     corruption::check_internal_topics(&unchanged, &contents).map_err(usage)?;
     if let Some(voters) = args.voters.as_ref().filter(|_| !args.dry_run) {
         let disk = open(&args.data_dir)?;
@@ -193,6 +234,12 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
             fields["corrupt_segments"] = json!(segments);
         }
     }
+    text = format!(
+        "{}\n\nWhat applies to a recovery of this directory:\n- {}",
+        text.trim_end(),
+        caveats.join("\n- ")
+    );
+    fields["caveats"] = json!(caveats);
     report_identity(
         &args.data_dir,
         &identity,
@@ -200,6 +247,21 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         json.then_some(fields),
         exit,
     )
+}
+
+/// The broker could not open the files that root creates.
+fn check_owner(directory: &Path) -> Result<(), Failure> {
+    match directory
+        .join(fencepost_storage::replica::MEMBER)
+        .metadata()
+        .map(|file| file.uid())
+    {
+        Ok(owner @ 1..) if rustix::process::geteuid().is_root() => Err(Failure::Usage(format!(
+            "{} belongs to user {owner}. Run this command as that user, for example with `sudo -u '#{owner}'`",
+            directory.display()
+        ))),
+        Ok(_) | Err(_) => Ok(()),
+    }
 }
 
 fn stored_topics(contents: Contents) -> Vec<StoredTopic> {

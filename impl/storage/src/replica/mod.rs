@@ -175,6 +175,29 @@ impl Directory {
         verification::corrupt_segments(disk, &self.options, topics)
     }
 
+    /// Gives up the unreadable records of the topics with these names. Returns the topic of each such segment too.
+    #[doc(hidden)]
+    pub fn drop_corrupt_records(
+        &self,
+        generation: u64,
+        is_selected: fn(&str) -> bool,
+    ) -> io::Result<Vec<(String, CorruptSegment)>> {
+        let disk = store::disk_of(&self.disk, generation);
+        verification::drop_corrupt_records(
+            disk.as_ref(),
+            &self.defaults(Config::new()),
+            is_selected,
+        )
+    }
+
+    fn defaults(&self, config: Config) -> Defaults {
+        Defaults {
+            options: self.options,
+            config,
+            producer_check_ms: 600_000,
+        }
+    }
+
     /// Fsyncs every file and directory. A copy that was just made may exist only in the page cache.
     #[doc(hidden)]
     pub fn sync_all(&self) -> io::Result<()> {
@@ -202,11 +225,7 @@ impl Directory {
 
     /// Opens a generation and removes all others. The store keeps the lock.
     pub fn store(self, generation: u64, topic_defaults: Config) -> Result<ReplicaStore, OpenError> {
-        let defaults = Defaults {
-            options: self.options,
-            config: topic_defaults,
-            producer_check_ms: 600_000,
-        };
+        let defaults = self.defaults(topic_defaults);
         ReplicaStore::open(self.disk, self.lock, defaults, generation)
     }
 }

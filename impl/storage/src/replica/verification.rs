@@ -1,4 +1,4 @@
-//! Reads a stopped replica's logs with the code of a start and of a fetch, without changing a file.
+//! Reads a stopped replica's logs with the code of a start and of a fetch, to report or to give up their corrupt records.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -12,7 +12,8 @@ use crate::checkpoint::Checkpoint;
 use crate::dry_run::DryRun;
 use crate::findings::Findings;
 use crate::metadata::PartitionId;
-use crate::segments::{self, Kind, LogFiles, StoredLog};
+use crate::segments::{self, Kind, LogFiles, Segment, StoredLog};
+use crate::settings::Defaults;
 use crate::sync_failure::SyncFailure;
 use crate::{Disk, OpenError, Options};
 
@@ -27,7 +28,7 @@ pub struct CorruptSegment {
     pub offsets: Range<Offset>,
 }
 
-/// Fails if a start could not load a partition of these topics.
+/// Fails if a start could not load a partition of these topics. It changes no file.
 pub(crate) fn corrupt_segments(
     disk: Arc<dyn Disk>,
     options: &Options,
@@ -60,20 +61,100 @@ fn verify(
     let log = files.swap(log)?;
     files.producers(&log)?;
     files.aborted(&log)?;
-    let mut corrupt = Vec::new();
-    for segment in &log.segments {
-        let mut offsets = segment.base..segment.end;
-        let scanned = files.scan(segment, |batch| {
-            offsets.start = batch.next_offset();
-            Ok(())
-        });
-        match scanned {
-            Err(error) if segments::is_unusable(&error) => {
-                let path = files.display(&Kind::Log.name(segment.base));
-                corrupt.push(CorruptSegment { at, path, offsets });
-            }
-            other => other?,
+    let segments = log.segments.iter();
+    segments
+        .filter_map(|segment| verify_segment(files, at, segment).transpose())
+        .collect()
+}
+
+fn verify_segment(
+    files: &LogFiles<'_>,
+    at: PartitionId,
+    segment: &Segment,
+) -> io::Result<Option<CorruptSegment>> {
+    let (name, mut offsets) = (Kind::Log.name(segment.base), segment.base..segment.end);
+    let scanned = files.scan(segment, |batch| {
+        offsets.start = batch.next_offset();
+        Ok(())
+    });
+    // A scan does not open an empty segment.
+    match scanned.and_then(|()| files.open(&name)) {
+        Err(error) if segments::is_unusable(&error) => Ok(Some(CorruptSegment {
+            at,
+            path: files.display(&name),
+            offsets,
+        })),
+        other => other.map(|_| None),
+    }
+}
+
+/// Gives up the unreadable records of the topics with these names. Returns the topic of each such segment too.
+pub(super) fn drop_corrupt_records(
+    disk: &dyn Disk,
+    defaults: &Defaults,
+    is_selected: fn(&str) -> bool,
+) -> io::Result<Vec<(String, CorruptSegment)>> {
+    let mut checkpoint = Checkpoint::read_existing(disk).map_err(io::Error::other)?;
+    let (failure, findings) = (SyncFailure::default(), Findings::default());
+    let files = |at| {
+        LogFiles::new(
+            disk,
+            &failure,
+            &findings,
+            at,
+            defaults.options.producer_expiration_ms,
+        )
+    };
+    let save = |checkpoint: &Checkpoint| {
+        checkpoint
+            .write(disk)
+            .and_then(|()| Checkpoint::take_name(disk))
+    };
+    // After a crash, a half-written replacement must not pass for the output of an earlier compaction.
+    for (at, log) in &mut checkpoint.partitions {
+        files(*at).create_dir()?;
+        if log.segments.iter().any(|segment| segment.is_swapping) {
+            *log = Arc::new(files(*at).swap(log)?);
         }
     }
-    Ok(corrupt)
+    disk.sync_dir(segments::DIR)?;
+    save(&checkpoint)?;
+    let mut dropped = Vec::new();
+    for (at, log) in &mut checkpoint.partitions {
+        let Some(topic) = checkpoint
+            .metadata
+            .topics
+            .get(&at.topic)
+            .filter(|topic| is_selected(&topic.name))
+        else {
+            continue;
+        };
+        let original = log.clone();
+        if LogFiles::are_gone(&original, &files(*at).names()?) {
+            *log = Arc::new(original.emptied());
+            let (path, offsets) = (
+                disk.display(&segments::dir(*at)),
+                original.start..original.end,
+            );
+            dropped.push((
+                topic.name.clone(),
+                CorruptSegment {
+                    at: *at,
+                    path,
+                    offsets,
+                },
+            ));
+        }
+        for (number, segment) in original.segments.iter().enumerate() {
+            if log.segments.contains(segment)
+                && let Some(mut corrupt) = verify_segment(&files(*at), *at, segment)?
+            {
+                let limits = defaults.of(&checkpoint.metadata, *at).segments();
+                corrupt.offsets =
+                    files(*at).salvage(&original, number, Arc::make_mut(log), limits)?;
+                dropped.push((topic.name.clone(), corrupt));
+            }
+        }
+    }
+    save(&checkpoint).map(|()| dropped)
 }

@@ -206,7 +206,7 @@ impl<'a> LogFiles<'a> {
     }
 
     /// Opens a file to read it. An error names it.
-    pub(super) fn open(&self, name: &str) -> io::Result<(Arc<dyn DiskFile>, u64)> {
+    pub(crate) fn open(&self, name: &str) -> io::Result<(Arc<dyn DiskFile>, u64)> {
         let opened = self.disk.open(&self.path(name));
         let opened = opened.and_then(|file| file.len().map(|length| (file, length)));
         opened.map_err(|error| {

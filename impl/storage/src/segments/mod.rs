@@ -16,6 +16,7 @@ mod placement;
 mod producers;
 mod read;
 mod rebuild;
+mod salvage;
 mod segment;
 mod stored_log;
 mod tools;

@@ -20,6 +20,7 @@ mod read_ahead;
 mod rebuilt_files;
 mod reference_log;
 mod retention;
+mod salvage;
 mod scale;
 mod simulation;
 mod snapshots;
