@@ -71,9 +71,9 @@ impl Engine {
             .map_err(|it| io::Error::other(it.to_string()))?;
         let admin = Rc::new(Admin::new(raft.clone(), rpc.clone()));
         let (proposals, proposed) = unbounded_channel();
-        spawn(leadership::send_heartbeats(host.clone(), raft.clone()));
+        spawn(leadership::send_heartbeats(host, raft.clone()));
         spawn(leadership::run(
-            host,
+            rpc.clone(),
             raft.clone(),
             machine.clone(),
             proposed,

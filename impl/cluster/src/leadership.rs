@@ -16,6 +16,7 @@ use uuid::Uuid;
 use crate::api::Event;
 use crate::host::Host;
 use crate::identity::ReplicaId;
+use crate::rpc::Rpc;
 use crate::runtime::{Instant, SteppedRuntime, sleep};
 use crate::state_machine::{Raft, StateMachine};
 use crate::types::{LogId, Vote};
@@ -25,11 +26,12 @@ pub(crate) type Proposal = (u64, Option<Group>);
 
 /// Serves each term that this node wins, until Raft stops.
 pub(crate) async fn run(
-    host: Rc<Host>,
+    rpc: Rc<Rpc>,
     raft: Raft,
     machine: StateMachine,
     mut proposals: UnboundedReceiver<Proposal>,
 ) {
+    let host = &rpc.host;
     let (mut role, mut term) = (raft.server_metrics(), 0);
     while let Ok(won) = role
         .wait_until(|it| it.state.is_leader() && it.vote.leader_id.term > term)
@@ -38,7 +40,8 @@ pub(crate) async fn run(
         term = won.vote.leader_id.term;
         let lost = role.wait_until(|it| !it.state.is_leader() || it.vote != won.vote);
         let leading = Term {
-            host: &host,
+            host,
+            rpc: &rpc,
             raft: &raft,
             machine: &machine,
             term,
@@ -83,6 +86,7 @@ pub(crate) async fn raise_term(raft: &Raft, min: u64) -> Option<()> {
 /// Its methods retry for ever. They are cancelled when the term ends.
 struct Term<'a> {
     host: &'a Host,
+    rpc: &'a Rpc,
     raft: &'a Raft,
     machine: &'a StateMachine,
     term: u64,
@@ -115,7 +119,7 @@ impl Term<'_> {
     /// A leader whose lease has lapsed rejects a proposal but accepts later ones in the same term. Skipping the rejected one
     /// would leave a gap in the journal.
     async fn commit(&self, group: EncodedGroup) {
-        while !self.machine.free_space().can_log(group.bytes.len() as u64) {
+        while !self.can_log(&group) {
             self.host
                 .warn("the disk is full, so all requests wait until space is freed".to_owned());
             sleep(self.host.config.heartbeat()).await;
@@ -134,6 +138,12 @@ impl Term<'_> {
             }
             self.back_off(began).await;
         }
+    }
+
+    fn can_log(&self, group: &EncodedGroup) -> bool {
+        let space = self.machine.free_space();
+        self.rpc.set_spare_bytes(space.spare());
+        space.can_log(group.bytes.len() as u64)
     }
 
     /// ReadIndex (Raft dissertation, section 6.4): a majority acknowledges this term after the call began. It relies on no clock.

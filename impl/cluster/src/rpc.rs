@@ -38,6 +38,8 @@ pub(crate) struct Rpc {
     /// From the last message of each member that reports it.
     peer_health: RefCell<BTreeMap<ReplicaId, Health>>,
     pub(crate) health: Cell<Health>,
+    /// Set when a member's spare bytes halve at once, as when another program fills its disk.
+    pub(crate) has_lost_space: Cell<bool>,
     /// From the newest membership. They take precedence, because openraft's clients keep the address that they started with.
     pub(crate) addresses: RefCell<BTreeMap<ReplicaId, String>>,
     /// The first index that some member still needs. The leader computes it and sends it along with its appends.
@@ -60,6 +62,7 @@ impl Rpc {
             versions: RefCell::default(),
             peer_health: RefCell::default(),
             health: Cell::default(),
+            has_lost_space: Cell::new(false),
             addresses: RefCell::default(),
             host,
             store,
@@ -122,9 +125,10 @@ impl Rpc {
 
     /// Notes what an admitted message reveals about its sender.
     pub(crate) fn received(&self, from: &Sender, version: u8, health: Option<Health>) {
-        self.peer_health
-            .borrow_mut()
-            .extend(health.map(|it| (from.id, it)));
+        if let Some(health) = health {
+            let before = self.peer_health.borrow_mut().insert(from.id, health);
+            self.compare_space(before.unwrap_or(health), health.spare_bytes);
+        }
         let offers = self
             .versions
             .borrow_mut()
@@ -155,7 +159,14 @@ impl Rpc {
         }
     }
 
+    fn compare_space(&self, before: Health, spare_bytes: u64) {
+        if spare_bytes < before.spare_bytes / 2 {
+            self.has_lost_space.set(true);
+        }
+    }
+
     pub(crate) fn set_spare_bytes(&self, spare_bytes: u64) {
+        self.compare_space(self.health.get(), spare_bytes);
         self.health.update(|health| Health {
             spare_bytes,
             ..health

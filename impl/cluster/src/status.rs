@@ -108,9 +108,10 @@ impl Reporter {
             has_caught_up: self.has_caught_up,
             is_in_sync: has_data && leader.is_some() && self.freshness.as_of.is_some_and(is_recent),
         };
-        if self
-            .reported
-            .is_some_and(|(at, last)| last == summary && at.elapsed() < host.config.heartbeat())
+        if !self.rpc.has_lost_space.take()
+            && self
+                .reported
+                .is_some_and(|(at, last)| last == summary && at.elapsed() < host.config.heartbeat())
         {
             return;
         }

@@ -368,6 +368,16 @@ impl Background {
     fn store_logs(&mut self, now: Timestamp, scope: Scope) -> io::Result<()> {
         let mut logs = self.logs.all();
         logs.retain(|(_, log)| read(log).is_dirty());
+        // An attempt that cannot succeed would leave no space for Raft's votes.
+        if self.is_replica
+            && logs
+                .iter()
+                .map(|(_, log)| read(log).tail_bytes() as u64)
+                .sum::<u64>()
+                > self.logs.disk.available()?
+        {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
         let (changed, lagging) = self.write_segments(&logs, now, scope)?;
         let is_saved = self.saved == Some(self.journal) && self.lagging == lagging;
         if changed.is_empty() && is_saved {

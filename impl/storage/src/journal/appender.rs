@@ -74,7 +74,9 @@ impl Appender {
 
     /// The bytes that can be written without growing the file.
     pub(super) fn preallocated(&self) -> u64 {
-        self.filled.saturating_sub(self.offset)
+        self.filled
+            .min(self.options.journal_file_bytes)
+            .saturating_sub(self.offset)
     }
 
     pub(super) fn is_synced(&self) -> bool {

@@ -22,10 +22,10 @@ pub(in crate::component) fn check(random: &mut Random) {
         .storage
         .journal_file_bytes;
     for node in NODES {
-        cluster.disks[&node].set_capacity(file * pick(random, &[8, 8, 12, 18]));
+        set_free_space(cluster, node, file * pick(random, &[7, 7, 12, 18]));
     }
     let mut acknowledged = fill(cluster, file);
-    cluster.disks[&pick(random, &NODES)].set_capacity(file * 30);
+    set_free_space(cluster, pick(random, &NODES), file * 20);
     acknowledged += fill(cluster, file);
     let end = cluster.expect(cluster.leader, 7, &list_offsets("t", -1), None);
     assert!(end.topics[0].partitions[0].offset >= acknowledged);
@@ -46,6 +46,11 @@ pub(in crate::component) fn check(random: &mut Random) {
         "in sync after the shortage: {:?}",
         cluster.is_in_sync
     );
+}
+
+fn set_free_space(cluster: &Cluster, node: i32, bytes: u64) {
+    let disk = &cluster.disks[&node];
+    disk.set_capacity(disk.files().iter().map(|(_, size)| size).sum::<u64>() + bytes);
 }
 
 /// Returns the number of acknowledged writes.

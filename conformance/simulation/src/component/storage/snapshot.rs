@@ -38,7 +38,7 @@ pub(in crate::component) fn check(random: &mut Random) {
         // The export must not see this checkpoint, nor lose files to it.
         apply(&mut sender, &mut source, random);
         assert_eq!(
-            transfer(export, &mut target, random).expect(HEALTHY),
+            transfer(export, false, &mut target, random).expect(HEALTHY),
             generation
         );
         source
@@ -95,7 +95,7 @@ fn check_corrupt_sender(
         return;
     };
     sender.disk.corrupt(&path, pick(random, &[6, 9, 17, 30]));
-    let result = transfer(source.export().expect(HEALTHY), target, random);
+    let result = transfer(source.export().expect(HEALTHY), true, target, random);
     assert_eq!(result.is_err(), extension == ".log", "{path}: {result:?}");
     if result.is_ok() {
         let state = target
@@ -173,9 +173,18 @@ fn apply(fixture: &mut Fixture, store: &mut ReplicaStore, random: &mut Random) {
     assert_eq!(applier.checkpointed().0, fixture.entries.len() as u64);
 }
 
-fn transfer(mut export: Export, target: &mut ReplicaStore, random: &mut Random) -> io::Result<u64> {
+fn transfer(
+    mut export: Export,
+    is_corrupt: bool,
+    target: &mut ReplicaStore,
+    random: &mut Random,
+) -> io::Result<u64> {
     const LARGEST_PART: usize = 2500;
-    target.begin_import()?;
+    // The receiver's own log has the same name and leader epochs, but other records.
+    match random.chance(60) && !is_corrupt {
+        true => export.skip(target.begin_round(export.manifest())?)?,
+        false => target.begin_import()?,
+    }
     loop {
         let limit = pick(random, &[1, 500, 3000]);
         let chunk = export.next_chunk(limit)?;
