@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost_broker::cluster::Input;
-use fencepost_broker::node::{Clock, ConnectionId, Event, Reply};
+use fencepost_broker::node::{self, Clock, ConnectionId, Event, Reply};
 use fencepost_broker::protocol::client::{Encoder, decode};
 use fencepost_cluster as engine;
 use fencepost_storage::{Disk, Random, SimDisk};
@@ -330,11 +330,14 @@ impl Testbed {
         request: &R,
     ) {
         let request = Encoder("testbed").encode(version, request);
-        self.send_frame(connection, request.expect("a valid request"));
+        self.submit(connection, request.expect("a valid request").into());
     }
 
-    pub(super) fn send_frame(&mut self, (host, connection): (i32, ConnectionId), frame: Bytes) {
-        let request = frame.into();
+    pub(super) fn submit(
+        &mut self,
+        (host, connection): (i32, ConnectionId),
+        request: node::Request,
+    ) {
         self.input(
             host,
             Input::Client(Event::Request {

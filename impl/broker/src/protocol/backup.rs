@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// Far above Kafka's API keys.
 pub const API_KEY: i16 = 0x4650;
+/// The only version.
 pub const API_VERSION: i16 = 0;
 
 #[derive(Clone, Debug)]
@@ -47,15 +48,19 @@ pub(crate) enum Response {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Point {
+    /// As clients see it.
     pub cluster_id: String,
+    /// Its number.
     pub shard: ShardId,
     /// The number of shards that it knows.
     pub shards: ShardId,
     /// Its node IDs, in order. A single broker has none.
     pub voters: Vec<i32>,
+    /// Its leader's term.
     pub term: u64,
     /// Of its last journal entry.
     pub position: u64,
+    /// Its leader's clock.
     pub unix_ms: i64,
     /// The transactional IDs with an open two-phase transaction.
     pub two_phase: Vec<String>,

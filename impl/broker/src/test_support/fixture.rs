@@ -28,6 +28,13 @@ const START: Clock = Clock {
     elapsed: Duration::ZERO,
 };
 
+/// A request from a client that has authenticated as this principal.
+pub fn request_as(principal: &str, frame: Bytes) -> node::Request {
+    let mut session = Session::anonymous();
+    Arc::make_mut(&mut session).principal = principal.to_owned();
+    node::Request::new(frame, session)
+}
+
 /// Where a node's journal goes.
 pub trait Store {
     fn write(&mut self, group: Group);

@@ -8,4 +8,4 @@ pub mod requests;
 pub use crate::settings::topic::with_synonyms as topic_configs;
 pub use client::{CLIENT_ID, Client, frame};
 pub use error_codes::{ErrorCodes, first_error};
-pub use fixture::{Fixture, Store, TICK_MS};
+pub use fixture::{Fixture, Store, TICK_MS, request_as};

@@ -23,7 +23,7 @@ fn partitions(topic: &str) -> impl Iterator<Item = TopicPartition> {
 
 fn restores_exactly_once(version: &str) {
     if let Err(missing) = install("copier-java") {
-        return skip("a backup of a running copier", &missing.to_string());
+        return skip("a backup of a running copier", &missing.0);
     }
     let _cores = cpu::reserve(1);
     let mut cluster = Cluster::new(

@@ -7,5 +7,7 @@ pub(crate) mod faults;
 mod kafka_settings;
 mod operations;
 pub(crate) mod recovery;
+#[cfg(target_os = "linux")]
+mod resources;
 pub(crate) mod security;
 pub(crate) mod support;

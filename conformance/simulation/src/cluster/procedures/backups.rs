@@ -8,6 +8,7 @@ use bytes::Bytes;
 use fencepost_broker::backup::{self, API_KEY, API_VERSION, Error, Network};
 use fencepost_broker::cluster::Input;
 use fencepost_broker::node::{ConnectionId, Event};
+use fencepost_broker::test_support::request_as;
 use fencepost_storage::{Disk, SimDisk};
 
 use super::deployment::Deployment;
@@ -183,7 +184,14 @@ impl Network for Tool<'_> {
             &body,
         ]
         .concat();
-        self.cluster.bed.send_frame(*connection, frame.into());
+        let super_user = if self.cluster.bed.plan.enforces_acls {
+            "User:admin"
+        } else {
+            "User:ANONYMOUS"
+        };
+        self.cluster
+            .bed
+            .submit(*connection, request_as(super_user, frame.into()));
         Ok(())
     }
 

@@ -149,11 +149,7 @@ mod tests {
     #[test]
     fn a_backup_under_load_restores_whole_transactions() {
         for seed in 0..8 {
-            let plan = Plan::sharded(
-                seed,
-                2 + seed as usize % 2,
-                if seed % 4 == 2 { 3 } else { 1 },
-            );
+            let plan = Plan::sharded(seed, 2 + seed as u8 % 2, if seed % 4 == 2 { 3 } else { 1 });
             let mut operator = Operator::new(&plan, Random::new(seed));
             operator.found();
             backups::back_up_and_restore(&mut operator);
