@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left."
 
+      - alert: FencepostWritesRejected
+        expr: fencepost_writes_rejected == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes: {{ $labels.reason }}."
+
       - alert: FencepostStorageErrors
         expr: sum by (job, instance) (rate(kafka_network_request_errors_total{error="KAFKA_STORAGE_ERROR"}[5m])) > 0
         labels: { severity: critical }
