@@ -37,6 +37,9 @@ pub(crate) struct Restore {
     /// The peer address of each shard's first voter, in the order of the shards. Defaults to 127.0.0.1, from port 19191.
     #[arg(long, value_name = "HOST:PORT,...", value_delimiter = ',', value_parser = peer)]
     pub peers: Vec<String>,
+    /// Give up the unreadable records of a corrupt backup, which can leave their transactions incomplete.
+    #[arg(long)]
+    pub drop_corrupt_records: bool,
     /// Verify every batch and describe the backup, but write nothing.
     #[arg(long)]
     pub dry_run: bool,

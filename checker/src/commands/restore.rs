@@ -18,6 +18,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::backup::private_directory;
+use super::cluster::corruption;
 use crate::args::Restore;
 
 /// Away from the usual ports, so that a drill can run beside the original.
@@ -38,21 +39,34 @@ struct Node {
 
 pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     let from: Arc<dyn Disk> = Arc::new(RealDisk::read_only(&args.from));
-    let backup = match backup::verify(&from) {
+    let may_drop = args
+        .drop_corrupt_records
+        .then_some(corruption::is_user_topic as _);
+    let mut backup = match backup::verify(&from, may_drop) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             match json {
                 true => print_json(false, &json!({ "corruption": error.to_string() }))?,
                 false => print_text(&format!(
-                    "The backup is corrupt: {error}\nIf the cluster still runs, delete the corrupt files and take the backup again.\n"
+                    "The backup is corrupt: {error}\nIf the cluster still runs, delete the corrupt files and take the backup again. Otherwise use an older backup, or give up a user topic's segment with --drop-corrupt-records.\n"
                 ))?,
             }
             return Ok(Exit::Finding);
         }
         verified => verified.map_err(|error| Failure::Usage(error.to_string()))?,
     };
+    let dropped = corruption::named(std::mem::take(&mut backup.dropped));
     let (now, topics) = (timestamp(SystemTime::now()), end_offsets(&backup));
-    let mut text = describe(&backup.manifest.shards, &topics, now);
-    let mut fields = json!({ "shards": backup.manifest.shards, "end_offsets": topics });
+    let mut text = dropped
+        .iter()
+        .map(corruption::Segment::describe_loss)
+        .join("");
+    text += if dropped.is_empty() {
+        "The backup is intact. "
+    } else {
+        "The rest of the backup is intact. "
+    };
+    text += &describe(&backup.manifest.shards, &topics, now);
+    let mut fields = json!({ "shards": backup.manifest.shards, "end_offsets": topics, "dropped_segments": dropped });
     if let Some(to) = args.to.as_ref().filter(|_| !args.dry_run) {
         let (cluster, nodes) = restore(&backup, to, &args.peers, now)?;
         text += "\nAdd your listener, security and other settings, and start:\n";
@@ -69,11 +83,16 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
         }
         fields["nodes"] = json!(nodes);
     }
+    let is_finding = args.dry_run && !dropped.is_empty();
     match json {
-        true => print_json(true, &fields)?,
+        true => print_json(!is_finding, &fields)?,
         false => print_text(&text)?,
     }
-    Ok(Exit::AsExpected)
+    Ok(if is_finding {
+        Exit::Finding
+    } else {
+        Exit::AsExpected
+    })
 }
 
 fn restore(
@@ -195,7 +214,7 @@ fn end_offsets(backup: &Verified) -> BTreeMap<&str, Vec<i64>> {
 fn describe(shards: &[Point], topics: &BTreeMap<&str, Vec<i64>>, now: Timestamp) -> String {
     let minutes = now.millis_since(Timestamp::from_millis(shards[0].unix_ms)) / 60_000;
     let mut text = format!(
-        "The backup of cluster {} is intact. It is {} h {} min old; that time does not count towards retention.\n",
+        "It was taken from cluster {}, {} h {} min ago; that time does not count towards retention.\n",
         shards[0].cluster_id.escape_debug(),
         minutes / 60,
         minutes % 60

@@ -79,16 +79,8 @@ pub fn corrupt_segments(
 pub fn drop_corrupt_records(
     disk: &Arc<dyn Disk>,
     is_selected: fn(&str) -> bool,
-    is_dry_run: bool,
 ) -> io::Result<Vec<(String, CorruptSegment)>> {
-    let (_, log, _, directory) = open(
-        disk,
-        if is_dry_run {
-            Directory::open_dry_run
-        } else {
-            Directory::open
-        },
-    )?;
+    let (_, log, _, directory) = open(disk, Directory::open)?;
     directory.drop_corrupt_records(log.state().base.generation, is_selected)
 }
 

@@ -14,6 +14,7 @@ use crate::{Disk, Options, directory};
 pub use crate::directory::is_ignorable;
 pub use crate::disk::{read_file, replace_file};
 pub use crate::downtime::Downtime;
+pub use crate::dry_run::DryRun;
 
 const CHUNK_BYTES: usize = 4 << 20;
 
@@ -49,6 +50,20 @@ pub fn corrupt_segments(
     let topics = contents.metadata.topics.keys().copied().collect();
     verification::corrupt_segments(Subdirectory::open(root, dir), &Options::default(), &topics)
         .map_err(io::Error::other)
+}
+
+/// Gives up the unreadable records of the topics with these names. Returns the topic of each such segment too.
+pub fn drop_corrupt_records(
+    view: &Arc<DryRun>,
+    dir: &str,
+    is_selected: fn(&str) -> bool,
+) -> io::Result<Vec<(String, CorruptSegment)>> {
+    let view: Arc<dyn Disk> = view.clone();
+    verification::drop_corrupt_records(
+        Subdirectory::open(&view, dir).as_ref(),
+        Options::default(),
+        is_selected,
+    )
 }
 
 /// Makes the empty directory `to` that of a single broker, which has stopped in `term` with the contents of a copy.

@@ -1,60 +1,97 @@
-//! A disk that ignores every change, so that the code which opens and repairs a directory can also just read it.
+//! A view of a disk that changes no file, so that the code which opens and repairs a directory can also just read it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, RwLock};
 
 use crate::disk::{Disk, DiskFile, Lock};
 use crate::logs::{read, write};
 
+/// Keeps new files and renames in memory, and ignores other changes.
 #[derive(Debug)]
-pub(crate) struct DryRun {
+pub struct DryRun {
     disk: Arc<dyn Disk>,
-    /// The paths that would exist by now, each with the existing file that was renamed to it.
-    created: RwLock<BTreeMap<String, Option<String>>>,
+    /// `None` for a path whose file has been renamed.
+    changed: RwLock<BTreeMap<String, Option<Source>>>,
+    directories: RwLock<BTreeSet<String>>,
+}
+
+#[derive(Clone, Debug)]
+enum Source {
+    Existing(String),
+    New(Arc<NewFile>),
 }
 
 impl DryRun {
-    pub(crate) fn new(disk: Arc<dyn Disk>) -> Self {
+    /// A view without changes.
+    pub fn new(disk: Arc<dyn Disk>) -> Self {
         Self {
             disk,
-            created: RwLock::default(),
+            changed: RwLock::default(),
+            directories: RwLock::default(),
         }
     }
 
-    /// Where the contents of a path really are. `None` for a new file.
-    fn source(&self, path: &str) -> Option<String> {
-        let created = read(&self.created).get(path).cloned();
-        created.unwrap_or_else(|| Some(path.to_owned()))
+    fn source(&self, path: &str) -> io::Result<Source> {
+        match read(&self.changed).get(path) {
+            None => Ok(Source::Existing(path.to_owned())),
+            Some(source) => Ok(source.clone().ok_or(io::ErrorKind::NotFound)?),
+        }
     }
 }
 
-/// An existing file, or an empty one in place of a new one.
 #[derive(Debug)]
-struct UnchangedFile(Option<Arc<dyn DiskFile>>);
+struct UnchangedFile(Arc<dyn DiskFile>);
+
+#[derive(Debug, Default)]
+struct NewFile(RwLock<Vec<u8>>);
 
 impl Disk for DryRun {
-    fn create_dir(&self, _: &str) -> io::Result<()> {
+    fn create_dir(&self, path: &str) -> io::Result<()> {
+        write(&self.directories).insert(path.to_owned());
         Ok(())
     }
 
     fn list(&self, dir: &str) -> io::Result<Vec<String>> {
-        self.disk.list(dir)
+        let mut names = match self.disk.list(dir) {
+            Err(error)
+                if error.kind() == io::ErrorKind::NotFound
+                    && read(&self.directories).contains(dir) =>
+            {
+                Vec::new()
+            }
+            names => names?,
+        };
+        let changed = read(&self.changed);
+        for (path, source) in changed
+            .range(dir.to_owned()..)
+            .take_while(|(path, _)| path.starts_with(dir))
+        {
+            let (parent, name) = path.rsplit_once('/').unwrap_or(("", path));
+            if parent == dir.trim_end_matches('/') {
+                names.retain(|other| other != name);
+                names.extend(source.as_ref().map(|_| name.to_owned()));
+            }
+        }
+        names.sort();
+        Ok(names)
     }
 
     fn open(&self, path: &str) -> io::Result<Arc<dyn DiskFile>> {
-        let existing = self.source(path).map(|source| self.disk.open(&source));
-        Ok(Arc::new(UnchangedFile(existing.transpose()?)))
+        Ok(match self.source(path)? {
+            Source::Existing(path) => Arc::new(UnchangedFile(self.disk.open(&path)?)),
+            Source::New(file) => file,
+        })
     }
 
     fn create(&self, path: &str) -> io::Result<Arc<dyn DiskFile>> {
-        write(&self.created).insert(path.to_owned(), None);
+        write(&self.changed).insert(path.to_owned(), Some(Source::New(Arc::default())));
         self.open(path)
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        let source = self.source(from);
-        write(&self.created).insert(to.to_owned(), source);
+        let source = self.source(from)?;
+        write(&self.changed).extend([(from.to_owned(), None), (to.to_owned(), Some(source))]);
         Ok(())
     }
 
@@ -89,8 +126,7 @@ impl Disk for DryRun {
 
 impl DiskFile for UnchangedFile {
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {
-        let file = self.0.as_ref().ok_or(io::ErrorKind::UnexpectedEof)?;
-        file.read_at(into, offset)
+        self.0.read_at(into, offset)
     }
 
     fn write_at(&self, _: &[u8], _: u64) -> io::Result<()> {
@@ -106,6 +142,38 @@ impl DiskFile for UnchangedFile {
     }
 
     fn len(&self) -> io::Result<u64> {
-        self.0.as_ref().map_or(Ok(0), |file| file.len())
+        self.0.len()
+    }
+}
+
+impl DiskFile for NewFile {
+    fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {
+        let range = offset as usize..offset as usize + into.len();
+        into.copy_from_slice(
+            read(&self.0)
+                .get(range)
+                .ok_or(io::ErrorKind::UnexpectedEof)?,
+        );
+        Ok(())
+    }
+
+    fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let mut contents = write(&self.0);
+        let mut cursor = io::Cursor::new(&mut *contents);
+        cursor.set_position(offset);
+        io::Write::write_all(&mut cursor, bytes)
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn set_len(&self, length: u64) -> io::Result<()> {
+        write(&self.0).resize(length as usize, 0);
+        Ok(())
+    }
+
+    fn len(&self) -> io::Result<u64> {
+        Ok(read(&self.0).len() as u64)
     }
 }

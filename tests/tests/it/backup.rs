@@ -272,6 +272,27 @@ fn a_second_backup_copies_only_what_is_new_or_missing() {
             .contains(segment.to_str().unwrap()),
         "{report}"
     );
+    let contents = || Vec::from_iter(files(backup).iter().map(|path| fs::read(path).unwrap()));
+    let (before, salvaged) = (contents(), tempfile::tempdir().unwrap());
+    let report = run(
+        0,
+        "restore --drop-corrupt-records",
+        &[("--from", backup), ("--to", salvaged.path())],
+    );
+    assert_eq!(
+        report["dropped_segments"][0]["path"].as_str(),
+        segment.to_str()
+    );
+    assert!(contents() == before, "the backup has changed");
+    let manifest = backup.join("manifest.json");
+    let text = fs::read_to_string(&manifest).unwrap();
+    fs::write(&manifest, text.replace("\"unix_ms\": ", "\"unix_ms\": 1")).unwrap();
+    assert!(
+        run(1, "restore --dry-run", &[("--from", backup)])
+            .to_string()
+            .contains("checksum")
+    );
+    fs::write(&manifest, text).unwrap();
     fs::remove_file(&segment).unwrap();
     assert!(copied() > 500_000);
     assert!(committed(Fixture(start_restored(backup, &[])[0].address()), &at) == [&large, "small"]);

@@ -16,7 +16,7 @@ const INTERNAL_TOPICS: [&str; 3] = [
 ];
 
 #[derive(Serialize)]
-pub(super) struct Segment {
+pub(crate) struct Segment {
     topic: String,
     partition: i32,
     path: String,
@@ -35,7 +35,7 @@ impl Segment {
         }
     }
 
-    pub(super) fn describe_loss(&self) -> String {
+    pub(crate) fn describe_loss(&self) -> String {
         format!(
             "{}-{} loses its records from offset {} to before {}.\n",
             self.topic, self.partition, self.intact_below, self.end_offset
@@ -69,16 +69,15 @@ pub(super) fn find(
     Ok(segments.sorted_by(|a, b| a.topic.cmp(&b.topic)).collect())
 }
 
-pub(super) fn drop_records(disk: &Arc<dyn Disk>, is_dry_run: bool) -> io::Result<Vec<Segment>> {
-    let dropped = fencepost_cluster::drop_corrupt_records(
-        disk,
-        |name| !INTERNAL_TOPICS.contains(&name),
-        is_dry_run,
-    )?;
-    Ok(dropped
+pub(crate) fn is_user_topic(name: &str) -> bool {
+    !INTERNAL_TOPICS.contains(&name)
+}
+
+pub(crate) fn named(segments: Vec<(String, CorruptSegment)>) -> Vec<Segment> {
+    segments
         .into_iter()
         .map(|(topic, segment)| Segment::new(topic, segment))
-        .collect())
+        .collect()
 }
 
 pub(super) fn check_internal_topics(disk: &Arc<dyn Disk>, contents: &Contents) -> io::Result<()> {

@@ -1,13 +1,14 @@
 //! `fencepost cluster`: founds a replicated cluster, and shows or changes its members.
 
 mod caveats;
-mod corruption;
+pub(super) mod corruption;
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use fencepost_storage::backup::DryRun;
 use fencepost_storage::replica::Contents;
 use fencepost_storage::{Disk, PartitionId, RealDisk};
 use serde_json::json;
@@ -147,7 +148,8 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         )));
     }
     let usage = |error: std::io::Error| Failure::Usage(error.to_string());
-    let unchanged: Arc<dyn Disk> = Arc::new(RealDisk::read_only(&args.data_dir));
+    let unchanged: Arc<dyn Disk> =
+        Arc::new(DryRun::new(Arc::new(RealDisk::read_only(&args.data_dir))));
     let (mut identity, last) = fencepost_cluster::inspect(&unchanged).map_err(usage)?;
     let (term, index) = (last.term, last.index);
     let mut text = format!("Its last entry has term {term} and index {index}. ");
@@ -173,18 +175,14 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         } else {
             open(&args.data_dir)?
         };
-        let dropped = corruption::drop_records(&disk, args.dry_run).map_err(usage)?;
+        let dropped = fencepost_cluster::drop_corrupt_records(&disk, corruption::is_user_topic)
+            .map(corruption::named)
+            .map_err(usage)?;
         text += "\n";
         text.extend(dropped.iter().map(corruption::Segment::describe_loss));
         fields["dropped_segments"] = json!(dropped);
         if args.dry_run && !dropped.is_empty() {
-            return report_identity(
-                &args.data_dir,
-                &identity,
-                text.trim_end(),
-                json.then_some(fields),
-                Exit::Finding,
-            );
+            exit = Exit::Finding;
         }
     }
     let contents = fencepost_cluster::contents(&unchanged).map_err(|error| {
@@ -205,8 +203,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         identity = fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(usage)?;
         text += "It is now the only voter, and fences all transactional producers. Stop all clients before you start it with `fencepost serve`, and add the other nodes on empty directories.";
     } else {
-        let corrupt = args
-            .verify
+        let corrupt = (args.verify && exit == Exit::AsExpected)
             .then(|| corruption::find(&unchanged, &contents, |_| true));
         let corrupt = corrupt.transpose().map_err(usage)?;
         let topics = stored_topics(contents);
@@ -221,7 +218,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
             if identity.sharding.shard == fencepost_cluster::CONTROLLER {
                 text += "ACLs, credentials, and broker and group configs would go back too. They were not compared.";
             }
-            if !preview.is_conclusive() {
+            if !preview.is_conclusive() && exit == Exit::AsExpected {
                 exit = Exit::Unreachable;
             }
             fields["preview"] = json!(preview);

@@ -16,8 +16,11 @@ use crate::state::pending::{Outcome, Waiter};
 use crate::state::topology::Topology;
 use crate::state::{State, data_loss};
 
-/// A restored broker that started without these settings could delete records, or leave a two-phase transaction open for ever.
-const RECORDED_SETTINGS: [&str; 4] = [
+/// A restored broker that started without these settings could delete or expose records, or leave a two-phase transaction open for ever.
+const RECORDED_SETTINGS: [&str; 7] = [
+    "authorizer.class.name",
+    "super.users",
+    "allow.everyone.",
     "log.retention.",
     "log.clean",
     "offsets.retention.",

@@ -18,6 +18,8 @@ pub struct Manifest {
     pub generation: u64,
     /// In order, and never empty.
     pub shards: Vec<Point>,
+    /// CRC-32C of the compact JSON `[generation,shards]`.
+    checksum: u32,
 }
 
 /// The directory of a shard's files.
@@ -41,6 +43,7 @@ impl Manifest {
             && (shards.len() == 1 || shards.iter().all(|point| !point.voters.is_empty()));
         is_whole.then_some(Self {
             format: FORMAT,
+            checksum: crc32c::crc32c(&serde_json::to_vec(&(generation, &shards)).ok()?),
             generation,
             shards,
         })
@@ -81,9 +84,13 @@ impl Manifest {
         }
         let read: Self =
             serde_json::from_slice(&bytes).map_err(|error| invalid(error.to_string()))?;
-        Self::new(read.generation, read.shards)
-            .map(Some)
-            .ok_or_else(|| invalid("it does not list every shard".to_owned()))
+        match Self::new(read.generation, read.shards) {
+            Some(manifest) if manifest.checksum == read.checksum => Ok(Some(manifest)),
+            Some(Self { checksum, .. }) => Err(invalid(format!(
+                "it has changed: its contents have the checksum {checksum}"
+            ))),
+            None => Err(invalid("it does not list every shard".to_owned())),
+        }
     }
 
     pub(super) fn write(&self, disk: &dyn Disk) -> io::Result<()> {

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
 use fencepost_cluster::{self as engine, CONTROLLER, ReplicaId, Sharding};
-use fencepost_storage::backup::{self, Downtime};
-use fencepost_storage::replica::Contents;
+use fencepost_storage::backup::{self, Downtime, DryRun};
+use fencepost_storage::replica::{Contents, CorruptSegment};
 use fencepost_storage::{Disk, Entry, Lock, Metadata, Options, Recovered, Storage};
 use itertools::Itertools;
 use uuid::Uuid;
@@ -29,12 +29,14 @@ pub struct Verified {
     pub manifest: Manifest,
     /// By shard.
     pub contents: Vec<Contents>,
+    /// The records that were given up, with their topics.
+    pub dropped: Vec<(String, CorruptSegment)>,
     disk: Arc<dyn Disk>,
     _lock: Option<Lock>,
 }
 
-/// Changes no file. The error is `InvalidData` if the backup is corrupt.
-pub fn verify(disk: &Arc<dyn Disk>) -> io::Result<Verified> {
+/// Changes no file. The error is `InvalidData` if the backup is corrupt, except in the topics whose names `may_drop` accepts.
+pub fn verify(disk: &Arc<dyn Disk>, may_drop: Option<fn(&str) -> bool>) -> io::Result<Verified> {
     // A copy of a backup may lack the lock file, or be on a medium without locks.
     let lock = match disk.lock("lock") {
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -45,15 +47,27 @@ pub fn verify(disk: &Arc<dyn Disk>) -> io::Result<Verified> {
     let manifest = Manifest::read(disk.as_ref())?.ok_or_else(|| {
         io::Error::other(format!("{} holds no complete backup", disk.display("")))
     })?;
-    let contents = manifest.shards.iter().map(|point| {
+    let view = Arc::new(DryRun::new(disk.clone()));
+    let (disk, mut dropped): (Arc<dyn Disk>, _) = (view.clone(), Vec::new());
+    let shards = manifest.shards.iter().map(|point| {
         let dir = manifest::directory(point.shard.into(), manifest.generation);
-        verify_shard(disk, &dir, point)
-            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, format!("{dir}: {error}")))
+        if let Some(may_drop) = may_drop {
+            dropped.extend(backup::drop_corrupt_records(&view, &dir, may_drop)?);
+        }
+        verify_shard(&disk, &dir, point)
     });
+    let (contents, errors): (_, Vec<_>) = shards.partition_result();
+    if !errors.is_empty() {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            errors.iter().join("\n"),
+        ));
+    }
     Ok(Verified {
-        contents: contents.try_collect()?,
         manifest,
-        disk: disk.clone(),
+        contents,
+        dropped,
+        disk,
         _lock: lock,
     })
 }
@@ -61,7 +75,9 @@ pub fn verify(disk: &Arc<dyn Disk>) -> io::Result<Verified> {
 fn verify_shard(disk: &Arc<dyn Disk>, dir: &str, point: &Point) -> io::Result<Contents> {
     let contents = backup::contents(disk, dir)?;
     if contents.checkpointed.0 != point.position {
-        return Err(io::Error::other("its checkpoint belongs to another backup"));
+        return Err(io::Error::other(format!(
+            "{dir} has the checkpoint of another backup"
+        )));
     }
     match &backup::corrupt_segments(disk, dir, &contents)?[..] {
         [] => Ok(contents),

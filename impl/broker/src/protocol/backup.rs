@@ -64,7 +64,7 @@ pub struct Point {
     pub unix_ms: i64,
     /// The transactional IDs with an open two-phase transaction.
     pub two_phase: Vec<String>,
-    /// The static settings that decide which records are kept, as `KEY=VALUE`.
+    /// The static settings that decide which records are kept and who may read them, as `KEY=VALUE`.
     pub settings: Vec<String>,
 }
 

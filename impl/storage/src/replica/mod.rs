@@ -183,11 +183,7 @@ impl Directory {
         is_selected: fn(&str) -> bool,
     ) -> io::Result<Vec<(String, CorruptSegment)>> {
         let disk = store::disk_of(&self.disk, generation);
-        verification::drop_corrupt_records(
-            disk.as_ref(),
-            &self.defaults(Config::new()),
-            is_selected,
-        )
+        verification::drop_corrupt_records(disk.as_ref(), self.options, is_selected)
     }
 
     fn defaults(&self, config: Config) -> Defaults {

@@ -89,11 +89,16 @@ fn verify_segment(
 }
 
 /// Gives up the unreadable records of the topics with these names. Returns the topic of each such segment too.
-pub(super) fn drop_corrupt_records(
+pub(crate) fn drop_corrupt_records(
     disk: &dyn Disk,
-    defaults: &Defaults,
+    options: Options,
     is_selected: fn(&str) -> bool,
 ) -> io::Result<Vec<(String, CorruptSegment)>> {
+    let defaults = Defaults {
+        options,
+        config: Default::default(),
+        producer_check_ms: 0,
+    };
     let mut checkpoint = Checkpoint::read_existing(disk).map_err(io::Error::other)?;
     let (failure, findings) = (SyncFailure::default(), Findings::default());
     let files = |at| {
@@ -110,15 +115,18 @@ pub(super) fn drop_corrupt_records(
             .write(disk)
             .and_then(|()| Checkpoint::take_name(disk))
     };
-    // After a crash, a half-written replacement must not pass for the output of an earlier compaction.
-    for (at, log) in &mut checkpoint.partitions {
-        files(*at).create_dir()?;
-        if log.segments.iter().any(|segment| segment.is_swapping) {
-            *log = Arc::new(files(*at).swap(log)?);
+    let swap = |checkpoint: &mut Checkpoint| {
+        for (at, log) in &mut checkpoint.partitions {
+            files(*at).create_dir()?;
+            if log.segments.iter().any(|segment| segment.is_swapping) {
+                *log = Arc::new(files(*at).swap(log)?);
+            }
         }
-    }
-    disk.sync_dir(segments::DIR)?;
-    save(&checkpoint)?;
+        disk.sync_dir(segments::DIR)?;
+        save(checkpoint)
+    };
+    // After a crash, a half-written replacement must not pass for the output of an earlier compaction.
+    swap(&mut checkpoint)?;
     let mut dropped = Vec::new();
     for (at, log) in &mut checkpoint.partitions {
         let Some(topic) = checkpoint
@@ -156,5 +164,6 @@ pub(super) fn drop_corrupt_records(
             }
         }
     }
-    save(&checkpoint).map(|()| dropped)
+    save(&checkpoint)?;
+    swap(&mut checkpoint).map(|()| dropped)
 }

@@ -66,7 +66,7 @@ fn restore(cluster: &mut Deployment, disk: &Arc<dyn Disk>) {
         .all_hosts()
         .into_iter()
         .for_each(|host| cluster.bed.kill(host));
-    let verified = backup::verify(disk).expect("the backup is intact");
+    let verified = backup::verify(disk, None).expect("the backup is intact");
     let targets = Vec::from_iter(verified.manifest.shards.iter().map(|point| {
         cluster.shards[usize::from(point.shard)].clear();
         let host = cluster.relocate(point.voters[0]);
