@@ -17,6 +17,7 @@ mod membership;
 mod nodes;
 mod peer;
 mod routing;
+mod shard_admission;
 mod shard_directory;
 mod shard_freshness;
 mod shard_links;

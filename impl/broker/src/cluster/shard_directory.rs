@@ -6,30 +6,17 @@ use std::time::Duration;
 use fencepost_cluster::{CONTROLLER, Input, ShardId, ShardSender, Sharding, term_after_recovery};
 use uuid::Uuid;
 
+use super::shard_admission::{self, Admission, Lineage, Order};
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
 use super::shard_progress::Progress;
-use super::shard_succession::{Candidates, Succession};
+use super::shard_succession::Candidates;
 use crate::metadata_log::registry::Registry;
 use crate::state::topology::{Brokers, LeaderId, OtherShard};
 
 /// About 5 s, with the default election timeout.
 const HEARTBEATS_UNTIL_WARNING: u64 = 30;
 
-const REPLACED: &str = "its shard was replaced by `fencepost cluster recover`. Stop all the old members, and delete their directories";
-const OUTDATED: &str = "it is older than what its shard has committed. To restore a backup, run `fencepost cluster recover` on it";
-const CONTESTED: &str = "it was recovered while its shard still runs. To replace that shard, stop all its members and recover this \
-                         directory again. To test a backup, recover it with another --cluster-id";
-const PENDING: &str = "it was recovered, and is admitted once the members that it replaces have been silent for a few seconds";
-
 type Noted = BTreeMap<ShardId, (Uuid, Progress)>;
-
-/// What to do about a heartbeat.
-pub(super) enum Admission {
-    Admit,
-    /// A later heartbeat has overtaken it.
-    Ignore,
-    Respond(ShardPeerMessage),
-}
 
 #[derive(Debug)]
 struct Received {
@@ -94,7 +81,7 @@ impl ShardDirectory {
         self.noted = noted;
     }
 
-    /// Fences a sender that would acknowledge writes on an outdated directory, or take over from a shard that still runs.
+    /// Classifies a heartbeat for [`shard_admission::decide`].
     pub(super) fn admit(
         &mut self,
         from: &ShardSender,
@@ -102,50 +89,50 @@ impl ShardDirectory {
         registry: &Registry,
         now: Duration,
     ) -> Admission {
-        let fence = |reason: &str| {
-            let leader = LeaderId {
-                shard: from.shard,
-                lineage: from.lineage,
-                term: progress.term,
-            };
-            Admission::Respond(ShardPeerMessage::Fenced(leader, reason.to_owned()))
+        let known = self.of(from).map(|received| received.progress);
+        let order = match known {
+            _ if contradicts_note(&self.noted, from, progress) => Order::Contradictory,
+            Some(known) if progress.contradicts(&known) => Order::Contradictory,
+            Some(known) if !progress.is_after(&known) => Order::Overtaken,
+            Some(_) | None => Order::Newest,
         };
         // Registration rejects every other unknown lineage, with a more useful reason.
         let may_succeed = match heartbeat.origin {
             Some(origin) => Some(origin) == registry.origin(),
             None => heartbeat.is_recovered,
         };
-        match (registry.lineages(from.shard), self.of(from)) {
-            ([former @ .., _], _) if former.contains(&from.lineage) => fence(REPLACED),
-            _ if contradicts_note(&self.noted, from, progress) => fence(OUTDATED),
-            (_, Some(known)) if progress.contradicts(&known.progress) => fence(OUTDATED),
-            (_, Some(known)) if !progress.is_after(&known.progress) => Admission::Ignore,
-            ([.., current], None) if *current != from.lineage && may_succeed => {
-                let predecessor = self.last.get(&from.shard);
-                let noted = self.noted.get(&from.shard).map(|(_, noted)| noted.term);
-                // A controller that was recovered from a backup has forgotten the lineages since, but each recovery raises the term.
-                let newest = noted.max(predecessor.map(|received| received.progress.term));
-                // After a wrong clock, a fenced recovery could not be repeated with a higher term, so it is admitted.
-                let repeated =
-                    term_after_recovery(progress.term, progress.elected_at.max(0) as u64 / 1000);
-                let is_repairable = !heartbeat.is_recovered || Some(repeated) > newest;
-                if is_repairable && Some(progress.term) < newest {
-                    return fence(OUTDATED);
-                }
-                let heard = predecessor.map(|received| received.expires - self.timeout);
-                match self
-                    .candidates
-                    .observe(from.lineage, heard, self.timeout, now)
-                {
-                    Succession::Due => Admission::Admit,
-                    Succession::Pending => {
-                        Admission::Respond(ShardPeerMessage::Rejected(PENDING.to_owned()))
-                    }
-                    Succession::Contested => fence(CONTESTED),
-                }
+        let lineage = match registry.lineages(from.shard) {
+            [former @ .., _] if former.contains(&from.lineage) => Lineage::Replaced,
+            [.., current] if *current != from.lineage && known.is_none() && may_succeed => {
+                self.observe_successor(from, progress, heartbeat, now)
             }
-            _ => Admission::Admit,
+            _ => Lineage::Ordinary,
+        };
+        shard_admission::decide(lineage, order)
+    }
+
+    fn observe_successor(
+        &mut self,
+        from: &ShardSender,
+        progress: &Progress,
+        heartbeat: &Heartbeat,
+        now: Duration,
+    ) -> Lineage {
+        let predecessor = self.last.get(&from.shard);
+        let noted = self.noted.get(&from.shard).map(|(_, noted)| noted.term);
+        // A controller that was recovered from a backup has forgotten the lineages since, but each recovery raises the term.
+        let newest = noted.max(predecessor.map(|received| received.progress.term));
+        // After a wrong clock, a fenced recovery could not be repeated with a higher term, so it is admitted.
+        let repeated = term_after_recovery(progress.term, progress.elected_at.max(0) as u64 / 1000);
+        let are_terms_comparable = !heartbeat.is_recovered || Some(repeated) > newest;
+        if are_terms_comparable && Some(progress.term) < newest {
+            return Lineage::Forgotten;
         }
+        let heard = predecessor.map(|received| received.expires - self.timeout);
+        Lineage::Successor(
+            self.candidates
+                .observe(from.lineage, heard, self.timeout, now),
+        )
     }
 
     /// Notes a heartbeat if its shard is registered. Returns whether anything has changed but its age.

@@ -10,14 +10,15 @@ use super::leader::{Leader, Recipient};
 use super::membership::Membership;
 use super::nodes::Nodes;
 use super::peer::{Envelope, PeerMessage};
-use super::shard_directory::{Admission, ShardDirectory};
+use super::shard_admission::Admission;
+use super::shard_directory::ShardDirectory;
 use super::shard_freshness::Freshness;
 use super::shard_peer::{Heartbeat, ShardPeerMessage};
 use super::shard_pings::Pings;
 use super::shard_progress::Progress;
 use super::shard_silences::Silences;
 use crate::node::{Clock, Reply};
-use crate::state::topology::Topology;
+use crate::state::topology::{LeaderId, Topology};
 
 /// This member's own shard, borrowed for one step.
 pub(super) struct Local<'a> {
@@ -151,12 +152,26 @@ impl ShardLinks {
                 match (self.directory).admit(&from, (&progress, &heartbeat), registry, now) {
                     Admission::Admit => return self.admit(from, progress, heartbeat, local),
                     Admission::Ignore => {}
-                    Admission::Respond(response) => {
-                        // A recovered shard is worth waiting for, but a copy must not pass for a controller that is cut off.
-                        if self.freshness.is_holding() {
-                            self.contact(from.shard, now);
-                        }
-                        local.respond(&from, &response);
+                    Admission::Reject(reason) => {
+                        self.deny(
+                            &from,
+                            &ShardPeerMessage::Rejected(reason.to_owned()),
+                            local,
+                            now,
+                        );
+                    }
+                    Admission::Fence(reason) => {
+                        let leader = LeaderId {
+                            shard: from.shard,
+                            lineage: from.lineage,
+                            term: progress.term,
+                        };
+                        self.deny(
+                            &from,
+                            &ShardPeerMessage::Fenced(leader, reason.to_owned()),
+                            local,
+                            now,
+                        );
                     }
                 }
             }
@@ -207,6 +222,20 @@ impl ShardLinks {
         if shard == CONTROLLER || self.is_controller() {
             self.freshness.contact(now);
         }
+    }
+
+    fn deny(
+        &mut self,
+        from: &ShardSender,
+        response: &ShardPeerMessage,
+        local: &mut Local,
+        now: Duration,
+    ) {
+        // A recovered shard is worth waiting for, but a copy must not pass for a controller that is cut off.
+        if self.freshness.is_holding() {
+            self.contact(from.shard, now);
+        }
+        local.respond(from, response);
     }
 
     fn admit(
