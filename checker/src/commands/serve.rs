@@ -46,8 +46,11 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
         None => Some(
             tempfile::Builder::new()
                 .prefix("fencepost-")
-                .tempdir()
-                .map_err(|error| Failure::Internal(error.to_string()))?,
+                .tempdir().map_err(|error| {
+                    Failure::Usage(format!(
+                        "cannot create a temporary data directory: {error}. Pass --data-dir or --in-memory"
+                    ))
+                })?,
         ),
     };
     if let Some(folder) = &temporary {

@@ -69,10 +69,13 @@ const RESTRICTED: &[Restricted] = &[
     },
 ];
 
-/// Settings of Kafka 3.9 and 4 that are ignored with any value. A name that ends in a dot is a prefix, which covers the
+/// Settings of Kafka 3.9 and 4 that are ignored with any value, and older ones that Kafka ignores too.
+/// A name that ends in a dot is a prefix, which covers the
 /// settings that [`KEYS`](super::KEYS) lacks.
 const IGNORED: &[&str] = &[
     "add.partitions.to.txn.",
+    "advertised.host.name",
+    "advertised.port",
     "alter.log.dirs.",
     "auto.include.jmx.reporter",
     "auto.leader.rebalance.enable",
@@ -99,6 +102,7 @@ const IGNORED: &[&str] = &[
     "group.coordinator.",
     "group.share.",
     "group.streams.",
+    "host.name",
     "initial.broker.registration.timeout.ms",
     "inter.broker.listener.name",
     "inter.broker.protocol.version",
@@ -133,6 +137,7 @@ const IGNORED: &[&str] = &[
     "offsets.load.buffer.size",
     "offsets.topic.compression.codec",
     "password.encoder.",
+    "port",
     "producer.purgatory.purge.interval.requests",
     "quota.window.",
     "remote.",
@@ -171,11 +176,11 @@ pub(super) fn check(key: &str, value: &str) -> Option<Result<(), &'static str>> 
     IGNORED.iter().any(covers).then_some(Ok(()))
 }
 
-/// The complete names, for spelling suggestions.
+/// The complete names, for spelling suggestions. A single word would resemble every short key.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
     let restricted = RESTRICTED.iter().flat_map(|it| it.names);
     restricted
         .chain(IGNORED)
         .copied()
-        .filter(|it| !it.ends_with('.'))
+        .filter(|it| it.contains('.') && !it.ends_with('.'))
 }
