@@ -2,6 +2,8 @@
 
 #![doc(hidden)]
 
+use std::collections::BTreeSet;
+
 const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,9 +37,9 @@ impl Case {
         }
     }
 
-    fn element(&self, suite: &str) -> String {
+    fn element(&self, suite: &str, name: &str) -> String {
         let [suite, name, message, details] =
-            [suite, &self.name, &self.message, &self.details].map(escape);
+            [suite, name, &self.message, &self.details].map(escape);
         let start = format!(
             r#"  <testcase classname="{suite}" name="{name}" time="{:.3}""#,
             self.seconds
@@ -69,8 +71,22 @@ pub fn report_suites(suites: &[(&str, Vec<Case>)], seconds: f64) -> String {
     format!("{DECLARATION}<testsuites {totals}>\n{body}</testsuites>\n")
 }
 
+/// Whether a document of this crate has a failure or an error. Its text is escaped, so it cannot imitate a tag.
+pub fn is_failing(document: &str) -> bool {
+    document.contains("<failure ") || document.contains("<error ")
+}
+
 fn suite_element(name: &str, cases: &[Case], seconds: Option<f64>) -> String {
-    let body: String = cases.iter().map(|case| case.element(name)).collect();
+    // GitLab shows only the first case of each name.
+    let (mut body, mut names) = (String::new(), BTreeSet::new());
+    for case in cases {
+        let (mut unique, mut number) = (case.name.clone(), 1);
+        while !names.insert(unique.clone()) {
+            number += 1;
+            unique = format!("{} ({number})", case.name);
+        }
+        body += &case.element(name, &unique);
+    }
     let (name, totals) = (escape(name), totals(cases.iter(), seconds));
     format!("<testsuite name=\"{name}\" {totals}>\n{body}</testsuite>\n")
 }
@@ -115,6 +131,7 @@ mod tests {
         for expected in [
             r#"tests="2" failures="1" errors="0" skipped="0" time="1.000""#,
             r#"name="a&lt;b" time="0.500"/>"#,
+            r#"name="a&lt;b (2)" time="0.500">"#,
             r#"<failure message="S1 &amp; S2">"#,
         ] {
             assert!(xml.contains(expected), "{xml}");

@@ -33,6 +33,7 @@ pub mod program;
 pub mod progress;
 pub mod reachability;
 pub mod regression;
+pub mod reports;
 pub mod run;
 pub mod search;
 pub mod select;

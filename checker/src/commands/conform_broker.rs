@@ -8,7 +8,6 @@ use fencepost_conformance::suite::{
     self as cases, CaseResult, Configuration, Format, Judge, KnownFailures, Options, Report,
     SuiteError, Walks,
 };
-use fencepost_junit as junit;
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::input;
@@ -18,7 +17,6 @@ use fencepost_spec::trace::TraceFile;
 use fencepost_wire::{ApiVersionsAnswer, Connection, Endpoint};
 use std::env;
 use std::fmt::Write;
-use std::fs;
 use std::path::Path;
 
 /// The default number of concurrent random walks.
@@ -98,72 +96,41 @@ pub(crate) fn run_against_kafka(
     configuration: Configuration,
     json: bool,
 ) -> Result<Exit, Failure> {
-    replacing_reports(args, || {
-        let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
-        let broker = Judge::start(configuration, version)
-            .map_err(|error| Failure::Unreachable(error.to_string()))?;
-        let bootstrap = broker.bootstrap().into();
-        run_suite_with(args, &bootstrap, Some(broker), json)
-    })
+    let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
+    let broker = Judge::start(configuration, version)
+        .map_err(|error| Failure::Unreachable(error.to_string()))?;
+    let bootstrap = broker.bootstrap().into();
+    run_suite_with(args, &bootstrap, Some(broker), json)
 }
 
 /// Runs the suite against a broker.
 pub(crate) fn run_against(args: &Conform, bootstrap: &str, json: bool) -> Result<Exit, Failure> {
-    replacing_reports(args, || {
-        let bootstrap = &endpoint(bootstrap, &args.client)?;
-        if let Some(required) = args.transaction_version {
-            let actual = api_versions(bootstrap)?.transaction_version();
-            if actual != required {
-                return Err(Failure::Usage(format!(
-                    "{bootstrap} has transaction.version {actual}, but --transaction-version requires {required}; no case was run"
-                )));
-            }
+    let bootstrap = &endpoint(bootstrap, &args.client)?;
+    if let Some(required) = args.transaction_version {
+        let actual = api_versions(bootstrap)?.transaction_version();
+        if actual != required {
+            return Err(Failure::Usage(format!(
+                "{bootstrap} has transaction.version {actual}, but --transaction-version requires {required}; no case was run"
+            )));
         }
-        run_suite_with(args, bootstrap, None, json)
-    })
+    }
+    run_suite_with(args, bootstrap, None, json)
 }
 
 /// Starts this executable's `serve` and runs the suite against it.
 pub(crate) fn run_against_serve(args: &Conform, json: bool) -> Result<Exit, Failure> {
-    replacing_reports(args, || {
-        let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
-        let options = options(args, None)?;
-        let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
-        let report = cases::judge_program(
-            &program,
-            version,
-            &options,
-            at_once(args),
-            case_printer(json),
-        );
-        let report = report.map_err(failure)?;
-        print_suite_report(args, report, cases::other_levels(&options), json)
-    })
-}
-
-/// CI publishes the report files however the run ends, so those of an earlier run must not survive it.
-fn replacing_reports(
-    args: &Conform,
-    run: impl FnOnce() -> Result<Exit, Failure>,
-) -> Result<Exit, Failure> {
-    for path in args.report.iter().map(|it| &it.path).chain(&args.junit) {
-        if fs::symlink_metadata(path).is_ok_and(|it| it.is_file()) {
-            // Writing the new report names any problem with the file.
-            let _ = fs::remove_file(path);
-        }
-    }
-    run().inspect_err(|failure| {
-        let case = junit::Case {
-            status: junit::Status::Error,
-            ..junit::Case::new("the run".to_owned(), 0.0, Some(failure.to_string()))
-        };
-        let report = junit::report("conform", &[case], None);
-        let files = args.report.iter().filter(|it| it.format == Format::Junit);
-        for path in files.map(|it| &it.path).chain(&args.junit) {
-            // The run's own failure determines the exit code.
-            let _ = traces::write(path, &report);
-        }
-    })
+    let program = env::current_exe().map_err(|error| Failure::Internal(error.to_string()))?;
+    let options = options(args, None)?;
+    let version = args.transaction_version.unwrap_or(TRANSACTION_VERSION);
+    let report = cases::judge_program(
+        &program,
+        version,
+        &options,
+        at_once(args),
+        case_printer(json),
+    );
+    let report = report.map_err(failure)?;
+    print_suite_report(args, report, cases::other_levels(&options), json)
 }
 
 fn run_suite_with(

@@ -16,12 +16,15 @@ mod values;
 
 use crate::args::{Command, OutputOptions};
 use crate::exit::{Exit, Failure};
+use crate::reports;
 
 /// Runs the command.
 pub fn run(command: &Command, output: OutputOptions) -> Result<Exit, Failure> {
     let OutputOptions { json, progress } = output;
     match command {
-        Command::Check(args) => check::run(args, json, progress),
+        Command::Check(args) => reports::replacing("check", &args.junit, [], || {
+            check::run(args, json, progress)
+        }),
         Command::Scenarios(args) => scenarios::run(args, json),
         Command::Rules(args) => rules::run(args, json),
         Command::Find(args) => find::run(args, json, progress),
