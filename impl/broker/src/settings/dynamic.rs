@@ -1,24 +1,16 @@
 //! Broker settings and group configs that can be altered at run time (KIP-226, KIP-848).
 
 use fencepost::group::consumer::{ConsumerGroupConfig, GroupOverrides};
-use fencepost_cluster::{MAX_SHARDS, ShardId};
 use fencepost_storage::Config;
 
 use super::topic::{self, TOPIC_CONFIGS, TopicConfig};
-use super::value::{BOOLEAN, Domain, INT_FROM_0, Type, items};
+use super::value::{BOOLEAN, Domain, INT_FROM_0, SHARD_LIST};
 use super::{Settings, keys};
 
 pub(crate) const VERIFICATION: &str = "transaction.partition.verification.enable";
 pub(crate) const ASSIGNMENT_INTERVAL: &str = "group.consumer.assignment.interval.ms";
 
 pub(crate) const CLOSED_SHARDS: &str = "cluster.closed.shards";
-pub(super) const SHARD_LIST: Domain = Domain {
-    kind: Type::List,
-    expected: "a list of shard numbers",
-    contains: |list| {
-        items(list).all(|shard| shard.parse().is_ok_and(|shard: ShardId| shard < MAX_SHARDS))
-    },
-};
 
 const GROUP_SESSION: &str = "consumer.session.timeout.ms";
 const GROUP_HEARTBEAT: &str = "consumer.heartbeat.interval.ms";

@@ -1,5 +1,7 @@
 //! Config values, parsed and printed by the rules of Kafka's `ConfigDef`.
 
+use fencepost_cluster::{MAX_SHARDS, ShardId};
+
 use indexmap::IndexSet;
 
 /// The type of a config, numbered as in DescribeConfigs responses.
@@ -99,6 +101,14 @@ macro_rules! integers {
     };
 }
 pub(super) use integers;
+
+pub(super) const SHARD_LIST: Domain = Domain {
+    kind: Type::List,
+    expected: "a list of shard numbers",
+    contains: |list| {
+        items(list).all(|shard| shard.parse().is_ok_and(|shard: ShardId| shard < MAX_SHARDS))
+    },
+};
 
 pub(super) const BOOLEAN: Domain = Domain {
     kind: Type::Boolean,

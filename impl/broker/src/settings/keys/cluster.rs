@@ -1,9 +1,8 @@
 //! Replication between the members of a cluster.
 
-use crate::settings::dynamic::SHARD_LIST;
 use crate::settings::key::{Definition, Key, field, setting};
 use crate::settings::listeners::host_and_port;
-use crate::settings::value::{LONG_FROM_0, Type, integers};
+use crate::settings::value::{LONG_FROM_0, SHARD_LIST, Type, integers};
 
 pub(super) const ALL: &[Definition] = &[
     field!("cluster.closed.shards", SHARD_LIST, cluster.closed_shards, "the shards that receive no new partitions, unless a replica assignment names them or no other shard is suitable"),
