@@ -5,6 +5,7 @@ use super::conform_summary::{self, Coverage, Row};
 use super::{conform_broker, conform_journal, conform_scenarios};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
+use fencepost_conformance::suite::Format;
 use fencepost_conformance::suite::{self as cases, CaseResult, InProcessReport};
 use fencepost_junit as junit;
 use fencepost_lockstep::{self as lockstep, Deviation, Report, Run};
@@ -13,6 +14,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::Kind;
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::parallel::in_order;
+use fencepost_model::reports;
 use fencepost_model::select;
 use fencepost_model::traces;
 use fencepost_spec::scenario::pairs;
@@ -93,6 +95,21 @@ const WALKS: (u64, u64) = (2, lockstep::WALK_SEED);
 
 /// Runs the command.
 pub(super) fn run(args: &Conform, json: bool) -> Result<Exit, Failure> {
+    let files = |is_junit| {
+        args.report
+            .iter()
+            .filter(move |file| (file.format == Format::Junit) == is_junit)
+            .map(|file| &file.path)
+    };
+    reports::replacing(
+        "conform",
+        files(true).chain(&args.junit),
+        files(false),
+        || dispatch(args, json),
+    )
+}
+
+fn dispatch(args: &Conform, json: bool) -> Result<Exit, Failure> {
     if args.rules == fencepost_model::args::RulesArg::Trunk {
         let message = "Fencepost's broker and the wire suite follow Kafka 4.4.0; --rules trunk applies only to the model";
         return Err(Failure::Usage(message.to_owned()));

@@ -25,7 +25,6 @@ mod validate;
 
 use crate::args::{Arguments, Command};
 use crate::open_files;
-use fencepost_conformance::suite::Format;
 use fencepost_model::args::Command as ModelCommand;
 use fencepost_model::commands::prove;
 use fencepost_model::exit::{Exit, Failure};
@@ -45,20 +44,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Command::Replay(args) => replay::run(args, json),
         Command::Record(args) => record::run(args),
         Command::Validate(args) => validate::run(args, json),
-        Command::Conform(args) => {
-            let files = |is_junit| {
-                args.report
-                    .iter()
-                    .filter(move |file| (file.format == Format::Junit) == is_junit)
-                    .map(|file| &file.path)
-            };
-            reports::replacing(
-                "conform",
-                files(true).chain(&args.junit),
-                files(false),
-                || conform::run(args, json),
-            )
-        }
+        Command::Conform(args) => conform::run(args, json),
         Command::Simulate(args) => simulate::run(args, json, progress),
         Command::Cluster(args) => cluster::run(args, json),
         Command::Backup(args) => backup::run(args, json),
