@@ -162,6 +162,37 @@ fn the_main_tests_have_the_features_of_the_complete_suite() {
     assert!(built_again.is_empty(), "{built_again:?}");
 }
 
+/// The profile inherits each level that `release` lowers to save compile time, unless it overrides that package too.
+#[test]
+fn the_whole_production_binary_is_optimized() {
+    let output = Command::new(env!("CARGO"))
+        .current_dir(root())
+        // Only this unstable option prints the resolved profiles. It builds nothing.
+        .env("RUSTC_BOOTSTRAP", "1")
+        .args([
+            "build",
+            "--unit-graph",
+            "-Zunstable-options",
+            "--locked",
+            "--offline",
+        ])
+        .args(["--profile", "production", "--target", "host-tuple"])
+        .output()
+        .expect("cargo runs");
+    assert!(output.status.success(), "{output:?}");
+    let graph: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let units = graph["units"].as_array().expect("units").iter();
+    // With an explicit target, macros and build scripts have no platform.
+    let linked = Vec::from_iter(
+        units.filter(|unit| unit["mode"] == "build" && unit["platform"].is_string()),
+    );
+    assert!(linked.iter().any(|unit| unit["target"]["kind"][0] == "bin"));
+    for unit in linked {
+        assert_eq!(unit["profile"]["opt_level"], "3", "{}", unit["pkg_id"]);
+        assert_eq!(unit["profile"]["lto"], "fat", "{}", unit["pkg_id"]);
+    }
+}
+
 /// The first verdict must not wait for the broker's build.
 #[test]
 fn the_model_binary_depends_on_no_implementation_crate() {
