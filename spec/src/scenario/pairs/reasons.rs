@@ -1,5 +1,5 @@
 //! Why Kafka's own rules violate a property under these faults, with each reason listed once. A test checks that every
-//! violation in [`found`](super::found) has a reason, and that every reason is used.
+//! violation in [`found`] has a reason, and that every reason is used.
 
 use super::{ClientSet, FaultCombination, Faults, found};
 use crate::fault::{AllBudgets, ExtendedFault, Fault};
