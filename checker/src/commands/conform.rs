@@ -221,6 +221,10 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             .iter()
             .map(|it| case(&it.run, is_cut(it)))
             .collect();
+        let incomplete = compared
+            .iter()
+            .filter(|it| it.coverage != Coverage::Complete);
+        cases.extend(incomplete.map(|it| remainder(&it.run)));
         cases.extend(journal.iter().map(conform_journal::case));
         if walks.is_some() {
             let failure = strayed.map(ToString::to_string);
@@ -446,6 +450,15 @@ fn list(names: &[&str]) -> String {
         "none".to_owned()
     } else {
         names.join(", ")
+    }
+}
+
+/// The states of a run that were not compared.
+fn remainder(run: &Run) -> junit::Case {
+    let name = format!("{} {}, other states", run.scenario, run.rules);
+    junit::Case {
+        status: junit::Status::Skipped,
+        ..junit::Case::new(name, 0.0, Some("not compared".to_owned()))
     }
 }
 

@@ -234,7 +234,7 @@ fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String 
         "{}\n  {} under {}{mutant}, on the implementation's state machines\n",
         bold(&file.description),
         file.target.scenario.name,
-        file.target.rules.name(),
+        file.target.rules_name(),
     );
     let agreed = agreed(file, happened);
     for (number, step) in (1..).zip(steps).take(agreed) {
@@ -245,6 +245,11 @@ fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String 
         file.lines.len(),
         sentence(file, happened)
     ));
+    if let (Outcome::Agreed(None), Ok(run)) = (happened, traces::replay(file)) {
+        for property in run.execution.violated {
+            text += &format!("  Under the trace's rules, it violates {property} too.\n");
+        }
+    }
     if let Outcome::Diverged(divergence) = happened {
         let comments = divergence.to_string();
         let comments = comments.lines().filter_map(|line| line.strip_prefix("# "));

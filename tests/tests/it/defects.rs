@@ -161,3 +161,33 @@ fn the_manual_has_the_commands_and_counts_of_the_table() {
         assert!(readme.contains(&claim), "{claim}");
     }
 }
+
+#[test]
+fn reports_show_what_the_implementation_shares_and_what_was_not_compared() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let folder = directory.path().to_str().expect("UTF-8");
+    let text = |arguments: &[&str]| String::from_utf8(fencepost(arguments).stdout).expect("UTF-8");
+    let summary = text(&[
+        "check",
+        "unexpected-error",
+        "--rules",
+        "fencepost",
+        "--traces",
+        folder,
+    ]);
+    assert!(summary.contains("more, of S1"), "{summary}");
+    let trace = format!("{folder}/S1_unexpected_error_fencepost.trace");
+    let replay = text(&["replay", &trace, "--on", "impl"]);
+    assert!(replay.contains("violates S1 too"), "{replay}");
+    let report = format!("{folder}/report.xml");
+    text(&[
+        "conform",
+        "paused-timeout",
+        "--rules",
+        "tv2",
+        "--junit",
+        &report,
+    ]);
+    let report = std::fs::read_to_string(report).expect("a report");
+    assert!(report.contains("skipped=\"1\""), "{report}");
+}

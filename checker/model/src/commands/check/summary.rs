@@ -308,7 +308,11 @@ fn list(others: &[&Violation]) -> String {
         );
     }
     if others.len() > LISTED {
-        out += &format!("  and {} more (--verbose)\n", others.len() - LISTED);
+        out += &format!(
+            "  and {} more, of {} (--verbose)\n",
+            others.len() - LISTED,
+            ids(&others[LISTED..], ", ")
+        );
     }
     out
 }
