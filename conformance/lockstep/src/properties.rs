@@ -81,6 +81,13 @@ pub(super) fn with_ghosts(model: &State, mut found: State, leaves_batches: bool)
             found.round = model.round;
             if let Some(metadata) = found.metadata.as_mut() {
                 metadata.ghost = ghost(model.metadata.as_ref());
+                // The abstraction omits the partitions of a decided transaction.
+                if let Some(model) = model.metadata
+                    && model.state == metadata.state
+                    && model.state.prepared().is_some()
+                {
+                    metadata.partitions = model.partitions;
+                }
             }
             let to = model.pending.and_then(|pending| pending.to);
             if let Some(found) = found.pending.as_mut().and_then(|it| it.to.as_mut()) {
