@@ -91,17 +91,28 @@ impl File {
         let (old, Some(new)) = (&old.partitions[&self.at], new.partitions.get(&self.at)) else {
             return false;
         };
-        match &self.content {
-            Content::Segment(kind, before) => segment_at(new, before.base).is_some_and(|after| {
+        let segment_continues = |kind: Kind, before: &Segment| {
+            segment_at(new, before.base).is_some_and(|after| {
                 // Indexes depend on the configs at each checkpoint, so those of a segment that has grown are copied again.
-                let has_grown = *kind == Kind::Log
+                let has_grown = kind == Kind::Log
                     && before.log_bytes <= after.log_bytes
                     && old.compacted_to.max(new.compacted_to) <= before.base;
                 (before == after || has_grown) && agree_below(old, new, before.end)
-            }),
+            })
+        };
+        match &self.content {
+            Content::Segment(kind, before) => segment_continues(*kind, before),
             Content::Producers(offset) => {
+                // Only the fingerprint of the preceding log shows that both snapshots describe the same records.
+                let preceding = old.segments[..old
+                    .segments
+                    .partition_point(|segment| segment.base < *offset)]
+                    .last();
                 (new.snapshot == Some(*offset) || segment_at(new, *offset).is_some())
                     && agree_below(old, new, *offset)
+                    && preceding.is_some_and(|segment| {
+                        segment.log_bytes > 0 && segment_continues(Kind::Log, segment)
+                    })
             }
             Content::Epochs => old.epochs == new.epochs,
             Content::TopicId => true,
