@@ -69,7 +69,7 @@ impl Discarder {
             EntryPayload::Normal(group) => group.bytes.len() as u64,
             EntryPayload::Blank | EntryPayload::Membership(_) => 0,
         });
-        let (bytes, space) = (sizes.sum(), self.machine.free_space());
+        let (bytes, space) = (sizes.sum::<u64>(), self.machine.free_space());
         self.rpc
             .set_spare_bytes(space.spare().saturating_sub(2 * bytes));
         let leader = self
