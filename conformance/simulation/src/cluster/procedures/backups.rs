@@ -16,6 +16,7 @@ use super::operator::Operator;
 use super::{calls, load};
 use crate::cluster::peers::address;
 use crate::history::{self, Kind, What};
+use crate::requests::init_producer;
 use crate::swarm::pick;
 
 /// It ends the run, because the restored cluster replaces the original.
@@ -44,7 +45,17 @@ pub(super) fn back_up_and_restore(operator: &mut Operator) {
     }
     let original = events(cluster);
     load.stop(cluster);
+    // After a restart, the original issues producer IDs from a block that the backup does not know.
+    cluster
+        .hosts(0)
+        .into_iter()
+        .for_each(|host| cluster.bed.start(host));
+    let issued = new_producer_id(cluster);
     restore(cluster, &disk);
+    assert!(
+        new_producer_id(cluster) > issued,
+        "a restore reissues the producer IDs up to {issued}"
+    );
     load.restart(
         cluster,
         &(0..cluster.shards.len())
@@ -55,6 +66,14 @@ pub(super) fn back_up_and_restore(operator: &mut Operator) {
     calls::await_no_open_transaction(cluster);
     load.apply(cluster);
     load.check(cluster);
+}
+
+fn new_producer_id(cluster: &mut Deployment) -> i64 {
+    let request = init_producer("").with_transactional_id(None);
+    cluster.retry("an idempotent producer's InitProducerId", |cluster| {
+        let host = cluster.any_host(0);
+        Some(cluster.succeed(host, 4, &request)?.producer_id.0)
+    })
 }
 
 fn events(cluster: &Deployment) -> Vec<history::Event> {
