@@ -247,7 +247,10 @@ fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String 
     ));
     if let (Outcome::Agreed(None), Ok(run)) = (happened, traces::replay(file)) {
         for property in run.execution.violated {
-            text += &format!("  Under the trace's rules, it violates {property} too.\n");
+            text += &format!(
+                "  Under the trace's rules, it violates {} too.\n",
+                property.name()
+            );
         }
     }
     if let Outcome::Diverged(divergence) = happened {
