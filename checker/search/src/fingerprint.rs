@@ -250,8 +250,9 @@ impl Hasher for StateHasher {
 pub(crate) type FingerprintMap<T> = HashMap<u128, T, BuildHasherDefault<LowHalf>>;
 
 /// Fingerprints are well mixed: their low half is their hash.
-#[derive(Default)]
-pub(crate) struct LowHalf(u64);
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct LowHalf(u64);
 
 impl Hasher for LowHalf {
     fn finish(&self) -> u64 {

@@ -41,7 +41,7 @@ pub use bfs::{run_bfs, run_bfs_observed, run_bfs_stored, run_bfs_within};
 pub use checks::{Checks, TooManyProperties};
 pub use dfs::run_dfs;
 pub use estimate::{Estimate, estimate, estimate_within};
-pub use fingerprint::{Digest, Fingerprint, StateHasher};
+pub use fingerprint::{Digest, Fingerprint, LowHalf, StateHasher};
 pub use limits::resident_bytes;
 pub use liveness::{Goal, Lasso, LassoError, Liveness, LivenessOutcome, Strength, run_liveness};
 pub use minimise::minimise;

@@ -212,7 +212,7 @@ impl Broker<'_> {
         }
     }
 
-    /// Handles a message. EndTxn's check for a pending transition exempts PrepareEpochFence, whoever calls it.
+    /// Handles a message. EndTxn's check for a pending transition exempts PrepareEpochFence for every caller.
     pub(crate) fn receive(&mut self, message: &Message, out: &mut Out) -> Step {
         let (ctx, coordinator) = (self.ctx, &mut *self.coordinator);
         let Message::EndTxn(request) = message else {
