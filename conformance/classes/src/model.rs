@@ -1,8 +1,6 @@
 //! Applies an input to the model's coordinator, and writes its output as the driver writes Kafka's.
 
-use fencepost_spec::coordinator::{
-    Coordinator, Role, Slot, Stage, TransactionLog, TransactionState,
-};
+use fencepost_spec::coordinator::{Coordinator, Role, Stage, TransactionLog, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::{
     self, Action, AppendError, ExtendedWorld, LoadError, MarkerError, Pause, Variation,
@@ -135,13 +133,6 @@ impl Model {
                     ghost: Ghost::NONE,
                 };
                 coordinator.handle(ctx, &Message::VerifyPartition(request), out);
-            }
-            Input::EndTxn(identity, _, TransactionVersion::Tv2)
-                if is_false_rotation(&coordinator.slots[0], identity) =>
-            {
-                return Err(
-                    "which error rejects EndTxn v5 at epoch 32766 after a failed completion at epoch 0",
-                );
             }
             Input::EndTxn(identity, result, version) => {
                 let request = EndTxn {
@@ -370,15 +361,6 @@ impl Model {
         coordinator.clone_from(&next.world.coordinators[0]);
         Ok(next)
     }
-}
-
-/// The model takes this for the retry of a rotation. In Prepare*, Kafka does not, and returns PRODUCER_FENCED.
-fn is_false_rotation(slot: &Slot, request: Identity) -> bool {
-    let first = Identity::new(request.producer_id, ProducerEpoch::FIRST);
-    let prepared = slot.metadata.filter(|it| it.state.prepared().is_some());
-    slot.pending.is_none()
-        && request.producer_epoch == ProducerEpoch::EXHAUSTED
-        && prepared.is_some_and(|it| it.identity() == first)
 }
 
 fn deliver(message: Message) -> world::Action {

@@ -306,7 +306,8 @@ fn wrong_epoch(
         TransactionVersion::Tv1 => equal,
         TransactionVersion::Tv2 => match metadata.state {
             Ongoing | Empty => equal,
-            PrepareCommit | PrepareAbort => is_retry(metadata, request.identity),
+            // The producer ID rotates only at the completion.
+            PrepareCommit | PrepareAbort => retry_on_epoch_bump(metadata, request.identity),
             CompleteCommit | CompleteAbort => equal || is_retry(metadata, request.identity),
         },
     };
