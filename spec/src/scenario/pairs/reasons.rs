@@ -305,7 +305,11 @@ fn inside_broker(
         ExtendedFault::UnreplicatedTail => (
             "a new coordinator acts on records above the high watermark",
             Some("KAFKA-21349"),
-            &["rule: later.load_waits_for_high_watermark=on"],
+            &[
+                "rule: later.load_waits_for_high_watermark=on",
+                // Any election also forgets the last epoch, which the log omits.
+                "rule: log.log_last_epoch=on",
+            ],
         ),
         ExtendedFault::PausedHandler => (
             "a thread releases the lock between its check, its fence, its abort and the completion",
