@@ -23,11 +23,16 @@ pub(crate) struct FreeSpace {
 }
 
 impl FreeSpace {
-    pub(crate) fn new(space: Space, unapplied: u64, preallocated: u64) -> Self {
+    pub(crate) fn new(space: Space, unapplied: u64, preallocated: impl FnOnce() -> u64) -> Self {
         Self {
             unclaimed: space.available.saturating_sub(space.backlog + unapplied),
             available: space.available,
-            preallocated,
+            // Finding it takes system calls, and it matters only on a full disk.
+            preallocated: if space.available < space.journal_file {
+                preallocated()
+            } else {
+                0
+            },
             journal_file: space.journal_file,
         }
     }

@@ -88,7 +88,7 @@ impl StateMachine {
     pub(crate) fn free_space(&self) -> FreeSpace {
         let (applied, log) = (self.applied.borrow(), self.store.log());
         let unapplied = log.bytes_beyond(applied.applier.applied());
-        FreeSpace::new(applied.applier.space(), unapplied, log.preallocated())
+        FreeSpace::new(applied.applier.space(), unapplied, || log.preallocated())
     }
 
     pub(crate) fn is_discarded(&self) -> bool {

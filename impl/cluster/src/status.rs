@@ -185,9 +185,16 @@ impl Reporter {
             .get_joint_config()
             .iter()
             .map(|voters| {
-                let replicating = voters.iter().filter(|id| self.rpc.is_replicating(**id));
-                let spare =
-                    replicating.map(|id| self.rpc.health_of(*id).unwrap_or_default().spare_bytes);
+                let mut counted =
+                    Vec::from_iter(voters.iter().filter(|id| self.rpc.is_replicating(**id)));
+                // The quorum then depends on a voter that rejects entries, perhaps for lack of space.
+                if counted.len() <= voters.len() / 2 {
+                    counted =
+                        Vec::from_iter(voters.iter().filter(|id| self.rpc.is_reachable(**id)));
+                }
+                let spare = counted
+                    .into_iter()
+                    .map(|id| self.rpc.health_of(*id).unwrap_or_default().spare_bytes);
                 space::of_majority(voters.len(), spare.collect())
             });
         quorums.min().unwrap_or(u64::MAX)

@@ -458,6 +458,11 @@ impl Testbed {
         Some(decode::<R>(version, frame).expect("a valid response"))
     }
 
+    /// Whether a response has arrived, or the connection was closed.
+    pub(crate) fn has_response(&self, (_, connection): (i32, ConnectionId)) -> bool {
+        self.responses.contains_key(&connection)
+    }
+
     /// Without its length.
     #[track_caller]
     pub(super) fn receive_frame(

@@ -240,6 +240,13 @@ impl fmt::Display for ShardStatus {
         for notice in &self.notices {
             writeln!(out, "note: {notice}")?;
         }
+        for member in self
+            .members
+            .iter()
+            .filter(|it| self.leader.is_some() && it.role == "voter" && it.lag.is_none())
+        {
+            writeln!(out, "note: node {} is not replicating", member.node_id)?;
+        }
         writeln!(out, "node  role          lag  last response  peer address")?;
         for it in &self.members {
             let shown = |value: Option<i64>, unit| {

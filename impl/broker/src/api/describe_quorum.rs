@@ -92,8 +92,20 @@ pub(super) fn handle(
         .with_high_watermark(status.committed.cast_signed())
         .with_current_voters(replicas(true))
         .with_observers(replicas(false));
+    let mut warnings = topology.warnings();
+    // This is the leader's committed state, which responds only if the leader itself cannot.
+    if topology.leader.is_none()
+        && status.leader == Some(topology.node)
+        && status.spare_bytes == Some(0)
+    {
+        (partition.error_code, partition.leader_id) = (0, topology.node.into());
+        warnings.push(
+            "all requests wait until the leader and a majority of the voters have free disk space"
+                .to_owned(),
+        );
+    }
     if cx.version() >= ENDPOINTS_VERSION {
-        partition.error_message = Some(topology.warnings().join("\n").into());
+        partition.error_message = Some(warnings.join("\n").into());
         let rejections = rejections
             .iter()
             .map(|rejection| rejection.message())

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use fencepost_storage::Random;
 
 use super::clients::{Client, Clients};
@@ -9,7 +10,7 @@ use super::forwarded::ForwardedRequests;
 use super::interface::Output;
 use super::leader::{Leader, Recipient};
 use super::peer::{Envelope, PeerMessage};
-use super::routing::{Action, Situation, route};
+use super::routing::{Action, Route, Situation, route};
 use super::shard_links::ShardLinks;
 use super::shard_peer::ShardPeerMessage;
 use super::shard_routing;
@@ -23,6 +24,8 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Role {
     pub(super) is_leading: bool,
+    /// The leader's quorum round waits for disk space, and with it every response at the commit gate.
+    pub(super) is_out_of_space: bool,
     /// The leader waits for the metadata that its shard has missed.
     pub(super) is_holding: bool,
     pub(super) is_stopping: bool,
@@ -34,6 +37,21 @@ pub(super) struct Role {
     pub(super) other_leader: Option<i32>,
     /// How long a request waits for a leader.
     pub(super) max_wait: Duration,
+}
+
+/// For a forwarded request that the follower serves at once. No client and no leader uses this number.
+const BORROWED: ConnectionId = ConnectionId(u64::MAX);
+
+impl Role {
+    /// Whether the leader serves a request from committed state, so that `cluster status` can say why nothing commits.
+    fn bypasses_gate(self, frame: &Bytes, follower: &Node) -> bool {
+        self.is_out_of_space
+            && self.is_in_sync
+            && matches!(
+                route(frame, &follower.state().replicas.topics),
+                Route::Unrestricted | Route::Quorum
+            )
+    }
 }
 
 /// Borrows a member's connections and nodes for one step.
@@ -60,8 +78,24 @@ impl Dispatcher<'_> {
         if !self.forwarded.insert((from, id)) {
             return;
         }
+        let (connection, request) = (BORROWED, envelope.into_request());
         match self.leader.as_mut().filter(|_| !self.role.is_stopping) {
-            Some(leader) => leader.serve_forwarded(recipient, envelope.into_request(), self.clock),
+            Some(_) if self.role.bypasses_gate(&request.frame, self.follower) => {
+                for output in self.follower.handle(
+                    Event::Request {
+                        connection,
+                        request,
+                    },
+                    self.clock,
+                ) {
+                    match output.connection {
+                        BORROWED => self.deliver(recipient.clone(), output.action),
+                        other => self.respond(other, output.action),
+                    }
+                }
+                self.step_follower(Event::Closed { connection });
+            }
+            Some(leader) => leader.serve_forwarded(recipient, request, self.clock),
             None => self.deliver(recipient, connections::Action::Close),
         }
     }
@@ -152,9 +186,11 @@ impl Dispatcher<'_> {
                     situation.decide(route(&request.frame, &state.replicas.topics))
                 }
             });
+            let is_gated = role.is_leading
+                && (client.in_progress > 0 || !role.bypasses_gate(&request.frame, self.follower));
             client.in_progress += usize::from(action != Action::Wait);
             client.saw_no_leader |= action == Action::ReportNoLeader;
-            match (action, self.leader.as_mut().filter(|_| role.is_leading)) {
+            match (action, self.leader.as_mut().filter(|_| is_gated)) {
                 (Action::Wait, _) => return client.queued.push_front((request, arrived)),
                 (Action::Close, _) => self.close(
                     connection,

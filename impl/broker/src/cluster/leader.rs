@@ -1,6 +1,7 @@
 //! The node of one term, behind a commit gate whose journal is the Raft log.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use fencepost_cluster::{Input, Loss, ShardId, ShardSender, Status};
 use fencepost_storage::replica::LeaderState;
@@ -47,7 +48,7 @@ impl Journal for RaftJournal {
 }
 
 /// Where a response goes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Recipient {
     Client(ConnectionId),
     /// A follower's node ID, and its ID of the forwarded request.
@@ -82,6 +83,8 @@ pub(super) struct Leader {
     progress: Progress,
     reporting: Reporting,
     gate: CommitGate<RaftJournal, (), Held>,
+    /// When the last quorum round began.
+    proposed_at: Duration,
     streams: Streams,
     held_bytes: usize,
     /// Each forwarded request has its own connection. Their numbers count down, away from the server's.
@@ -148,6 +151,7 @@ impl Leader {
             is_copying: false,
             is_confirmed: false,
             heartbeats_to_note: 0,
+            proposed_at: clock.elapsed,
             streams: Streams::default(),
             held_bytes: 0,
             forwarded: BTreeMap::new(),
@@ -318,13 +322,22 @@ impl Leader {
     }
 
     /// The next quorum round, if one is needed and none is in flight.
-    pub(super) fn propose(&mut self) -> Option<Input> {
+    pub(super) fn propose(&mut self, now: Duration) -> Option<Input> {
         let state = self.node.state();
         if state.backups.is_holding(state.timers.clock().elapsed) {
             return None;
         }
         self.gate.propose(|| self.node.take_group());
-        self.gate.journal().round.take()
+        self.gate
+            .journal()
+            .round
+            .take()
+            .inspect(|_| self.proposed_at = now)
+    }
+
+    /// When the round in flight began.
+    pub(super) fn waits_since(&self) -> Option<Duration> {
+        self.gate.is_in_flight().then_some(self.proposed_at)
     }
 
     pub(super) fn committed(&mut self) -> Vec<(Recipient, Action)> {

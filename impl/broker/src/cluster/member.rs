@@ -116,7 +116,8 @@ impl Member {
                 let input = (self.shards.directory).send(shard, &ShardPeerMessage::Stream(packet));
                 self.outputs.extend(input.map(Output::Engine));
             }
-            self.outputs.extend(leader.propose().map(Output::Engine));
+            self.outputs
+                .extend(leader.propose(self.clock.elapsed).map(Output::Engine));
             self.commands.poll(leader, &mut self.ids, &mut self.outputs);
         }
         std::mem::take(&mut self.outputs)
@@ -482,7 +483,10 @@ impl Member {
     }
 
     fn dispatcher(&mut self) -> Dispatcher<'_> {
+        let waits_since = self.nodes.leader.as_ref().and_then(Leader::waits_since);
         let role = Role {
+            is_out_of_space: self.membership.status().spare_bytes == Some(0)
+                && waits_since.is_some_and(|it| it + self.max_wait <= self.clock.elapsed),
             is_leading: self.nodes.is_leading(),
             is_holding: self.shards.freshness.is_holding(),
             is_stopping: self.commands.is_stopping(),

@@ -76,11 +76,18 @@ impl Appender {
         self.written
     }
 
-    /// The bytes that can be written without growing the file.
+    /// The size of a frame that needs no new space, because it fits into this file or into the spare one.
     pub(super) fn preallocated(&self) -> u64 {
-        self.filled
-            .min(self.options.journal_file_bytes)
+        let usable = |length: u64| length.min(self.options.journal_file_bytes);
+        let names = self.disk.list(DIR).unwrap_or_default();
+        let spare = names
+            .iter()
+            .find(|name| is_spare(name) && self.written >= self.name.first);
+        let spare =
+            spare.and_then(|name| self.disk.open(&format!("{DIR}/{name}")).ok()?.len().ok());
+        usable(self.filled)
             .saturating_sub(self.offset)
+            .max(spare.map_or(0, usable))
     }
 
     pub(super) fn is_synced(&self) -> bool {

@@ -26,6 +26,8 @@ pub(in crate::component) fn check(random: &mut Random) {
     }
     if random.chance(50) {
         exhaust(cluster, random);
+    } else {
+        use_up_journals(cluster, file);
     }
     let mut acknowledged = fill(cluster, file);
     set_free_space(cluster, pick(random, &NODES), file * 20);
@@ -64,6 +66,41 @@ fn exhaust(cluster: &mut Cluster, random: &mut Random) {
         assert!(has_elected || round > 0, "full disks prevent an election");
         cluster.cut.clear();
         cluster.run_for(2);
+    }
+    for (node, free) in NODES.into_iter().zip(free) {
+        set_free_space(cluster, node, free);
+    }
+    assert!(write(cluster, 1, 60), "writes do not resume");
+}
+
+/// Another program takes every free byte. Requests continue in the spare journal files, and after that every member says why not.
+fn use_up_journals(cluster: &mut Cluster, file: u64) {
+    const FRAME_BYTES: u64 = 4096;
+    let free = NODES.map(|node| cluster.disks[&node].available().expect("the disk works"));
+    let commits = (0..100).take_while(|_| {
+        NODES
+            .iter()
+            .for_each(|node| set_free_space(cluster, *node, 0));
+        let leader = cluster.leader;
+        let connection = cluster.connect(leader);
+        cluster.send(connection, 4, &init_producer("id"));
+        cluster.run_until(10, |bed| bed.has_response(connection))
+    });
+    let commits = commits.count() as u64;
+    cluster.run_for(10);
+    let has_spare = |node| {
+        cluster.disks[node]
+            .files()
+            .iter()
+            .any(|(path, _)| path.contains("spare"))
+    };
+    assert!(
+        commits >= file / FRAME_BYTES || !NODES.iter().all(has_spare),
+        "no spare file is used"
+    );
+    for node in NODES {
+        let quorum = format!("{:?}", cluster.describe_quorum(node, None));
+        assert!(quorum.contains("free disk space"), "{quorum}");
     }
     for (node, free) in NODES.into_iter().zip(free) {
         set_free_space(cluster, node, free);
