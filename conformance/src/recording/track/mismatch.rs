@@ -20,6 +20,8 @@ pub(crate) enum Cause {
     Unanswered,
     /// The simplest explanation of its events was wrong too often.
     Replays,
+    /// An event does not fit, but the internal events may omit its cause.
+    IncompleteEvents,
     /// An operator sent a marker, and the recording has no internal events.
     OperatorsMarker,
 }
@@ -35,6 +37,9 @@ impl fmt::Display for Cause {
                 "too many of its requests have an unknown outcome",
             ),
             Self::Replays => f.write_str("its history is too long to try every explanation"),
+            Self::IncompleteEvents => f.write_str(
+                "its internal events may omit a failure; delete the first line to validate the client traffic alone",
+            ),
             Self::OperatorsMarker => f.write_str(
                 "a marker was sent by an admin client, and the recording lacks the coordinator epochs needed to check it",
             ),

@@ -11,10 +11,11 @@ use std::collections::BTreeMap;
 
 use fencepost_spec::world::World;
 
+use super::compare::is_of_outage;
 use super::history::{Entry, History};
 use super::projection::Projection;
-use super::{Mismatch, Track};
-use crate::recording::event::PartitionId;
+use super::{Cause, Mismatch, Track};
+use crate::recording::event::{InternalEventKind, PartitionId};
 
 /// Identifies an operation: the exchange, and the index within its request.
 pub(crate) type OperationId = (u64, usize);
@@ -25,6 +26,8 @@ pub(crate) struct Projections {
     base: Projection,
     partitions: BTreeMap<PartitionId, Projection>,
     history: History,
+    /// Whether a request has found its coordinator or a log unavailable.
+    has_outage: bool,
 }
 
 impl Projections {
@@ -33,6 +36,7 @@ impl Projections {
             history: History::new(track.clone()),
             base: Projection::new(track),
             partitions: BTreeMap::new(),
+            has_outage: false,
         }
     }
 
@@ -41,15 +45,35 @@ impl Projections {
         self.base.track.has(producer_id)
     }
 
-    /// The only track of a recording with internal events.
-    pub(crate) fn internal(&mut self) -> &mut Track {
-        &mut self.base.track
+    /// Passes an internal event to the only track of such a recording.
+    pub(crate) fn internal(
+        &mut self,
+        apply: impl FnOnce(&mut Track) -> Result<(), Mismatch>,
+    ) -> Result<(), Mismatch> {
+        apply(&mut self.base.track).map_err(|it| self.without_replay(it))
+    }
+
+    /// Internal events leave one explanation, and so need no replay, only if they show everything. They never show an outage.
+    fn without_replay(&self, mismatch: Mismatch) -> Mismatch {
+        let kinds = [
+            InternalEventKind::TransactionLog,
+            InternalEventKind::Partitions,
+        ];
+        let is_complete =
+            !self.has_outage && kinds.iter().all(|it| self.base.track.shown.contains(it));
+        match mismatch {
+            Mismatch::Refused(_) if !is_complete => Mismatch::Abandoned(Cause::IncompleteEvents),
+            other => other,
+        }
     }
 
     /// Passes an entry to every projection. A refusal is final only once a replay of the history confirms it.
     pub(crate) fn apply(&mut self, world: &World, entry: Entry) -> Result<(), Mismatch> {
         if !self.base.track.is_external() {
-            return entry.apply(world, &mut self.base);
+            self.has_outage |= matches!(&entry, Entry::Response(_, it) if is_of_outage(it.error));
+            return entry
+                .apply(world, &mut self.base)
+                .map_err(|it| self.without_replay(it));
         }
         let index = self.history.entries.len();
         if let Entry::Request(_, operation) = &entry {

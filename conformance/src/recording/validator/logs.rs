@@ -210,7 +210,7 @@ impl Validator {
             return Ok(());
         };
         self.summary.judged += 1;
-        let taken = track.internal().appended(&self.world, place, batch);
+        let taken = track.internal(|it| it.appended(&self.world, place, batch));
         self.misfit(&id, taken, || {
             format!("{}-{} appends {}", place.0, place.1, text(batch))
         })

@@ -612,7 +612,7 @@ impl Validator {
         let Some(track) = self.ids.get_mut(id) else {
             return Ok(());
         };
-        let taken = track.internal().logged(&self.world, record);
+        let taken = track.internal(|it| it.logged(&self.world, record));
         self.misfit(id, taken, || match record {
             Some(it) => format!(
                 "{id} is logged as {:?} ({},{}) with {} partitions",

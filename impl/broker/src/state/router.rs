@@ -220,8 +220,8 @@ impl<'a> Router<'a> {
         records: Vec<LogRecord>,
     ) -> Result<(), ErrorCode> {
         let state = &mut *self.state;
-        records.iter().for_each(|it| state.watch.logged(it));
         self.hooks.txn_log_append()?;
+        records.iter().for_each(|it| state.watch.logged(it));
         let max_bytes = state.config.coordinator.tombstone_batch_bytes;
         if let Some(batch) = state
             .replicas

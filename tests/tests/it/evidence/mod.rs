@@ -80,6 +80,7 @@ generated! {
     validate::a_damaged_recording_is_not_blamed_on_the_broker: 40,
     validate::a_recording_with_a_wrong_number_gets_a_verdict: 150,
     outages::a_run_with_long_outages_is_accepted: 40,
+    outages::a_run_with_internal_events_is_not_blamed_on_the_broker: 15,
     outages::a_part_of_a_run_is_not_blamed_on_the_broker: 20,
     outages::a_lost_commit_is_found_despite_outages: 15,
     wide::a_valid_run_over_many_partitions_is_accepted: 40,

@@ -12,6 +12,7 @@ use crate::evidence::tools::validate;
 
 const ID: &str = "copier";
 const GROUP: &str = "group";
+const INTERNAL: [&str; 2] = ["transaction_log", "partitions"];
 const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
 
 struct Run<'a> {
@@ -147,6 +148,11 @@ impl Run<'_> {
 
 /// The client traffic of a run, and whether it is under TV2.
 fn record(rng: &mut Rng) -> (Vec<Value>, bool) {
+    record_with(rng, &[])
+}
+
+/// As [`record`], with these kinds of internal events.
+fn record_with(rng: &mut Rng, shown: &[&str]) -> (Vec<Value>, bool) {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
     let is_tv2 = rng.u8(..3) > 0;
     let config =
@@ -166,12 +172,15 @@ fn record(rng: &mut Rng) -> (Vec<Value>, bool) {
         producer: Producer::NONE,
         sequences: [0; 2],
     };
-    // The recording begins afterwards, as on a broker that has run for long.
-    while run.init().is_none() {}
-    if run.rng.u8(..3) == 0 {
-        run.operate(FaultCommand::RaiseEpochs(32_760));
+    let mut start = 0;
+    if shown.is_empty() {
+        // The recording begins afterwards, as on a broker that has run for long.
+        while run.init().is_none() {}
+        if run.rng.u8(..3) == 0 {
+            run.operate(FaultCommand::RaiseEpochs(32_760));
+        }
+        start = std::fs::read(file.path()).expect("a recording").len();
     }
-    let start = std::fs::read(file.path()).expect("a recording").len();
     run.producer = Producer::NONE;
     let mut is_usable = false;
     for offset in 1..run.rng.i64(3..16) {
@@ -185,10 +194,13 @@ fn record(rng: &mut Rng) -> (Vec<Value>, bool) {
     let events = text[start..]
         .lines()
         .map(|line| line.parse::<Value>().expect("JSON"));
-    (
-        events.filter(|event| event["exchange"].is_u64()).collect(),
-        is_tv2,
-    )
+    let events = events.filter_map(|event| match event["event"].as_str() {
+        Some("shows") => Some(json!({"event": "shows", "inside": shown})),
+        Some("logged") => shown.contains(&INTERNAL[0]).then_some(event),
+        Some("appended") => shown.contains(&INTERNAL[1]).then_some(event),
+        _ => Some(event),
+    });
+    (events.collect(), is_tv2)
 }
 
 fn lines(events: &[Value]) -> String {
@@ -211,6 +223,18 @@ pub(crate) fn a_run_with_long_outages_is_accepted(rng: &mut Rng) -> Result<bool,
         "no alarm",
         &text,
     )?;
+    Ok(report.code == 0)
+}
+
+/// Internal events show what was written, but no timeout, failed append or reload.
+pub(crate) fn a_run_with_internal_events_is_not_blamed_on_the_broker(
+    rng: &mut Rng,
+) -> Result<bool, String> {
+    let shown = &INTERNAL[rng.choice([0..2, 0..2, 0..1, 1..2]).expect("a range")];
+    let (events, is_tv2) = record_with(rng, shown);
+    let text = lines(&events);
+    let report = validate(&text, is_tv2, false);
+    report.require(report.code != 1, "no accusation", &text)?;
     Ok(report.code == 0)
 }
 
