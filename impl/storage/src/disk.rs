@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::bulk_sync::{self, BulkSync};
+use crate::verified::FileVersion;
 
 /// A directory tree, as far as storage needs one.
 ///
@@ -74,6 +75,12 @@ pub trait Disk: Debug + Send + Sync {
     /// As [`Self::bulk_sync`], with a result that can move between threads.
     #[doc(hidden)]
     fn shared_bulk_sync(&self, _dir: &str) -> Option<Box<dyn BulkSync + Send>> {
+        None
+    }
+
+    /// The current version of a file, if a socket can read this disk directly.
+    #[doc(hidden)]
+    fn version(&self, _path: &str) -> Option<FileVersion> {
         None
     }
 
@@ -340,6 +347,10 @@ impl Disk for RealDisk {
             true => dir.sync_all(),
             false => Ok(()),
         }
+    }
+
+    fn version(&self, path: &str) -> Option<FileVersion> {
+        FileVersion::of(self.root.join(path))
     }
 
     fn link(&self, from: &str, to: &str) -> io::Result<()> {

@@ -113,6 +113,7 @@ mod settings;
 mod sim_disk;
 mod subdirectory;
 mod transfer;
+mod verified;
 
 #[cfg(test)]
 mod tests;
@@ -148,6 +149,8 @@ pub use reader::ReadAhead;
 pub use in_memory::{Cleaned, compact_in_memory};
 pub use settings::{DYNAMIC_DEFAULT_PREFIX, METADATA_TOPIC_ID};
 pub use sim_disk::SimDisk;
+#[doc(hidden)]
+pub use verified::{FileRange, FileVersion, Verified};
 
 /// The parts of an open data directory, one per thread. The directory stays locked until all are dropped.
 #[derive(Debug)]

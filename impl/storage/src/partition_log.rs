@@ -11,6 +11,7 @@ use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 use crate::bulk_sync::BulkSync;
 use crate::read_ahead::Generation;
 use crate::segments::{Appender, LogFiles, SegmentLimits, StoredLog};
+use crate::verified::Verified;
 
 /// The recovered state of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -180,19 +181,28 @@ impl PartitionLog {
         from: Offset,
         below: Offset,
         max_bytes: usize,
-    ) -> io::Result<Vec<RecordBatch>> {
+    ) -> io::Result<Verified> {
         let from = from.max(self.start());
         let mut next = from;
         while let Some(found) = files.find(&self.stored, next)? {
-            let mut read = files.read(&self.stored, found, max_bytes)?;
+            let Verified {
+                batches: mut read,
+                range,
+            } = files.read(&self.stored, found, max_bytes)?;
             if !read.is_empty() {
                 read.retain(|batch| batch.next_offset() <= below);
-                return Ok(read);
+                return Ok(Verified {
+                    batches: read,
+                    range,
+                });
             }
             // Compaction or a truncation has left nothing between the last batch of this segment and its end.
             next = found.segment_end(&self.stored);
         }
-        Ok(self.read_tail(from, below, max_bytes))
+        Ok(Verified {
+            batches: self.read_tail(from, below, max_bytes),
+            range: None,
+        })
     }
 
     fn read_tail(&self, from: Offset, below: Offset, max_bytes: usize) -> Vec<RecordBatch> {

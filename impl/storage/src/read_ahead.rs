@@ -6,8 +6,9 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use fencepost::batch::RecordBatch;
 use fencepost::types::Offset;
+
+use crate::verified::Verified;
 
 /// The memory for all results.
 const CAPACITY: usize = 64 << 20;
@@ -37,7 +38,7 @@ pub(crate) struct Planned {
     pub(crate) key: Key,
     number: u64,
     /// Filled by the thread that needs it first, so that no batch is read twice. Empty if the read failed.
-    pub(crate) batches: OnceLock<Vec<RecordBatch>>,
+    pub(crate) batches: OnceLock<Verified>,
 }
 
 /// The planned reads of all partitions.

@@ -14,6 +14,7 @@ use crate::partition_log::PartitionLog;
 use crate::read_ahead::{Key, Planned};
 use crate::segments;
 use crate::transfer::PendingExport;
+use crate::verified::Verified;
 
 /// Reads stored batches. Clones share the logs. An appended batch is readable once a checkpoint has reported it.
 #[derive(Clone, Debug)]
@@ -35,16 +36,31 @@ impl Reader {
         below: Offset,
         max_bytes: usize,
     ) -> io::Result<Vec<RecordBatch>> {
+        Ok(self.read_verified(at, from, below, max_bytes)?.batches)
+    }
+
+    /// As [`Self::read`], with the batches' place in their file.
+    ///
+    /// # Errors
+    /// The same.
+    #[doc(hidden)]
+    pub fn read_verified(
+        &self,
+        at: PartitionId,
+        from: Offset,
+        below: Offset,
+        max_bytes: usize,
+    ) -> io::Result<Verified> {
         let Some(log) = self.logs.get(at) else {
-            return Ok(Vec::new());
+            return Ok(Verified::default());
         };
         let log = read(&log);
         let planned = self.logs.read_ahead.take(&key(&log, from, max_bytes));
         let ahead = planned.as_ref().map(|it| self.fill(at, &log, it));
         // If reading ahead has failed, reading again reports the error.
-        if let Some(batches) = ahead.filter(|it| !it.is_empty()) {
-            let wanted = batches.iter().take_while(|it| it.next_offset() <= below);
-            return Ok(wanted.cloned().collect());
+        if let Some(mut found) = ahead.filter(|it| !it.batches.is_empty()).cloned() {
+            found.batches.retain(|it| it.next_offset() <= below);
+            return Ok(found);
         }
         let found = log.read(&self.logs.files(at), from, below, max_bytes);
         drop(log);
@@ -64,21 +80,16 @@ impl Reader {
         })
     }
 
-    fn fill<'a>(
-        &self,
-        at: PartitionId,
-        log: &PartitionLog,
-        planned: &'a Planned,
-    ) -> &'a [RecordBatch] {
+    fn fill<'a>(&self, at: PartitionId, log: &PartitionLog, planned: &'a Planned) -> &'a Verified {
         let Key {
             from, max_bytes, ..
         } = planned.key;
         planned.batches.get_or_init(|| {
             let found = log.read(&self.logs.files(at), from, log.end(), max_bytes);
-            let mut batches = found.unwrap_or_default();
             // A first batch may exceed the memory that the plan has reserved.
-            batches.retain(|it| it.bytes().len() <= max_bytes);
-            batches
+            let fits =
+                |found: &Verified| found.batches.iter().all(|it| it.bytes().len() <= max_bytes);
+            found.ok().filter(fits).unwrap_or_default()
         })
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::bulk_sync::BulkSync;
 use crate::disk::{Disk, DiskFile, Lock};
+use crate::verified::FileVersion;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Subdirectory {
@@ -72,6 +73,10 @@ impl Disk for Subdirectory {
 
     fn sync_dir(&self, dir: &str) -> io::Result<()> {
         self.disk.sync_dir(&self.path(dir))
+    }
+
+    fn version(&self, path: &str) -> Option<FileVersion> {
+        self.disk.version(&self.path(path))
     }
 
     fn link(&self, from: &str, to: &str) -> io::Result<()> {

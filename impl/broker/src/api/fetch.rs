@@ -80,8 +80,16 @@ pub(super) fn handle(cx: RequestContext<'_>, topics: &Topics) -> Handled {
 }
 
 /// Encodes a response without its records, and splices the batches in while framing it.
-pub(crate) fn frame(head: &Head, response: SessionResponse) -> Result<ResponseFrame, WireError> {
+pub(crate) fn frame(
+    head: &Head,
+    mut response: SessionResponse,
+) -> Result<ResponseFrame, WireError> {
     let unencodable = |error| WireError::Unencodable(format!("{error}"));
+    let files = response
+        .partitions
+        .iter_mut()
+        .filter_map(|(_, it)| it.file.take())
+        .collect();
     let (response, batches) = without_records(response);
     let (version, is_flexible) = (head.version, head.version >= FLEXIBLE_VERSION);
     let mut body = Vec::new();
@@ -109,7 +117,7 @@ pub(crate) fn frame(head: &Head, response: SessionResponse) -> Result<ResponseFr
         done = at;
     }
     parts.push(body.slice(done..));
-    head.frame_parts(&body, parts)
+    head.frame_parts(&body, parts, files)
 }
 
 /// The length prefix of a partition's records. Framing rejects a length that does not fit.
@@ -179,7 +187,13 @@ mod tests {
             // A tagged field.
             data.diverging_epoch.epoch = random.below(2) as i32 - 1;
         }
-        (key, PartitionResponse { data, batches })
+        (
+            key,
+            PartitionResponse {
+                batches,
+                ..data.into()
+            },
+        )
     }
 
     #[test]

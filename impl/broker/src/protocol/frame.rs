@@ -1,6 +1,7 @@
 //! Request and response headers.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use fencepost_storage::FileRange;
 use kafka_protocol::messages::ApiKey;
 
 use super::lengths::skip_tagged_fields;
@@ -68,12 +69,14 @@ impl Head {
         &self,
         outline: &[u8],
         mut parts: Vec<Bytes>,
+        files: Vec<FileRange>,
     ) -> Result<ResponseFrame, WireError> {
         let body_bytes = parts.iter().map(Bytes::len).sum();
         parts.insert(0, self.header(body_bytes, 0)?.freeze());
         Ok(ResponseFrame {
             outline: self.frame(outline)?,
             parts: Some(parts),
+            files,
         })
     }
 
@@ -98,6 +101,8 @@ pub struct ResponseFrame {
     outline: Bytes,
     /// `None` if the outline is the whole frame.
     parts: Option<Vec<Bytes>>,
+    /// Where some of the parts are stored.
+    pub(crate) files: Vec<FileRange>,
 }
 
 impl ResponseFrame {
@@ -131,6 +136,7 @@ impl From<Bytes> for ResponseFrame {
         Self {
             outline: whole,
             parts: None,
+            files: Vec::new(),
         }
     }
 }

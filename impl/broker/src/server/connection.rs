@@ -275,7 +275,8 @@ impl ResponseWriter<'_> {
                 }
             };
             if let Some(frame) = frame
-                && let Err(close_reason) = self.sender.send(stream, frame.parts()).await
+                && let Err(close_reason) =
+                    self.sender.send(stream, frame.parts(), &frame.files).await
             {
                 return close_reason;
             }

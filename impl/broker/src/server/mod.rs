@@ -28,6 +28,7 @@ mod transport;
 mod unsent;
 mod workers;
 mod writer;
+mod zero_copy;
 
 use std::io;
 use std::net::SocketAddr;

@@ -2,16 +2,18 @@
 
 use std::io::IoSlice;
 use std::mem;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use tokio::io::{AsyncWrite, AsyncWriteExt, sink};
+use fencepost_storage::FileRange;
+use tokio::io::{AsyncWriteExt, sink};
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
 use super::ending::CloseReason;
-use super::transport::WriteHalf;
+use super::transport::{Output, WriteHalf};
+use super::zero_copy;
 
 /// The client must read this many bytes in each `max_stall`.
 const PROGRESS: usize = 64 * 1024;
@@ -32,15 +34,18 @@ impl Sender {
         &self,
         stream: &mut WriteHalf,
         parts: &[Bytes],
+        files: &[FileRange],
     ) -> Result<(), CloseReason> {
         let max_stall = self.max_stall;
         if parts.iter().map(Bytes::len).sum::<usize>() <= TURN_BYTES {
-            return send(stream, parts, max_stall).await;
+            // The connections' thread must not wait for a file.
+            return send(stream.as_mut(), parts, &[], max_stall).await;
         }
+        let files = files.to_vec();
         let (mut lent, parts) = (mem::replace(stream, Box::new(sink())), parts.to_vec());
         // If the connection ends first, dropping the set cancels the write and releases the socket.
         let mut task = JoinSet::new();
-        let sending = async move { (send(&mut lent, &parts, max_stall).await, lent) };
+        let sending = async move { (send(lent.as_mut(), &parts, &files, max_stall).await, lent) };
         task.spawn_on(sending, &self.bulk);
         let Some(Ok((sent, lent))) = task.join_next().await else {
             return Err(CloseReason::Stopping);
@@ -51,8 +56,9 @@ impl Sender {
 }
 
 async fn send(
-    stream: &mut (impl AsyncWrite + Unpin),
+    stream: &mut dyn Output,
     parts: &[Bytes],
+    files: &[FileRange],
     max_stall: Duration,
 ) -> Result<(), CloseReason> {
     let mut slices: Vec<_> = parts.iter().map(|it| IoSlice::new(it)).collect();
@@ -66,8 +72,14 @@ async fn send(
         let progress = async {
             let mut written = 0;
             while written < PROGRESS && !rest.is_empty() {
-                let result = stream.write_vectored(next_write(rest)).await;
-                let count = result.ok().filter(|it| *it > 0)?;
+                let count = if let Some(socket) = stream.plaintext()
+                    && let Some(count) = zero_copy::send(socket, rest, files, Instant::now).await
+                {
+                    count
+                } else {
+                    let result = stream.write_vectored(next_write(rest)).await;
+                    result.ok().filter(|it| *it > 0)?
+                };
                 IoSlice::advance_slices(&mut rest, count);
                 written += count;
             }
@@ -98,6 +110,9 @@ mod tests {
     use super::*;
     use crate::server::runtime::Runtime;
 
+    impl Output for tokio::io::DuplexStream {}
+    impl Output for Vec<u8> {}
+
     fn sender(bulk: &Runtime) -> Sender {
         Sender {
             bulk: bulk.handle().clone(),
@@ -111,14 +126,19 @@ mod tests {
         let (server, mut client) = duplex(1_000);
         let (sender, mut server): (_, WriteHalf) = (sender(&bulk), Box::new(server));
         let parts = [vec![7; TURN_BYTES + 1].into()];
-        let mut sending = Box::pin(sender.send(&mut server, &parts));
+        let mut sending = Box::pin(sender.send(&mut server, &parts, &[]));
         assert!(timeout(Duration::ZERO, &mut sending).await.is_err());
         let mut received = vec![0; TURN_BYTES + 1];
         let read = timeout(Duration::from_secs(60), client.read_exact(&mut received));
         read.await.expect("progress without being polled").unwrap();
         assert!(sending.await.is_ok() && received == parts[0]);
 
-        assert!(sender.send(&mut server, &[vec![8].into()]).await.is_ok());
+        assert!(
+            sender
+                .send(&mut server, &[vec![8].into()], &[])
+                .await
+                .is_ok()
+        );
         assert_eq!(client.read_u8().await.unwrap(), 8);
     }
 
@@ -129,7 +149,7 @@ mod tests {
         let (sender, mut server): (_, WriteHalf) = (sender(&bulk), Box::new(server));
         let parts = [Bytes::from(vec![0; TURN_BYTES + 1])];
         assert!(
-            timeout(Duration::ZERO, sender.send(&mut server, &parts))
+            timeout(Duration::ZERO, sender.send(&mut server, &parts, &[]))
                 .await
                 .is_err()
         );
@@ -148,7 +168,7 @@ mod tests {
             .collect();
         let (mut server, mut client) = duplex(1_000);
         let sending = async {
-            let sent = send(&mut server, &parts, Duration::from_secs(60)).await;
+            let sent = send(&mut server, &parts, &[], Duration::from_secs(60)).await;
             drop(server);
             sent
         };
@@ -162,7 +182,7 @@ mod tests {
     async fn a_large_response_gives_other_connections_a_turn() {
         let parts = vec![Bytes::from(vec![0; 16 << 10]); 256];
         let mut written = Vec::new();
-        let sending = send(&mut written, &parts, Duration::from_secs(60));
+        let sending = send(&mut written, &parts, &[], Duration::from_secs(60));
         tokio::select! {
             biased;
             _ = sending => panic!("the response was written in one turn"),
@@ -182,7 +202,7 @@ mod tests {
         };
         let parts = [vec![0; PROGRESS].into()];
         tokio::select! {
-            sent = send(&mut server, &parts, Duration::from_millis(100)) => {
+            sent = send(&mut server, &parts, &[], Duration::from_millis(100)) => {
                 assert!(matches!(sent, Err(CloseReason::UnreadResponse)));
             }
             () = trickle => panic!("the connection is still open"),

@@ -14,7 +14,25 @@ use crate::security::listener::ListenerSecurity;
 use crate::security::session::ANONYMOUS;
 
 pub(super) type ReadHalf = Box<dyn AsyncRead + Send + Sync + Unpin>;
-pub(super) type WriteHalf = Box<dyn AsyncWrite + Send + Sync + Unpin>;
+pub(super) type WriteHalf = Box<dyn Output>;
+
+/// The destination of responses.
+pub(super) trait Output: AsyncWrite + Send + Sync + Unpin {
+    /// The socket, if bytes reach it unencrypted and unbuffered.
+    fn plaintext(&self) -> Option<&TcpStream> {
+        None
+    }
+}
+
+impl Output for tokio::net::tcp::OwnedWriteHalf {
+    fn plaintext(&self) -> Option<&TcpStream> {
+        Some(self.as_ref())
+    }
+}
+
+impl Output for tokio::io::WriteHalf<tokio_rustls::server::TlsStream<TcpStream>> {}
+
+impl Output for tokio::io::Sink {}
 
 /// Completes the TLS handshake if the listener has one, and returns the principal that it established.
 pub(super) async fn open(

@@ -9,7 +9,7 @@ use fencepost::batch::RecordBatch;
 use fencepost::partition::StoredRange;
 use fencepost::types::Timestamp;
 use fencepost_cluster::Wire;
-use fencepost_storage::{PartitionId, ReadAhead, Reader};
+use fencepost_storage::{FileRange, PartitionId, ReadAhead, Reader};
 use kafka_protocol::ResponseError;
 
 use super::backups::Round;
@@ -58,6 +58,7 @@ pub(crate) struct SegmentRange {
 pub(crate) struct SegmentRead {
     pub(crate) source: SegmentRange,
     pub(crate) batches: io::Result<Vec<RecordBatch>>,
+    pub(crate) file: Option<FileRange>,
 }
 
 impl Job {
@@ -107,9 +108,17 @@ fn read(ranges: &[SegmentRange], reader: &Reader) -> Vec<SegmentRead> {
     let mut left: usize = ranges.iter().map(|it| it.range.max_bytes()).sum();
     let mut reads = Vec::new();
     for &source @ SegmentRange { id, range } in ranges {
-        let batches = reader.read(id, range.from(), range.below(), range.max_bytes());
+        let (batches, file) =
+            match reader.read_verified(id, range.from(), range.below(), range.max_bytes()) {
+                Ok(found) => (Ok(found.batches), found.range),
+                Err(error) => (Err(error), None),
+            };
         let bytes = batches.iter().flatten().map(|it| it.bytes().len()).sum();
-        reads.push(SegmentRead { source, batches });
+        reads.push(SegmentRead {
+            source,
+            batches,
+            file,
+        });
         left = left.saturating_sub(bytes);
         if left == 0 {
             break;

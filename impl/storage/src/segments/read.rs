@@ -13,6 +13,7 @@ use super::layout::Kind;
 use super::segment::Segment;
 use super::stored_log::StoredLog;
 use crate::disk::DiskFile;
+use crate::verified::Verified;
 
 /// The read size of a segment scan.
 const SCAN_BYTES: usize = 1 << 20;
@@ -241,12 +242,18 @@ impl LogFiles<'_> {
         log: &StoredLog,
         from: FoundAt,
         max_bytes: usize,
-    ) -> io::Result<Vec<RecordBatch>> {
+    ) -> io::Result<Verified> {
         let segment = &log.segments[from.segment];
+        let file = self.disk.version(&self.path(&Kind::Log.name(segment.base)));
         let batches = self.batches(segment, from.position, max_bytes)?;
         let batches = batches.map_err(|why| self.corruption_at(segment, from.position, why))?;
+        let range =
+            file.and_then(|it| it.range(from.position, batches.iter().map(RecordBatch::bytes)));
         let restored = batches.into_iter().map(|it| self.restore_epoch(log, it));
-        restored.collect()
+        Ok(Verified {
+            batches: restored.collect::<io::Result<_>>()?,
+            range,
+        })
     }
 
     /// The first batch that ends after `start` and has a record at or after this time. Fails if a corrupt batch may be that one.

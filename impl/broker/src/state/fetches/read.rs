@@ -128,12 +128,13 @@ impl Draft {
     ) -> Option<Vec<SegmentRange>> {
         let mut reads = take(&mut self.reading).into_iter().zip(reads).peekable();
         while let Some((key, wanted)) = partitions.get_index(self.partitions.len()) {
-            let read = reads
+            let mut read = reads
                 .next_if(|(index, _)| *index == self.partitions.len())
                 .map(|(_, read)| read)
                 // Earlier partitions may have used more of the response than was left for them.
                 .filter(|it| it.source.range.max_bytes() <= self.max_bytes(wanted));
             let is_from_segments = read.is_some();
+            let file = read.as_mut().and_then(|it| it.file.take());
             let mut response = match fetcher
                 .authorize(wanted)
                 .and_then(|()| self.read_partition(key, wanted, logs, read))
@@ -146,6 +147,13 @@ impl Draft {
                     let mut response = partition_response(fetched);
                     if is_from_segments {
                         release_read_buffer(&mut response.batches, wanted.max_bytes);
+                        // The range keeps the buffer too.
+                        response.file = file.filter(|file| {
+                            response
+                                .batches
+                                .iter()
+                                .any(|it| file.position_of(it).is_some())
+                        });
                     }
                     response
                 }
@@ -328,7 +336,10 @@ fn partition_response(fetched: Fetched) -> PartitionResponse {
         .with_log_start_offset(fetched.log_start_offset.get())
         .with_aborted_transactions(aborted)
         .with_records(Some(Bytes::new()));
-    PartitionResponse { data, batches }
+    PartitionResponse {
+        batches,
+        ..data.into()
+    }
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fencepost::types::{self, TopicPartition};
+use fencepost_storage::FileRange;
 use indexmap::IndexMap;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::fetch_response::PartitionData;
@@ -76,6 +77,8 @@ pub(crate) struct PartitionResponse {
     /// Its records are empty, so that batches reach the socket without being copied.
     pub(crate) data: PartitionData,
     pub(crate) batches: Vec<Bytes>,
+    /// The segment file from which they were read.
+    pub(crate) file: Option<FileRange>,
 }
 
 impl PartitionResponse {
@@ -89,6 +92,7 @@ impl From<PartitionData> for PartitionResponse {
         Self {
             data,
             batches: Vec::new(),
+            file: None,
         }
     }
 }

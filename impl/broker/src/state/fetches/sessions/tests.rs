@@ -47,6 +47,7 @@ fn line(high_watermark: i64, bytes: usize) -> PartitionResponse {
             .with_high_watermark(high_watermark)
             .with_log_start_offset(0),
         batches: vec![Bytes::from_static(&[0]); bytes],
+        file: None,
     }
 }
 
@@ -316,7 +317,7 @@ fn incremental_fetches_are_equivalent_to_full_fetches() {
             };
             waits.retain(|at, _| client.wanted.contains_key(at));
             client.view.retain(|at, _| client.wanted.contains_key(at));
-            for (key, PartitionResponse { data, batches }) in &response.partitions {
+            for (key, PartitionResponse { data, batches, .. }) in &response.partitions {
                 let actual = (data.high_watermark, data.log_start_offset, data.error_code);
                 client.view.insert(key.partition, actual);
                 let records = batches.len() as i64;
