@@ -111,10 +111,12 @@ pub enum LoadArg {
     Security,
     /// Commit throughput and fail-over time of three nodes. Whatever --fsync says, Fencepost fsyncs and Kafka does not.
     Cluster,
-    /// The machine's limit for one producer: two loopback round trips and, with fsync, two fdatasyncs.
+    /// The machine's limit for one producer and for each of --producers: two loopback round trips and, with fsync, two fdatasyncs.
     Floor,
     /// Produce and fetch throughput for records of 100 and 10,000 bytes, with and without compression.
     Records,
+    /// The light client's fetch throughput for a backlog at rest, without and with TLS.
+    Backlog,
     /// Fencepost's commit latency over TLS beside a stalled consumer, and beside one that fetches 10 MB at a time.
     Neighbours,
     /// Commit throughput with 100 and 100,000 transactional IDs.

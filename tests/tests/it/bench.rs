@@ -197,6 +197,18 @@ fn application_workloads_commit_and_the_offered_rate_is_kept() {
 }
 
 #[test]
+fn a_backlog_and_the_floor_of_several_producers_are_measured() {
+    let flags =
+        "--load floor,backlog --producers 4 --fsync never --seconds 2 --samples 1 --warm-up 1s";
+    let report = measured(&Vec::from_iter(flags.split(' '))).expect("it needs no Java");
+    let figures = report["figures"].as_array().expect("a list");
+    for name in ["floor", "floor_4", "consume_backlog", "consume_backlog_tls"] {
+        let is_measured = |it: &Value| it["name"] == name && it["value"].as_f64() > Some(0.0);
+        assert!(figures.iter().any(is_measured), "{name}: {report}");
+    }
+}
+
+#[test]
 fn the_light_client_commits_over_tls_and_under_acls() {
     let report = brief("--load security --client light").expect("it needs no Java");
     let rows = &report["results"];

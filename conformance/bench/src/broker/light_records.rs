@@ -14,7 +14,7 @@ use fencepost_storage::compression::KafkaCodecs;
 use fencepost_wire::{Connection, ErrorCode, Frame};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use kafka_protocol::messages::{FetchRequest, ProduceRequest, ProduceResponse};
+use kafka_protocol::messages::{FetchRequest, FetchResponse, ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 use super::admin::{self, Attempt, check, check_or_retry, text};
@@ -180,7 +180,7 @@ impl Consumer {
 
     /// Sends a Fetch, and leaves its response in the socket.
     pub(super) fn stall(&mut self) -> Attempt<()> {
-        self.0.iter_mut().try_for_each(Fetcher::stall)
+        self.0.iter_mut().try_for_each(Fetcher::send)
     }
 
     fn fetch(&mut self) -> Attempt<u64> {
@@ -195,14 +195,17 @@ struct Fetcher {
 }
 
 impl Fetcher {
-    fn stall(&mut self) -> Attempt<()> {
+    fn send(&mut self) -> Attempt<()> {
         let mut body = Vec::new();
         self.request.encode(&mut body, FETCH.api_version)?;
         Ok(self.connection.send(FETCH, &body)?)
     }
 
     fn fetch(&mut self) -> Attempt<u64> {
-        let response = self.connection.call(FETCH.api_version, &self.request)?;
+        // `Connection::call` copies the response, which would make this client the limit.
+        self.send()?;
+        let response =
+            FetchResponse::decode(&mut self.connection.receive(FETCH)?, FETCH.api_version)?;
         let mut records = 0;
         for data in response.responses.iter().flat_map(|it| &it.partitions) {
             check(ErrorCode(data.error_code))?;

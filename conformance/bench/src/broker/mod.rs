@@ -1,6 +1,7 @@
 //! `fencepost bench broker`: Fencepost and Apache Kafka under the same workloads on one machine.
 
 mod admin;
+mod backlog;
 mod cgroup;
 mod client;
 mod failover;
@@ -90,9 +91,16 @@ impl Bench<'_> {
         let wants = |load| args.loads().contains(&load);
         for fsync in args.fsync() {
             if wants(LoadArg::Floor) {
-                self.add_figure(floor::measure(fsync, args.samples())?)?;
+                let several = args.producers().iter().filter(|it| **it > 1);
+                for &producers in [&1].into_iter().chain(several) {
+                    self.add_figure(floor::measure(fsync, producers, args.samples())?)?;
+                }
             }
             self.single_nodes(fsync)?;
+            if wants(LoadArg::Backlog) {
+                self.backlog(fsync, "consume_backlog", &Default::default())?;
+                self.backlog(fsync, "consume_backlog_tls", &security::tls()?)?;
+            }
             if wants(LoadArg::Neighbours) {
                 for binary in self.binaries.clone() {
                     let start = || security::with_tls(&binary, fsync, &[]);
@@ -173,7 +181,11 @@ impl Bench<'_> {
         loads.retain(|it| {
             !matches!(
                 it,
-                LoadArg::Floor | LoadArg::Neighbours | LoadArg::Security | LoadArg::Cluster
+                LoadArg::Backlog
+                    | LoadArg::Floor
+                    | LoadArg::Neighbours
+                    | LoadArg::Security
+                    | LoadArg::Cluster
             )
         });
         if loads.is_empty() {
@@ -220,6 +232,32 @@ impl Bench<'_> {
         Ok(())
     }
 
+    fn backlog(
+        &mut self,
+        fsync: FsyncArg,
+        name: &str,
+        settings: &security::Settings,
+    ) -> Result<(), Failure> {
+        let start =
+            |it| Broker::fencepost(it, fsync, &settings.broker)?.with_client(&settings.client);
+        let mut brokers = self
+            .binaries
+            .iter()
+            .map(start)
+            .collect::<Result<Vec<_>, _>>()?;
+        if self.args.against == Some(Rival::Kafka) {
+            let listener = ["inter.broker.listener.name=PLAINTEXT".to_owned()];
+            let overrides = [&settings.broker[..], &listener, &self.args.kafka_set].concat();
+            brokers.push(
+                Broker::tuned_kafka(fsync, Layout::SINGLE_NODE, &overrides)?
+                    .with_client(&settings.client)?,
+            );
+        }
+        backlog::measure(&brokers, name, self.args)?
+            .into_iter()
+            .try_for_each(|it| self.add_figure(it))
+    }
+
     /// Runs a load if it is measured on one broker at a time.
     fn figures(&self, broker: &mut Broker, load: LoadArg) -> Result<Vec<Figure>, Failure> {
         use LoadArg::*;
@@ -230,7 +268,7 @@ impl Bench<'_> {
             Partitions => partitions::measure(broker, program, seconds),
             Restart => restart::measure(broker, program, self.args.gigabytes()),
             Records | Neighbours | Commits | Bulk | Transform | Visible | Security | Cluster
-            | Floor => Ok(Vec::new()),
+            | Floor | Backlog => Ok(Vec::new()),
         }
     }
 

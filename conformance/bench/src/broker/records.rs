@@ -52,7 +52,15 @@ pub(super) fn measure(
             ClientArg::Java => Some(program.start("Records", &[broker.address().to_string()])?),
             ClientArg::Light => None,
         };
-        warm_up(broker, &mut client, args.warm_up())?;
+        // Each workload produces and then consumes.
+        let phases = 2 * workloads().count() as u32;
+        let milliseconds = (args.warm_up() / WARM_UP_ROUNDS / phases).as_millis() as u32;
+        warm_up(broker, args.warm_up(), |round| {
+            let round = format!("warm-up-{round}");
+            let samples =
+                workloads().map(|it| sample(broker, &mut client, &round, it, milliseconds));
+            Ok(samples.collect::<Result<Vec<_>, _>>()?.concat())
+        })?;
         clients.push(client);
     }
     let milliseconds = u32::from(args.seconds()) * 1_000 / u32::from(args.samples());
@@ -68,11 +76,12 @@ pub(super) fn measure(
     Ok(figures)
 }
 
-/// Cycles through the workloads until the geometric mean of their throughputs is stable, or until `limit`.
-fn warm_up(broker: &Broker, client: &mut Option<Client>, limit: Duration) -> Result<(), Failure> {
-    // Each workload produces and then consumes.
-    let phases = 2 * workloads().count() as u32;
-    let milliseconds = (limit / WARM_UP_ROUNDS / phases).as_millis() as u32;
+/// Repeats a round until the geometric mean of its throughputs is stable, or until `limit`.
+pub(super) fn warm_up(
+    broker: &Broker,
+    limit: Duration,
+    mut round: impl FnMut(usize) -> Result<Vec<Figure>, Failure>,
+) -> Result<(), Failure> {
     let (started, mut rounds) = (Instant::now(), Vec::new());
     while !is_stable(&rounds) {
         if started.elapsed() >= limit {
@@ -82,14 +91,14 @@ fn warm_up(broker: &Broker, client: &mut Option<Client>, limit: Duration) -> Res
             ));
             break;
         }
-        let (round, mut mean) = (format!("warm-up-{}", rounds.len()), 1.0);
-        for workload in workloads() {
-            let figures = sample(broker, client, &round, workload, milliseconds)?;
-            for rate in figures.iter().filter(|it| it.unit == RATE) {
-                mean *= rate.value.powf(1.0 / f64::from(phases));
-            }
-        }
-        rounds.push(mean);
+        let mut rates = round(rounds.len())?;
+        rates.retain(|it| it.unit == RATE);
+        rounds.push(
+            rates
+                .iter()
+                .map(|it| it.value.powf(1.0 / rates.len() as f64))
+                .product(),
+        );
     }
     Ok(())
 }
@@ -104,7 +113,6 @@ fn sample(
 ) -> Result<Vec<Figure>, Failure> {
     let kind = format!("{size}b_{compression}");
     let topic = format!("{kind}-{round}");
-    let mut figures = Vec::new();
     let cpu = || broker.used().cpu_ms;
     let [produced, consumed] = match client {
         Some(java) => [
@@ -123,25 +131,29 @@ fn sample(
             ]
         }
     };
-    for (verb, (moved, before, after)) in [("produce", produced), ("consume", consumed)] {
-        let name = format!("{verb}_{kind}");
-        figures.push(Figure::of(broker, &name, moved.rate(), RATE));
-        if let (Some(before), Some(after), 1..) = (before, after, moved.records) {
-            let each = (after - before) as f64 * 1e6 / moved.records as f64;
-            figures.push(Figure::of(broker, format!("{name}_cpu"), each, "ns/record"));
-        }
-    }
     admin::retry(broker, "DeleteTopics", |mut it| {
         admin::check(it.delete_topic(&topic)?)
     })?;
-    Ok(figures)
+    let results = [("produce", produced), ("consume", consumed)];
+    Ok(results
+        .map(|(verb, it)| figures(broker, &format!("{verb}_{kind}"), it))
+        .concat())
 }
 
-/// Also returns the broker's CPU time before and after.
-fn timed(
-    broker: &Broker,
-    run: impl FnOnce() -> Attempt<u64>,
-) -> Result<(Moved, Option<u64>, Option<u64>), Failure> {
+/// A run, with the broker's CPU time before and after.
+type Timed = (Moved, Option<u64>, Option<u64>);
+
+/// The rate and the CPU time per record.
+pub(super) fn figures(broker: &Broker, name: &str, (moved, before, after): Timed) -> Vec<Figure> {
+    let mut figures = vec![Figure::of(broker, name, moved.rate(), RATE)];
+    if let (Some(before), Some(after), 1..) = (before, after, moved.records) {
+        let each = (after - before) as f64 * 1e6 / moved.records as f64;
+        figures.push(Figure::of(broker, format!("{name}_cpu"), each, "ns/record"));
+    }
+    figures
+}
+
+pub(super) fn timed(broker: &Broker, run: impl FnOnce() -> Attempt<u64>) -> Result<Timed, Failure> {
     let (before, began) = (broker.used().cpu_ms, Instant::now());
     let records = run().map_err(|it| Failure::Internal(format!("{}: {it}", broker.name())))?;
     let seconds = began.elapsed().as_secs_f64();

@@ -28,22 +28,37 @@ pub(super) fn with_tls(
     fsync: FsyncArg,
     settings: &[String],
 ) -> Result<Broker, Failure> {
+    let tls = tls()?;
+    Broker::fencepost(binary, fsync, &[&tls.broker, settings].concat())?.with_client(&tls.client)
+}
+
+/// The properties of both ends of a connection. The default is plaintext.
+#[derive(Default)]
+pub(super) struct Settings {
+    pub broker: Vec<String>,
+    pub client: Vec<String>,
+}
+
+/// TLS with a new certificate, for Fencepost or Kafka.
+pub(super) fn tls() -> Result<Settings, Failure> {
     let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).map_err(failed)?;
     let [certificate, key] = [generated.cert.pem(), generated.signing_key.serialize_pem()]
         .map(|pem| pem.replace('\n', " "));
     // The key protects nothing, so it may appear on a command line.
-    let tls = [
-        "listener.security.protocol.map=PLAINTEXT:SSL".to_owned(),
+    let broker = vec![
+        "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT".to_owned(),
+        "ssl.truststore.type=PEM".to_owned(),
+        format!("ssl.truststore.certificates={certificate}"),
         "ssl.keystore.type=PEM".to_owned(),
         format!("ssl.keystore.certificate.chain={certificate}"),
         format!("ssl.keystore.key={key}"),
     ];
-    let client = [
+    let client = vec![
         "security.protocol=SSL".to_owned(),
         "ssl.truststore.type=PEM".to_owned(),
         format!("ssl.truststore.certificates={certificate}"),
     ];
-    Broker::fencepost(binary, fsync, &[&tls, settings].concat())?.with_client(&client)
+    Ok(Settings { broker, client })
 }
 
 /// Fencepost without security, with TLS, with ACLs, and with both.

@@ -202,18 +202,13 @@ pub(super) fn figures(figures: &[Figure], ratios: &BTreeMap<String, f64>) -> Str
     let mut text = "\n| | Fencepost | Kafka | Kafka, tuned | Ratio to the better Kafka |\n|---|---|---|---|---|\n".to_owned();
     for own in figures.iter().filter(|it| it.broker == FENCEPOST) {
         let (key, unit) = (own.key(), own.unit);
-        let Some(kafka) = own.on(KAFKA, figures) else {
+        let rivals = [KAFKA, KAFKA_TUNED].map(|it| own.on(it, figures));
+        if rivals.iter().all(Option::is_none) {
             continue;
-        };
-        let tuned = own
-            .on(KAFKA_TUNED, figures)
-            .map_or("-".to_owned(), |it| spread(&it.samples));
+        }
+        let [kafka, tuned] = rivals.map(|it| it.map_or("-".to_owned(), |it| spread(&it.samples)));
         let ratio = ratios.get(&format!("best_{key}")).or(ratios.get(&key));
-        let (own, kafka, ratio) = (
-            spread(&own.samples),
-            spread(&kafka.samples),
-            number(ratio.copied(), 2),
-        );
+        let (own, ratio) = (spread(&own.samples), number(ratio.copied(), 2));
         // Writing to a string does not fail.
         let _ = writeln!(
             text,

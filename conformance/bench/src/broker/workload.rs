@@ -60,7 +60,9 @@ impl Workload {
                 args.partitions().iter().flat_map(with_partitions).collect()
             }
             Bulk | Transform | Visible => vec![first],
-            Records | Neighbours | Ids | Idle | Restart | Partitions | Floor => Vec::new(),
+            Records | Neighbours | Ids | Idle | Restart | Partitions | Floor | Backlog => {
+                Vec::new()
+            }
         }
     }
 
