@@ -21,6 +21,8 @@ pub(super) struct Transaction {
     pub partitions: Option<Vec<String>>,
     /// Whether that list ends in a fragment, as a truncated line does.
     pub may_omit_partitions: bool,
+    /// Whether this is the last record of a dump of the transaction log, which may end before later ones.
+    pub is_dumped: bool,
 }
 
 /// The interval of the timeout check, by which a transaction can outlive its timeout (Kafka's
@@ -227,6 +229,8 @@ impl Incident {
             // The coordinator's output is out of date.
             _ if is_newer => ExpectedOutcome::Unknown,
             (true, _) if is_included => ExpectedOutcome::Known(transaction),
+            // The record that adds the partition would have the same epoch.
+            _ if transaction.is_dumped && !is_older => ExpectedOutcome::Unknown,
             (true, _) if transaction.may_omit_partitions => ExpectedOutcome::Unknown,
             (_, Source::Snapshot) => ExpectedOutcome::Unknown,
             // A dump may end before the marker, unless the transaction that wrote the records is still ongoing.

@@ -33,6 +33,7 @@ pub(super) fn read(rows: &[Row], queried: &str, incident: &mut Incident) {
                 open_for_ms: number("TransactionDurationMs"),
                 partitions: row.text("TopicPartitions").map(partitions),
                 may_omit_partitions: last.is_some_and(|name| !is_partition(&name)),
+                is_dumped: false,
             });
         }
         let mut held = OpenTransaction {

@@ -59,7 +59,13 @@ pub(super) fn read_json(records: &str, incident: &mut Incident) -> Option<()> {
 
 fn add(id: String, transaction: Transaction, incident: &mut Incident) -> Option<()> {
     let is_known = STATES.contains(&transaction.state.as_str());
-    is_known.then(|| incident.is(Transaction { id, ..transaction }))
+    is_known.then(|| {
+        incident.is(Transaction {
+            id,
+            is_dumped: true,
+            ..transaction
+        })
+    })
 }
 
 fn json_id(key: &Value) -> Option<String> {

@@ -43,7 +43,17 @@ fn no_prefix_of_a_healthy_dump_or_table_shows_a_hanging_transaction() {
     let marker = "baseOffset: 42 producerId: 7 producerEpoch: 4 isTransactional: true isControl: true isvalid: true\n";
     let command = "$ kafka-transactions.sh describe-producers --topic orders --partition 2\n";
     let described = "TransactionalId\tProducerId\tTransactionState\tTopicPartitions\ncart\t7\tOngoing\tstock-0,";
+    let logged = |state, partitions| {
+        format!(
+            "cart::TransactionMetadata(transactionalId=cart, producerId=7, producerEpoch=3, state={state}, topicPartitions=Set({partitions}))\n"
+        )
+    };
+    let log = logged("Ongoing", "stock-0") + &logged("Ongoing", "stock-0, orders-2");
     for (head, tail) in [
+        (
+            format!("{command}{PRODUCERS}{}", logged("CompleteCommit", "")),
+            log.as_str(),
+        ),
         (format!("{LIST}{DUMP}"), marker),
         (format!("{command}{PRODUCERS}{described}"), "orders-2"),
     ] {
