@@ -98,7 +98,7 @@ pub(crate) struct Chaos {
     pub verify: Option<String>,
     /// Inject only these faults: a kind (kill), a request (EndTxn) or both (kill@EndTxn).
     ///
-    /// Further parts narrow the selection: a position (:default is after a quarter of the input; :first, :to=TOPIC, :record=N), a
+    /// Further parts narrow the selection: a position (:default is after a quarter of the input; :first, :to=TOPIC, :record=N, :abort), a
     /// Produce's topic (:on=TOPIC), one of several producers (:producer=N), or an error (error@EndTxn:NOT_COORDINATOR:applied).
     /// `schedule` selects the seeded schedules, and `schedule:ACTION+ACTION` runs a given one.
     #[arg(
@@ -143,7 +143,7 @@ pub(crate) struct Chaos {
     pub stall_timeout: Option<Duration>,
     /// Concurrent runs.
     ///
-    /// Copies of the application must share no files, ports or databases [default: 3 to 8 if a trial shows no
+    /// Copies of the application must share no files, ports or databases [default: 3 to 12 if a trial shows no
     /// interference; 1 with --listen, few faults, or a --setup or --verify without {dir}].
     #[arg(long, help_heading = "Limits", value_name = "N", value_parser = value_parser!(u8).range(1..=64))]
     pub jobs: Option<u8>,

@@ -28,7 +28,7 @@ const MAX_INCONCLUSIVE: usize = 3;
 /// The default number of concurrent runs. They mostly wait, so it does not depend on the number of cores.
 const JOBS: usize = 3;
 /// A long test has more if the application is light: [`JOBS`] copies have each started and committed within this time.
-const LIGHT_JOBS: usize = 8;
+const LIGHT_JOBS: usize = 12;
 const LIGHT: Duration = Duration::from_secs(5);
 const LONG_TEST: usize = 40;
 /// Schedules alternate with single faults after this many of those.
@@ -312,7 +312,11 @@ fn run_all(
         } else {
             progress(Progress {
                 finished: finished().count(),
-                planned: faults.len(),
+                planned: (faults.iter().zip(&results))
+                    .filter(|((_, is_required), result)| {
+                        *is_required || result.get().is_some() || context.started.elapsed() < PROMPT
+                    })
+                    .count(),
                 fault: untested.fault.clone().unwrap_or_default(),
             });
             let run = trial(baseline, fault);

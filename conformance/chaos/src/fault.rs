@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use fencepost::error_code::ErrorCode;
+
 use crate::failure::{Effect, Failure};
 pub(crate) use crate::step::Step;
 
@@ -107,6 +109,8 @@ pub(crate) enum Position {
     Topic(String),
     /// The first after this input record, counted from 1. Without input, output records are counted.
     Record(usize),
+    /// The EndTxn with which the application aborts after a rejected write.
+    Abort,
 }
 
 /// One run's fault.
@@ -138,10 +142,14 @@ impl Fault {
     }
 
     pub(crate) fn errors() -> impl Iterator<Item = Self> {
-        Failure::all().map(|(step, failure)| Self {
-            failure: Some(failure),
-            ..Self::new(Kind::Error, Some(step))
-        })
+        let errors = || {
+            Failure::all().map(|(step, failure)| Self {
+                failure: Some(failure),
+                ..Self::new(Kind::Error, Some(step))
+            })
+        };
+        let at_abort = errors().map(|it| it.at(Position::Abort));
+        errors().chain(at_abort.filter(Self::is_valid))
     }
 
     pub(crate) fn by(&self, producer: Option<usize>) -> Self {
@@ -167,6 +175,7 @@ impl Fault {
                 ];
                 let is_planned = |it: &Position| match it {
                     Position::Usual => true,
+                    Position::Abort => false,
                     Position::First => {
                         step == Some(Step::Produce)
                             && matches!(kind, Kind::Kill | Kind::AbortableError)
@@ -185,6 +194,14 @@ impl Fault {
         let is_produce = self.step == Some(Step::Produce);
         match self.position {
             Position::Topic(_) => is_produce && self.topic.is_none(),
+            // TRANSACTION_ABORTABLE asks for an abort, so Kafka does not return it to one.
+            Position::Abort => {
+                self.step == Some(Step::EndTxn)
+                    && self.topic.is_none()
+                    && self
+                        .failure
+                        .is_some_and(|it| it.code != ErrorCode::TransactionAbortable)
+            }
             Position::Record(_) if matches!(self.step, None | Some(Step::InitProducerId)) => false,
             Position::Usual | Position::First | Position::Record(_) => {
                 is_produce || self.topic.is_none()
@@ -210,13 +227,16 @@ impl Fault {
     pub(crate) fn target(&self) -> Option<&String> {
         match &self.position {
             Position::Topic(topic) => Some(topic),
-            Position::Usual | Position::First | Position::Record(_) => self.topic.as_ref(),
+            Position::Usual | Position::First | Position::Record(_) | Position::Abort => {
+                self.topic.as_ref()
+            }
         }
     }
 
     /// The name that selects no other fault. The plain name of the usual position also selects the other positions.
     pub(crate) fn selector(&self) -> String {
-        if self.position != Position::Usual || !self.kind.is_repeated() {
+        let is_repeated = self.kind.is_repeated() || self.at(Position::Abort).is_valid();
+        if self.position != Position::Usual || !is_repeated {
             return self.to_string();
         }
         let topic = self.topic.iter().map(|it| format!(":on={it}"));
@@ -233,6 +253,9 @@ impl Fault {
             }
             (Kind::Takeover, Some(Step::Fetch)) => {
                 "the application pauses with fetched records until a second instance has taken over"
+            }
+            _ if self.position == Position::Abort => {
+                "a write is rejected, and any abort that follows gets this error"
             }
             _ if self.failure.is_some_and(|it| it.effect == Effect::Applied) => {
                 "the request is applied, and this error replaces its response"
@@ -253,6 +276,7 @@ impl fmt::Display for Fault {
         match &self.position {
             Position::Usual => Ok(()),
             Position::First => out.write_str(":first"),
+            Position::Abort => out.write_str(":abort"),
             Position::Topic(topic) => write!(out, ":to={topic}"),
             Position::Record(number) => write!(out, ":record={number}"),
         }?;

@@ -87,6 +87,8 @@ impl Behavior {
             .zip(error.failure)
             .is_some_and(|(step, failure)| {
                 self.steps.contains(&step)
+                    && (error.position != Position::Abort
+                        || self.versions.contains_key(&Step::Produce))
                     && self
                         .versions
                         .get(&step)
@@ -99,8 +101,9 @@ impl Behavior {
 
     /// One copy of a fault for each producer, unless it has a target already.
     fn for_each_producer(&self, fault: Fault) -> Vec<Fault> {
-        let is_open =
-            fault.position == Position::Usual && fault.topic.is_none() && fault.producer.is_none();
+        let is_open = matches!(fault.position, Position::Usual | Position::Abort)
+            && fault.topic.is_none()
+            && fault.producer.is_none();
         if self.producers > 1
             && is_open
             && fault.step.is_some_and(|it| self.versions.contains_key(&it))
@@ -227,8 +230,11 @@ pub(crate) fn plan(
             true => Fault::new(Kind::AbortableError, fault.step),
             false => Fault::new(Kind::RetriableError, fault.step),
         });
+        let cause = (fault.position == Position::Abort)
+            .then(|| Fault::new(Kind::AbortableError, Some(Step::Produce)));
         class
             .iter()
+            .chain(&cause)
             .chain([fault])
             .any(|fault| skip.iter().any(|it| it.matches(fault)))
     };

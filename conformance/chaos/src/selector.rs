@@ -9,7 +9,7 @@ use crate::fault::{Fault, KINDS, Position, Step, USUAL};
 use crate::schedule::{SCHEDULE, Schedule};
 
 /// Selects the faults whose names have all of its parts: a kind (`kill`), a request (`EndTxn`) and a position (`default`,
-/// `first`, `to`, `record`), as in `kill@EndTxn` or `kill@Produce:first`.
+/// `first`, `to`, `record`, `abort`), as in `kill@EndTxn` or `kill@Produce:first`.
 ///
 /// `schedule` selects the seeded schedules, and `schedule:ACTION+ACTION` is the one with these actions.
 #[derive(Clone, Debug)]

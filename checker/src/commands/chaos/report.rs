@@ -85,7 +85,14 @@ pub(super) fn text(report: &Report, args: &Chaos) -> String {
         };
         text += &format!("untested: {faults} ({reason})\n");
     }
-    if report.verdict == Verdict::ExactlyOnce {
+    if report.verdict == Verdict::ExactlyOnce
+        && !args.fault.is_empty()
+        && let Some(repeat) = args.repeat
+    {
+        text += &format!(
+            "No violation with --repeat {repeat}. To test every fault again, omit --fault and --repeat.\n"
+        );
+    } else if report.verdict == Verdict::ExactlyOnce {
         text.extend(report.reached.iter().map(|it| format!("reached: {it}\n")));
         text.extend(
             report

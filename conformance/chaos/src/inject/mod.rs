@@ -65,7 +65,7 @@ pub(crate) fn waves(context: Context<'_>, fault: Option<&Fault>) -> Waves {
     };
     let isolated = fault.and_then(|it| match it.position {
         Position::Record(number) => Some((number - 1).min(input.records.len())),
-        Position::Usual | Position::First | Position::Topic(_) => None,
+        Position::Usual | Position::First | Position::Topic(_) | Position::Abort => None,
     });
     input.waves(count, isolated)
 }
@@ -77,6 +77,11 @@ pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired,
     let Some(step) = fault.step else {
         session.trace.fault(1, fault.description());
         return Ok((Ok(()), session.context.input.records.len()));
+    };
+    let step = if fault.position == Position::Abort {
+        Step::Produce
+    } else {
+        step
     };
     let seen = Cell::new(0);
     let is_wanted = |session: &Session<'_>, it: &Message| {
@@ -118,7 +123,10 @@ pub(crate) fn inject(session: &mut Session<'_>, fault: &Fault) -> Result<(Fired,
         Step::EndTxn => HOLD_END_TXN,
         _ => HOLD_OTHER,
     };
-    let fired = inject_at(session, fault, step, request, hold)?;
+    let fired = match fault.position {
+        Position::Abort => fail_abort(session, fault, request)?,
+        _ => inject_at(session, fault, step, request, hold)?,
+    };
     if fired.is_ok() {
         session.trace.reach_with(fault);
     }
@@ -179,10 +187,12 @@ fn is_due(
     match position {
         Position::First => true,
         Position::Usual if step == Step::InitProducerId => true,
-        Position::Usual if has_input => {
+        Position::Usual | Position::Abort if has_input => {
             upstream.waves_sent > 1 + usize::from(input.table > 0) || upstream.waves_left() == 0
         }
-        Position::Usual => earlier >= profile.requests.get(&step).map_or(0, |it| it / WAVES),
+        Position::Usual | Position::Abort => {
+            earlier >= profile.requests.get(&step).map_or(0, |it| it / WAVES)
+        }
         Position::Record(number) if has_input => upstream.sent.len() >= *number,
         Position::Record(number) => session.trace.produced.values().sum::<usize>() >= *number,
         Position::Topic(topic) => request.batches().iter().any(|it| {
@@ -396,6 +406,21 @@ fn reject(
     )
 }
 
+/// Rejects a write, and then the abort. An application that exits instead has no abort that could fail.
+fn fail_abort(session: &mut Session<'_>, fault: &Fault, write: Message) -> Result<Fired> {
+    let (instance, cause) = (write.instance, Fault::new(Kind::Error, Some(Step::Produce)));
+    let fired = reject(session, write, &cause, Some(ErrorCode::InvalidRecord))?;
+    let is_over = |it: &Session<'_>| {
+        fired.is_err()
+            || !it.instances.is_running(instance)
+            || it.progress.since.elapsed() >= it.timeouts.linger
+    };
+    match session.forward_until(|_, it| it.is_abort(), is_over)? {
+        Some(abort) => inject_at(session, fault, Step::EndTxn, abort, HOLD_OTHER),
+        None => Ok(fired),
+    }
+}
+
 /// librdkafka rejects sends to an unauthorized topic until its next metadata refresh. An application that retried before then
 /// would usually exit, and never show what it does after an abort.
 fn delay_abort(session: &mut Session<'_>, instance: usize) -> Result<()> {
@@ -441,7 +466,7 @@ fn hold(
     fired_if(
         gave_up || !retries.is_empty(),
         &format!(
-            "no timeout was observed in {limit:?}; set --hold above the client's request timeout"
+            "no timeout was observed in {limit:?}; set --hold above the client's request timeout, or pass --require-complete"
         ),
     )
 }

@@ -10,6 +10,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Message,
 class Bug(StrEnum):
     NONE = "none"
     NO_REWIND = "no-rewind"
+    NO_REWIND_AFTER_FAILED_ABORT = "no-rewind-after-failed-abort"
     RESEND_AFTER_TIMEOUT = "resend-after-timeout"
     OFFSETS_AFTER_COMMIT = "offsets-after-commit"
     AUTO_COMMIT = "auto-commit"
@@ -81,7 +82,14 @@ def main() -> None:
         except KafkaException as error:
             print(error, file=sys.stderr)
             if error.args[0].txn_requires_abort():
-                producer.abort_transaction()
+                try:
+                    producer.abort_transaction()
+                except KafkaException:
+                    if BUG != Bug.NO_REWIND_AFTER_FAILED_ABORT:
+                        raise
+                    producer = new_producer()
+                    batch.clear()
+                    continue
                 if BUG != Bug.NO_REWIND:
                     rewind(consumer)
             elif error.args[0].retriable() and BUG == Bug.RESEND_AFTER_TIMEOUT:

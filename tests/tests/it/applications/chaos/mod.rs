@@ -24,7 +24,8 @@ enum Application {
 
 /// Each bug, a fault that exposes it, and the violation that names it.
 #[rustfmt::skip]
-const BUGS: [(Application, &str, &str, &str); 13] = [
+const BUGS: [(Application, &str, &str, &str); 14] = [
+    (Python, "no-rewind-after-failed-abort", "error@EndTxn:TRANSACTIONAL_ID_AUTHORIZATION_FAILED:abort", "lost-output"),
     (Python, "no-rewind", "error@EndTxn:UNKNOWN_SERVER_ERROR:unapplied", "offsets-past-aborted-work"),
     (Python, "no-rewind", "abortable-error@TxnOffsetCommit", "offsets-past-aborted-work"),
     (Python, "resend-after-timeout", "held-response@EndTxn", "duplicate-output"),
@@ -40,7 +41,7 @@ const BUGS: [(Application, &str, &str, &str); 13] = [
     (Java, "no-group-fencing", "takeover@Produce", "duplicate-output"),
 ];
 /// The bugs up to here are found within seconds.
-const QUICK: usize = 5;
+const QUICK: usize = 6;
 
 impl Application {
     /// `None` if its runtime is absent.
@@ -298,7 +299,7 @@ fn no_descendant_survives_kill_9_of_the_test() {
 
 fn assert_no_false_alarm(application: Application) {
     let rounds = std::env::var("FENCEPOST_CHAOS_ROUNDS").map_or(20, |it| it.parse().unwrap());
-    assert_no_false_alarm_under(application, "--jobs 3", rounds, 30);
+    assert_no_false_alarm_under(application, "", rounds, 30);
 }
 
 fn assert_no_false_alarm_under(
@@ -325,7 +326,8 @@ fn assert_no_false_alarm_under(
         let [passed, hung, untested] =
             ["passed", "hung", "untested"].map(|it| runs(&report, it).len());
         println!(
-            "{application:?}, round {round}: {passed} passed, {hung} hung, {untested} untested"
+            "{application:?}, round {round}: {passed} passed, {hung} hung, {untested} untested, {} s",
+            report["seconds"]
         );
         assert!(passed >= min_passed, "{report:#}");
     }

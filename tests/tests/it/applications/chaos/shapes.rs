@@ -32,7 +32,7 @@ fn a_sample_of_generated_applications_gets_the_right_verdicts() {
 fn generated_applications_get_the_right_verdicts() {
     let seed = std::env::var("FENCEPOST_SEED").unwrap_or("0".to_owned());
     let rounds = std::env::var("FENCEPOST_CHAOS_ROUNDS").unwrap_or("20".to_owned());
-    assert_score(&format!("--seed {seed} --correct {rounds} --jobs 2"));
+    assert_score(&format!("--seed {seed} --correct {rounds} --jobs 3"));
 }
 
 #[test]
