@@ -2,11 +2,20 @@
 
 use crate::exit::{Exit, Failure};
 use crate::progress;
+use fencepost_spec::extended::Id;
 use serde::Serialize;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
 /// The version of every JSON report.
 pub const SCHEMA_VERSION: u32 = 1;
+
+/// Properties by name and ID, as in "atomicity (S3), fencing (S5)".
+pub fn property_names(ids: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    let name = |id: &str| {
+        Id::parse(id).map_or_else(|| id.to_owned(), |it| format!("{} ({id})", it.row().name))
+    };
+    Vec::from_iter(ids.into_iter().map(|it| name(it.as_ref()))).join(", ")
+}
 
 /// Writes text to stdout. A broken pipe is not an error: the exit code still reports the result.
 pub fn print_text(text: &str) -> Result<(), Failure> {

@@ -454,7 +454,7 @@ fn list(names: &[&str]) -> String {
     if names.is_empty() {
         "none".to_owned()
     } else {
-        names.join(", ")
+        fencepost_model::output::property_names(names)
     }
 }
 

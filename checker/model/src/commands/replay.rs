@@ -56,7 +56,7 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
             text::full(&run.execution, trace.loop_start()),
             match report.violations.as_slice() {
                 [] => "nothing".to_owned(),
-                ids => ids.join(", "),
+                ids => crate::output::property_names(ids),
             },
             report.expected,
             if ok { "as expected" } else { "NOT AS EXPECTED" },

@@ -291,8 +291,7 @@ fn properties(violations: &[&Violation]) -> String {
 
 /// Each property once, as in "atomicity (S3), fencing (S5)".
 fn names(ids: impl IntoIterator<Item = Id>) -> String {
-    let name = |id: Id| format!("{} ({})", id.row().name, id.name());
-    Vec::from_iter(BTreeSet::from_iter(ids).into_iter().map(name)).join(", ")
+    crate::output::property_names(BTreeSet::from_iter(ids).into_iter().map(Id::name))
 }
 
 fn list(others: &[&Violation]) -> String {
