@@ -7,6 +7,7 @@ use std::process::Command;
 const NIGHTLY: &str = r#"#!/bin/sh
 [ "$1" = --list ] && exec printf 'first\nsimulate\n'
 printf '%s=%s ' "$1" "$FENCEPOST_PERCENT" >>ran
+[ -z "$BESIDE" ] || BESIDE= .ci/release "$BESIDE"
 [ "$1" != "$FAILING" ]
 "#;
 const COMMIT: &str = "git add .ci && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm change";
@@ -43,4 +44,6 @@ fn a_release_run_repeats_only_what_has_not_passed_on_this_code() {
     assert_eq!(run(".ci/release --missing"), "simulate=2 exit 0");
     assert_eq!(run(".ci/release"), "first=100 exit 0");
     assert_eq!(run(".ci/release"), "exit 0");
+    run("rm docs/results/release.md && BESIDE=simulate .ci/release first");
+    assert_eq!(page().matches("| passed |").count(), 2);
 }

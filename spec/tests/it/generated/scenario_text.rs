@@ -298,11 +298,15 @@ impl fmt::Display for ScenarioText {
 
 /// The seed and the number of scenarios of a long run.
 pub(crate) fn nightly(cases: u64) -> (u64, u64) {
-    let number =
-        |name, default| std::env::var(name).map_or(default, |it| it.parse().expect("a number"));
+    let number = |name, default: u64| {
+        std::env::var(name).map_or(default, |it| it.parse().expect("a number"))
+    };
     (
         number("FENCEPOST_SEED", 1),
-        number("FENCEPOST_CASES", cases),
+        number(
+            "FENCEPOST_CASES",
+            (cases * number("FENCEPOST_PERCENT", 100)).div_ceil(100),
+        ),
     )
 }
 
