@@ -46,7 +46,11 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
             ),
         ),
     };
-    let summary = summary(&report) + &verdict + "\n";
+    let summary = format!(
+        "Classpath: {}\n{}{verdict}\n",
+        classpath.escape_debug(),
+        summary(&report)
+    );
     if let Some(path) = &args.junit {
         let seconds = started.elapsed().as_secs_f64();
         let status = match exit {

@@ -42,6 +42,8 @@ struct Report {
     without_response: usize,
     /// Responses of the IDs in `given_up_ids` that were not checked.
     skipped_after_giving_up: u64,
+    /// Acknowledged commits and aborts whose producer started before the recording.
+    unchecked_transactions: usize,
     /// The last line, if it was truncated and skipped.
     cut_off: Option<u64>,
     /// A missing or repeated request.
@@ -52,7 +54,9 @@ struct Report {
 
 impl Report {
     fn is_partial(&self) -> bool {
-        self.summary.given_up > 0 || self.limitations.iter().any(|it| it.inconclusive)
+        self.summary.given_up > 0
+            || (self.unchecked_transactions > 0 && self.summary.judged > 0)
+            || self.limitations.iter().any(|it| it.inconclusive)
     }
 }
 
@@ -90,6 +94,7 @@ pub(super) fn run(args: &Validate, json: bool) -> Result<Exit, Failure> {
         blind_spot: (version == TransactionVersion::Tv1).then_some(TV1_BLIND_SPOT),
         without_response: validator.without_response(),
         skipped_after_giving_up: validator.skipped_after_giving_up(),
+        unchecked_transactions: validator.unchecked_transactions(),
         cut_off: recording.cut_off(),
         discontinuity: recording.discontinuity(),
         seconds,
@@ -174,6 +179,10 @@ fn text(report: &Report, allow_expiry: bool) -> String {
             "{} was not checked from event {} on: {}.",
             it.id, it.event, it.why
         ));
+    }
+    if report.unchecked_transactions > 0 {
+        let transactions = several(report.unchecked_transactions, "transaction");
+        lines.push(format!("The recording lacks the InitProducerId for {transactions}; start recording before the producers start."));
     }
     if report.skipped_after_giving_up > 0 {
         let responses = several(report.skipped_after_giving_up as usize, "later response");

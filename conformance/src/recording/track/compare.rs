@@ -30,6 +30,16 @@ impl Known<'_> {
         model.producer_epoch.0 == real.1 && self.is_id(model.producer_id, real.0)
     }
 
+    /// A producer ID and epoch of the model, in the broker's numbers.
+    pub(super) fn text(self, model: Identity) -> String {
+        let real = self.0.get(usize::from(model.producer_id.0).wrapping_sub(1));
+        format!(
+            "({},{})",
+            real.map_or_else(|| "a new ID".to_owned(), i64::to_string),
+            model.producer_epoch.0
+        )
+    }
+
     /// Whether both are none, or may be the same.
     pub(super) fn is_maybe(self, model: Option<Identity>, real: Option<Pair>) -> bool {
         match (model, real) {
@@ -93,7 +103,10 @@ impl Goal for LogGoal<'_> {
         } else if self.is_part(model) {
             Step::Part
         } else {
-            self.instead = Some(model.map_or_else(|| "a tombstone".to_owned(), record_text));
+            self.instead = Some(model.map_or_else(
+                || "a tombstone".to_owned(),
+                |it| record_text(it, self.known),
+            ));
             Step::Unseen
         }
     }
@@ -107,7 +120,7 @@ pub(super) struct AppendGoal {
     /// The model's sequence, where the kind of record has one.
     pub(super) sequence: Option<i32>,
     /// What the model appends instead.
-    pub(super) instead: Option<String>,
+    pub(super) instead: Option<(RecordKind, Identity)>,
 }
 
 impl AppendGoal {
@@ -126,7 +139,7 @@ impl Goal for AppendGoal {
         match after.partitions[self.at].log.last() {
             Some(record) if self.is(record) => Step::Seen,
             Some(record) => {
-                self.instead = Some(format!("{:?} of {}", record.kind, record.identity));
+                self.instead = Some((record.kind, record.identity));
                 Step::Unseen
             }
             None => Step::Unseen,
@@ -145,14 +158,14 @@ const fn state(logged: LoggedState) -> TransactionState {
     }
 }
 
-fn record_text(record: &TransactionMetadata) -> String {
+fn record_text(record: &TransactionMetadata, known: Known<'_>) -> String {
     let next = record
         .next
-        .map_or_else(String::new, |it| format!(", then {it}"));
+        .map_or_else(String::new, |it| format!(", then {}", known.text(it)));
     format!(
         "{:?} {}{next} with {} partitions",
         record.state,
-        record.identity(),
+        known.text(record.identity()),
         record.partitions.iter().count()
     )
 }

@@ -297,7 +297,8 @@ impl Track {
             return self.failed(world, &message, error);
         }
         if found.is_empty() {
-            let mut allowed: Vec<String> = allowed.iter().map(response_text).collect();
+            let mut allowed: Vec<String> =
+                allowed.iter().map(|it| response_text(it, known)).collect();
             allowed.sort();
             return Err(Mismatch::Refused(format!(
                 "the model allows {}",
@@ -404,7 +405,10 @@ impl Track {
             let instead = goal.instead;
             return Err(Mismatch::Refused(format!(
                 "the model appends {}",
-                instead.unwrap_or_else(|| "nothing here".to_owned())
+                instead.map_or_else(
+                    || "nothing here".to_owned(),
+                    |it| batch_text(it, Known(&self.producer_ids))
+                )
             )));
         }
         self.states = found;
@@ -433,7 +437,7 @@ impl Track {
         }
         let kind = RecordKind::Marker(result(marker.marker == Some(true)));
         let seen = (kind, self.identity(marker.producer));
-        let text = |(kind, identity): Marker| format!("{kind:?} of {identity}");
+        let text = |marker| batch_text(marker, Known(&self.producer_ids));
         match self.unfetched[at].pop_front() {
             Some(model) if model == seen => return Ok(()),
             Some(model) => {
@@ -545,9 +549,13 @@ const fn result(commit: bool) -> TransactionResult {
     }
 }
 
-fn response_text(response: &ModelResponse) -> String {
+fn batch_text((kind, identity): Marker, known: Known<'_>) -> String {
+    format!("{kind:?} of {}", known.text(identity))
+}
+
+fn response_text(response: &ModelResponse, known: Known<'_>) -> String {
     match response.identity {
-        Some(identity) => format!("{} {identity}", response.error),
+        Some(identity) => format!("{} {}", response.error, known.text(identity)),
         None => response.error.to_string(),
     }
 }

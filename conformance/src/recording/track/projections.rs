@@ -17,6 +17,9 @@ use super::projection::Projection;
 use super::{Cause, Mismatch, Track};
 use crate::recording::event::{InternalEventKind, PartitionId};
 
+/// With internal events, each failed request may double the states of a search that can no longer prove a violation.
+const MAX_STATES_AFTER_OUTAGE: usize = 10_000;
+
 /// Identifies an operation: the exchange, and the index within its request.
 pub(crate) type OperationId = (u64, usize);
 
@@ -70,7 +73,10 @@ impl Projections {
     /// Passes an entry to every projection. A refusal is final only once a replay of the history confirms it.
     pub(crate) fn apply(&mut self, world: &World, entry: Entry) -> Result<(), Mismatch> {
         if !self.base.track.is_external() {
-            self.has_outage |= matches!(&entry, Entry::Response(_, it) if is_of_outage(it.error));
+            if matches!(&entry, Entry::Response(_, it) if is_of_outage(it.error)) {
+                let limit = &mut self.base.track.options.max_states;
+                (self.has_outage, *limit) = (true, MAX_STATES_AFTER_OUTAGE.min(*limit));
+            }
             return entry
                 .apply(world, &mut self.base)
                 .map_err(|it| self.without_replay(it));

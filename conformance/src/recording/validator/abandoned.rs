@@ -26,6 +26,13 @@ impl Validator {
         self.skipped
     }
 
+    /// The number of acknowledged commits and aborts whose producer started before the recording.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unchecked_transactions(&self) -> usize {
+        self.unchecked_transactions
+    }
+
     /// Counts a response that no track can check.
     pub(super) fn skip(&mut self, request: &RecordedRequest) {
         let is_abandoned = match request {

@@ -55,6 +55,7 @@ pub struct Validator {
     is_damaged: bool,
     lost_responses: usize,
     skipped: u64,
+    unchecked_transactions: usize,
     begun: u64,
     summary: Summary,
     options: Options,
@@ -116,6 +117,7 @@ impl Validator {
             is_damaged: false,
             lost_responses: 0,
             skipped: 0,
+            unchecked_transactions: 0,
             begun: 0,
             summary: Summary::default(),
             options: Options::DEFAULT,
@@ -220,7 +222,16 @@ impl Validator {
         open: &Open,
         response: &RecordedResponse,
     ) -> Result<(), String> {
+        let unseen = self.summary.unseen;
         self.on_response(open, response)?;
+        let has_ended = matches!(
+            (&open.request, response),
+            (
+                RecordedRequest::EndTxn { .. },
+                RecordedResponse::Identity { error: 0, .. }
+            )
+        );
+        self.unchecked_transactions += usize::from(has_ended && self.summary.unseen > unseen);
         // With internal events, the model checks every append itself.
         if self.shows(InternalEventKind::Partitions) {
             return Ok(());

@@ -251,6 +251,16 @@ pub(crate) fn a_part_of_a_run_is_not_blamed_on_the_broker(rng: &mut Rng) -> Resu
         );
         let text = lines(&part);
         let report = validate(&text, is_tv2, false);
+        let succeeds = |kind| {
+            part.windows(2).position(|it| {
+                it[0]["request"]["kind"] == kind
+                    && it[1]["answer"]["error"] == 0
+                    && it[0]["exchange"] == it[1]["exchange"]
+            })
+        };
+        let starts_late =
+            succeeds("end_txn").is_some_and(|end| Some(end) < succeeds("init_producer_id"));
+        report.require(!starts_late || report.code == 2, "no verdict", &text)?;
         report.require(report.code != 1, "no accusation", &text)?;
     }
     Ok(true)
