@@ -191,9 +191,9 @@ pub(super) const fn is_of_storage(error: i16) -> bool {
     matches!(error, 19 | -1)
 }
 
-/// The errors of storage, and those of a coordinator that is loading, unavailable or elsewhere.
+/// The errors of storage, and those of a coordinator that is unavailable or elsewhere. One that is loading has done nothing.
 pub(super) const fn is_of_outage(error: i16) -> bool {
-    is_of_storage(error) || matches!(error, 14..=16)
+    is_of_storage(error) || matches!(error, 15 | 16)
 }
 
 /// INVALID_TRANSACTION_TIMEOUT and TRANSACTIONAL_ID_AUTHORIZATION_FAILED: they depend on unrecorded broker settings, and precede
