@@ -125,8 +125,11 @@ fn an_open_transaction_is_reported_with_its_timeout_deadline() {
         condition_of(&both),
         "id 0 Ongoing and p0 has an open transaction"
     );
-    // The coordinator's transaction has a different partition, so this one will get no marker.
+    // A later record may add the partition. Only the coordinator's own description shows that it will get no marker.
     let other = text.replace("[2]", "[3]") + DUMP;
+    assert!(!format_evidence(&other).contains("No coordinator will end it"));
+    let other = other
+        + "TransactionalId\tProducerId\tTransactionState\tTopicPartitions\ncart\t7\tOngoing\torders-3\n";
     assert!(format_evidence(&other).contains("cart is Ongoing, but not on this partition"));
     assert_eq!(condition_of(&record(5, "")), "id 0 CompleteAbort");
 }
