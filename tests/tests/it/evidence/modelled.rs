@@ -208,7 +208,12 @@ impl Run {
             let report = validate(&recording, is_tv2, true);
             let (is_met, expected) = match truth {
                 _ if is_healthy && is_standard => {
-                    (report.code == 0 || !report.has("/judged"), "no alarm")
+                    // A scenario may begin inside a transaction.
+                    let starts_late = report.code == 2 && report.has("/unchecked_transactions");
+                    (
+                        report.code == 0 || starts_late || !report.has("/judged"),
+                        "no alarm",
+                    )
                 }
                 _ if truth.is_split && !is_tv2 && self.has_late_end_txn() => (
                     report.code != 0 || report.mentions("late copy"),
