@@ -185,6 +185,9 @@ const ROTATION_BUGS: [(&str, Guarantee, Layer); 2] = [
     ),
 ];
 
+/// A response lists only the aborted transactions that overlap its batches, so with one batch no client loses an earlier commit.
+const MASKED: [&str; 2] = ["Fetch returns one batch", "aborts begin at offset 0"];
+
 fn recode(code: &mut i16, from: i16, to: i16) {
     *code = if *code == from { to } else { *code };
 }
@@ -252,7 +255,12 @@ fn assert_named(
                     beside.iter().copied().chain([(bug, layer)]).unzip();
                 let found = assessed(version, layers, globs, 10);
                 let is_named = found.with(Status::Broken).any(|row| row.id == guarantee);
-                assert!(is_named, "{version:?} {names:?}\n{}", found.text(false));
+                assert_eq!(
+                    is_named,
+                    names != MASKED,
+                    "{version:?} {names:?}\n{}",
+                    found.text(false)
+                );
             });
         }
     });
@@ -291,16 +299,20 @@ fn bugs_in_a_producer_id_rotation_are_named() {
 #[test]
 #[ignore = "takes several minutes"]
 fn every_variation_alone_and_beside_every_bug() {
-    for version in [V1, V2] {
+    let check = |version| {
         assert_holds(version, &HARMLESS, &[]);
+        for one in HARMLESS.chunks(1).chain([&[][..]]).rev() {
+            assert_holds(version, one, &[]);
+            assert_named(version, &BUGS, one, SAMPLE);
+        }
         assert_holds(
             version,
             &HARMLESS[2..5],
             &["epoch/04", "epoch/05", "epoch/06"],
         );
-        for one in HARMLESS.chunks(1).chain([&[][..]]) {
-            assert_holds(version, one, &[]);
-            assert_named(version, &BUGS, one, SAMPLE);
-        }
-    }
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| check(V1));
+        check(V2);
+    });
 }
