@@ -72,6 +72,8 @@ struct Open {
     messages: Vec<Part>,
     /// For an OffsetFetch: the queries to the transactional IDs, by group.
     offsets: Vec<(String, String, OperationId)>,
+    /// For an InitProducerId: the highest producer ID and epoch that a concurrent one has received.
+    concurrent: Option<Pair>,
 }
 
 #[derive(Debug)]
@@ -272,6 +274,7 @@ impl Validator {
             request: request.clone(),
             messages: Vec::new(),
             offsets: Vec::new(),
+            concurrent: None,
         };
         if let RecordedRequest::Produce { batches, .. } = request {
             self.sent(batches);
@@ -533,10 +536,15 @@ impl Validator {
         if self.ids.contains_key(id) && !open.messages.is_empty() {
             return self.check_response(open, |_, _| observed);
         }
-        // A new track would not know of the other request, which may bump the epoch.
-        let is_overlapped = self.open.values().any(|other| {
-            matches!(&other.request, RecordedRequest::InitProducerId { id: Some(other), .. } if other == id)
-        });
+        // A new track would not know of the other request, which may bump the epoch or has done so.
+        let mut is_overlapped = open.concurrent > Some(producer);
+        for other in self.open.values_mut() {
+            if matches!(&other.request, RecordedRequest::InitProducerId { id: Some(other), .. } if other == id)
+            {
+                other.concurrent = other.concurrent.max(Some(producer));
+                is_overlapped = true;
+            }
+        }
         // An epoch bump may be a retry, after which the previous epoch's marker and requests look like this one's.
         let is_bump = matches!(
             open.request,

@@ -192,6 +192,17 @@ fn a_correct_recording_validates() {
     assert_eq!((summary.ids, summary.partitions), (2, 2));
 }
 
+#[test]
+fn a_late_response_to_an_earlier_init_producer_id_is_not_the_current_epoch() {
+    let mut run = Recording::default();
+    let (id, _) = run.init("a");
+    run.init("a");
+    *identities(&mut run.events).nth(1).expect("two responses").1 = (id, 1);
+    run.events[1..].rotate_left(1);
+    run.produce("a", (id, 1), &place(0), 0);
+    assert_eq!(judged(&run.events).err(), None);
+}
+
 /// The responses, with their event indices.
 fn answers(events: &mut [Event]) -> impl Iterator<Item = (usize, &mut RecordedResponse)> {
     events
