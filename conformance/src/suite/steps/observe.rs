@@ -75,7 +75,8 @@ fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
         if round == 1 {
             append_sentinel(s)?;
         }
-        let max_wait = POLL_INTERVAL * round.min(5);
+        // A broker may return nothing to a Fetch that does not wait, which would hide an aborted read.
+        let max_wait = (POLL_INTERVAL * round.min(5)).max(Duration::from_millis(1));
         // A consumer may resume at any offset, and needs the aborted transactions that began before it.
         consume(s, 1, max_wait)?;
         consume(s, usize::MAX, max_wait)?;
