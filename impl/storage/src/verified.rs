@@ -15,6 +15,7 @@ const MAX_AGE: Duration = Duration::from_millis(250);
 
 /// The result of a read.
 #[derive(Clone, Debug, Default)]
+#[non_exhaustive]
 pub struct Verified {
     /// The batches.
     pub batches: Vec<RecordBatch>,
