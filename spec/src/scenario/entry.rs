@@ -41,7 +41,7 @@ pub(super) enum Build {
     Coded(fn(RuleSet) -> Scenario),
     /// The catalogue, without the assumption that the producer's sender thread keeps up with its application.
     PausedSender(fn(RuleSet) -> Scenario),
-    /// The catalogue of [`crate::extended`].
+    /// The catalogue, with faults or known violations of [`crate::extended`].
     Extended(fn(RuleSet) -> Scenario, &'static Extension),
     /// A scenario file or a fault combination.
     Defined(&'static Definition),
@@ -50,8 +50,8 @@ pub(super) enum Build {
 /// What the released types cannot say about a scenario of the catalogue.
 #[derive(Debug)]
 pub(super) struct Extension {
-    /// It may occur once.
-    pub fault: ExtendedFault,
+    /// Each may occur once.
+    pub faults: &'static [ExtendedFault],
     /// The known violations of properties that [`Entry::runs`] cannot hold.
     pub violates: &'static [(RuleSet, extended::Id)],
 }
@@ -128,7 +128,9 @@ impl Entry {
         let mut budgets = ExtendedBudgets::default();
         match self.build {
             Build::Coded(_) | Build::PausedSender(_) => {}
-            Build::Extended(_, extension) => budgets.set(extension.fault, 1),
+            Build::Extended(_, extension) => {
+                extension.faults.iter().for_each(|it| budgets.set(*it, 1));
+            }
             Build::Defined(definition) => budgets = definition.extended_faults,
         }
         budgets

@@ -1,11 +1,13 @@
 //! An arbitrary client that sends any request with any producer ID and epoch, for coverage and random walks.
 
 use super::RuleSet::*;
+use super::extended::THROWS;
 use super::{Build, Entry, Profile};
 use crate::client::Workload;
 use crate::fault::Fault;
 use crate::property_id::Id::*;
 use crate::scenario::Scenario;
+use crate::scenario::entry::Extension;
 use crate::scenario::seed::Seed;
 use crate::types::{Identity, ProducerEpoch, ProducerId};
 
@@ -35,16 +37,23 @@ pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
         (Tv1, &[S1, S2, S4, S6, S7, L1, L2, L4]),
         (Tv2, &[S1, S2, S4, S6, S7, L1, L2, L4]),
     ],
-    build: Build::Coded(|_| {
-        Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-            .from(Seed::Logged {
-                identity: Identity::new(ProducerId(42), ProducerEpoch(32765)),
-                next: ProducerId(73),
-            })
-            .fault(Fault::Stranger, 2)
-            .answering()
-            .eager()
-    }),
+    build: Build::Extended(
+        |_| {
+            Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
+                .from(Seed::Logged {
+                    identity: Identity::new(ProducerId(42), ProducerEpoch(32765)),
+                    next: ProducerId(73),
+                })
+                .fault(Fault::Stranger, 2)
+                .answering()
+                .eager()
+        },
+        // InitProducerId throws at the last epoch (defect 14).
+        &Extension {
+            faults: &[],
+            violates: THROWS,
+        },
+    ),
 };
 
 pub(super) const ANY_CLIENT_KEPT: Entry = Entry {

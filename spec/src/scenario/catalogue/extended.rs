@@ -22,7 +22,8 @@ pub(crate) const EXTENDED: &[Entry] = &[
     UNEXPECTED_ERROR,
 ];
 
-const THROWS: &[(RuleSet, extended::Id)] = &[(Tv1, extended::Id::S15), (Tv2, extended::Id::S15)];
+pub(super) const THROWS: &[(RuleSet, extended::Id)] =
+    &[(Tv1, extended::Id::S15), (Tv2, extended::Id::S15)];
 
 const UNCOMMITTED_LOAD: Entry = Entry {
     name: "uncommitted-load",
@@ -37,7 +38,7 @@ const UNCOMMITTED_LOAD: Entry = Entry {
                 .eager()
         },
         &Extension {
-            fault: UnreplicatedTail,
+            faults: &[UnreplicatedTail],
             violates: &[],
         },
     ),
@@ -61,7 +62,7 @@ const UNCOMMITTED_ADD: Entry = Entry {
                 .eager()
         },
         &Extension {
-            fault: UnreplicatedTail,
+            faults: &[UnreplicatedTail],
             violates: &[],
         },
     ),
@@ -79,7 +80,7 @@ const PAUSED_TIMEOUT: Entry = Entry {
                 .eager()
         },
         &Extension {
-            fault: PausedHandler,
+            faults: &[PausedHandler],
             violates: THROWS,
         },
     ),
@@ -99,7 +100,7 @@ const PAUSED_FENCE: Entry = Entry {
             .eager()
         },
         &Extension {
-            fault: PausedHandler,
+            faults: &[PausedHandler],
             violates: THROWS,
         },
     ),
@@ -118,7 +119,7 @@ const LOST_FENCE: Entry = Entry {
                 .eager()
         },
         &Extension {
-            fault: PausedHandler,
+            faults: &[PausedHandler],
             violates: &[(Tv1, extended::Id::S15)],
         },
     ),
@@ -136,7 +137,7 @@ const LATE_CALLBACK: Entry = Entry {
                 .fault(Fault::IdExpiry, 1)
         },
         &Extension {
-            fault: LateCallback,
+            faults: &[LateCallback],
             violates: THROWS,
         },
     ),
@@ -154,7 +155,7 @@ const LATE_LOAD: Entry = Entry {
                 .eager()
         },
         &Extension {
-            fault: LateCallback,
+            faults: &[LateCallback],
             violates: &[],
         },
     ),
@@ -174,7 +175,7 @@ const OFFSETS_FAIL_OVER: Entry = Entry {
             Scenario::plain(vec![member], 1).replica_behind().eager()
         },
         &Extension {
-            fault: OffsetsFailOver,
+            faults: &[OffsetsFailOver],
             violates: &[],
         },
     ),
@@ -196,7 +197,7 @@ const UNEXPECTED_ERROR: Entry = Entry {
                 .eager()
         },
         &Extension {
-            fault: UnexpectedError,
+            faults: &[UnexpectedError],
             violates: THROWS,
         },
     ),
