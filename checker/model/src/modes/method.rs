@@ -67,6 +67,15 @@ impl Method {
         reports_details: false,
     };
 
+    /// The same, replacing a checkpoint instead of resuming it.
+    pub(crate) fn restarted(&self) -> Self {
+        let mut method = self.clone();
+        if let How::Bfs(Some(store)) = &mut method.how {
+            store.resume = false;
+        }
+        method
+    }
+
     /// Builds the method from the flags, for the runs with these names.
     ///
     /// # Errors

@@ -155,17 +155,21 @@ impl Search {
         if method.engine == Engine::Stateright {
             return Ok((self.target, actor_model::search(self.target, options)?));
         }
-        match search(self.target, Some(method), options) {
-            Err(
-                failure @ Failure::Checkpoint {
+        let targets = [Some(self.target), self.target.with_released_producer()];
+        for target in targets.into_iter().flatten() {
+            match search(target, Some(method), options) {
+                Err(Failure::Checkpoint {
                     source: StorageError::OtherModel { .. },
                     ..
-                },
-            ) => {
-                let target = self.target.with_released_producer().ok_or(failure)?;
-                Ok((target, search(target, Some(method), options)?))
+                }) => {}
+                searched => return Ok((target, searched?)),
             }
-            searched => Ok((self.target, searched?)),
         }
+        eprintln!(
+            "warning: the model has changed since the checkpoint of {}, so the search starts again",
+            self.target.title()
+        );
+        let searched = search(self.target, Some(&method.restarted()), options)?;
+        Ok((self.target, searched))
     }
 }
