@@ -1,4 +1,4 @@
-// Opens each URL of stateright's Explorer at 1,440 by 900 pixels, and requires the explanation on the first screen.
+// Opens each URL of stateright's Explorer at 1,440 by 900 pixels, and requires the cause that follows it on the first screen.
 
 import assert from 'node:assert/strict';
 import { chromium } from 'playwright-core';
@@ -10,7 +10,8 @@ const browser = await chromium.launch({
         '--disable-background-networking', '--disable-component-update', '--disable-sync'],
 });
 try {
-    for (const url of process.argv.slice(2)) {
+    for (let index = 2; index < process.argv.length; index += 2) {
+        const [url, cause] = process.argv.slice(index);
         const page = await browser.newPage({ viewport });
         page.setDefaultTimeout(120_000);
         await page.goto(url);
@@ -18,6 +19,8 @@ try {
             const box = await page.locator(`.main-flex-right ${part}`).first().boundingBox();
             assert.ok(box.y < viewport.height / 2 && box.x + box.width <= viewport.width, `${url}: ${part} at ${JSON.stringify(box)}`);
         }
+        const shown = await page.locator('.main-flex-right p:has-text("Cause:")').first().innerText();
+        assert.ok(shown.toLowerCase().includes(cause.toLowerCase()), `${url}: "${shown}" instead of "${cause}"`);
         await page.close();
     }
 } finally {

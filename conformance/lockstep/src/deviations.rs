@@ -225,3 +225,20 @@ pub(super) fn implemented(entry: &'static Entry, rules: RuleSet) -> &'static Ent
 pub(super) fn implemented_model(entry: &'static Entry, rules: RuleSet) -> ExtendedWorld {
     ExtendedWorld::new(implemented(entry, rules), rules)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use fencepost_spec::extended;
+    use fencepost_spec::scenario::CATALOGUE;
+
+    #[test]
+    fn the_rules_named_fencepost_have_every_deviation() {
+        for entry in CATALOGUE.iter().chain(extended::CATALOGUE) {
+            for (rules, _) in entry.runs {
+                let missing = deviations(entry.on_fencepost(), *rules);
+                assert_eq!(missing, [], "{}", entry.name);
+            }
+        }
+    }
+}

@@ -6,6 +6,8 @@ use crate::support::{code, fencepost, json, root, stderr};
 use fencepost_model::defects::{DEFECTS, Defect};
 use fencepost_proof::assumptions::NAMES;
 use fencepost_spec::extended::Id;
+use fencepost_spec::scenario::pairs::reasons;
+use fencepost_spec::scenario::{RuleSet, named};
 use fencepost_tests::cpu;
 use fencepost_tests::setup::{Missing, skip};
 use std::collections::BTreeSet;
@@ -75,6 +77,20 @@ fn replayed_on_the_implementation(defect: &Defect, trace: &str) -> Option<String
     report["deviation"]["rule"].as_str().map(str::to_owned)
 }
 
+/// The sentence of the table, or else of the scenario.
+fn cause(defect: &Defect) -> &'static str {
+    let of_scenario = || {
+        let entry = named(defect.scenario).ok()?;
+        let rules = RuleSet::parse(defect.rules)?;
+        let of_pair = || reasons::cause(entry.strike()?, rules, defect.property).map(|it| it.0);
+        entry.cause(rules).map(|it| it.says).or_else(of_pair)
+    };
+    defect
+        .explanation
+        .or_else(of_scenario)
+        .expect(defect.scenario)
+}
+
 #[test]
 fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
     let _cores = cpu::reserve(1);
@@ -105,17 +121,20 @@ fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
         Ok(chromium) => chromium,
         Err(Missing(reason)) => return skip("the defects in a browser", &reason),
     };
-    let output = Command::new("node")
-        .arg("first_screen.js")
-        .args(
-            explorers
-                .iter()
-                .map(|explorer| explorer.opened["url"].as_str().expect("a URL")),
-        )
-        .env("CHROMIUM", chromium)
-        .current_dir(root().join("tests/browser"))
-        .output()
-        .expect("Node.js runs");
+    let in_readme = DEFECTS
+        .iter()
+        .filter(|defect| defect.scenario == "uncommitted-load");
+    let causes = in_readme.take(1).chain(DEFECTS.iter()).map(cause);
+    let output =
+        Command::new("node")
+            .arg("first_screen.js")
+            .args(explorers.iter().zip(causes).flat_map(|(explorer, cause)| {
+                [explorer.opened["url"].as_str().expect("a URL"), cause]
+            }))
+            .env("CHROMIUM", chromium)
+            .current_dir(root().join("tests/browser"))
+            .output()
+            .expect("Node.js runs");
     assert!(output.status.success(), "{}", stderr(&output));
 }
 

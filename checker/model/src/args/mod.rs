@@ -205,7 +205,8 @@ pub struct Mutants {
     /// Only list them.
     #[arg(long)]
     pub list: bool,
-    /// Try every alternative value of every rule instead; IDs then select rules by prefix.
+    /// Try every alternative value of every rule instead; IDs then select rules by prefix. This leaves out the faults inside a
+    /// broker, such as paused-handler, and "no handler throws" (S15).
     #[arg(long, conflicts_with_all = ["list", "traces"])]
     pub values: bool,
     /// The bounds.
