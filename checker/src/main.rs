@@ -2,6 +2,7 @@
 
 use clap::Parser;
 use fencepost_checker::{Arguments, execute};
+use fencepost_model::reports::exit_unparsed;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
@@ -10,7 +11,8 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    execute(&Arguments::parse()).unwrap_or_else(|error| {
+    let arguments = Arguments::try_parse().unwrap_or_else(|error| exit_unparsed(&error));
+    execute(&arguments).unwrap_or_else(|error| {
         // If stderr is closed, the exit code still reports the error.
         let _ = writeln!(io::stderr(), "error: {error}");
         error.exit_code()

@@ -1,7 +1,7 @@
 //! Keeps report files in agreement with the exit code, because CI publishes them however a command ends.
 
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use fencepost_junit::{self as junit, Case, Status};
 
@@ -45,6 +45,38 @@ pub fn replacing<'a>(
         }
     }
     result
+}
+
+/// Ends the process for arguments that cannot be parsed. The JUnit reports that they name then fail too.
+pub fn exit_unparsed(error: &clap::Error) -> ! {
+    if error.use_stderr() {
+        let words = Vec::from_iter(env::args_os().map(|it| it.to_string_lossy().into_owned()));
+        let failure = Failure::Usage(error.to_string());
+        let _ = replacing("arguments", &junit_paths(&words), [], || Err(failure));
+    }
+    error.exit()
+}
+
+/// The option may itself be the mistake, so a file that is no report is left alone.
+fn junit_paths(words: &[String]) -> Vec<PathBuf> {
+    let own = words.iter().take_while(|word| *word != "--");
+    let joined = own.clone().filter_map(|word| word.split_once('='));
+    let separate = own
+        .zip(&words[1..])
+        .map(|(option, value)| (&**option, &**value));
+    let paths = joined
+        .chain(separate)
+        .filter_map(|(option, value)| match option {
+            "--junit" => Some(value),
+            "--report" => value.strip_prefix("junit="),
+            _ => None,
+        });
+    let is_report =
+        |path: &Path| fs::read_to_string(path).is_ok_and(|it| it.contains("<testsuite"));
+    let paths = paths
+        .filter(|path| !path.starts_with('-'))
+        .map(PathBuf::from);
+    Vec::from_iter(paths.filter(|path| !path.exists() || path.is_file() && is_report(path)))
 }
 
 #[cfg(test)]

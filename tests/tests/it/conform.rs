@@ -290,3 +290,18 @@ fn a_run_that_reaches_no_broker_replaces_the_earlier_reports() {
     );
     assert!(!std::fs::exists(json).expect("the folder is readable"));
 }
+
+#[test]
+fn an_invalid_argument_fails_the_junit_report_and_harms_no_other_file() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let path = file.path().display();
+    for options in [format!("--junit {path}"), format!("--report=junit={path}")] {
+        for (before, is_replaced) in [("<testsuite/>", true), ("a trace", false)] {
+            std::fs::write(file.path(), before).expect("the file is writable");
+            let words = format!("conform --level typo {options}");
+            assert_eq!(code(&fencepost(&Vec::from_iter(words.split(' ')))), 2);
+            let after = std::fs::read_to_string(file.path()).expect("a report");
+            assert_eq!(after.contains(r#"errors="1""#), is_replaced, "{after}");
+        }
+    }
+}

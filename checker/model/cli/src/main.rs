@@ -4,7 +4,7 @@ use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 use fencepost_model::args::{OutputOptions, help};
 use fencepost_model::exit::{Exit, Failure, abbreviated};
-use fencepost_model::{commands, progress};
+use fencepost_model::{commands, progress, reports};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -52,7 +52,7 @@ fn parse() -> Result<Arguments, Failure> {
             Some(name) if help::is_command(&name) => Failure::Usage(format!(
                 "`{name}` is a command of `fencepost`. Install it with `cargo install --locked --path checker`"
             )),
-            _ => error.exit(),
+            _ => reports::exit_unparsed(&error),
         }
     })
 }
