@@ -196,6 +196,10 @@ fn print_suite_report(
     add_command_config(&mut assessment.report, &args.client);
     let exit = match args.guarantees {
         true => conclude_guarantees(args, &mut assessment),
+        false if assessment.report.ok && assessment.is_partial() => {
+            assessment.report.ok = false;
+            Exit::Usage
+        }
         false => conclude(&mut assessment.report),
     };
     if let Some(path) = &args.write_known_failures {
@@ -221,10 +225,10 @@ fn conclude_guarantees(args: &Conform, assessment: &mut Assessment) -> Exit {
     let has = |verdict| assessment.with(verdict).next().is_some();
     let has_core = args.level.is_none_or(|level| level.includes(Level::Core));
     let needs_all = has_core && args.names.is_empty() && args.shard.is_none();
+    let has_gaps = assessment.is_partial() || !assessment.unread.is_empty();
     let exit = if has(Status::Broken) {
         Exit::of_report(false)
-    } else if assessment.is_partial() || !has(Status::Held) || needs_all && has(Status::NotReached)
-    {
+    } else if has_gaps || !has(Status::Held) || needs_all && has(Status::NotReached) {
         Exit::Usage
     } else {
         Exit::AsExpected

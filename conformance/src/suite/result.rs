@@ -144,6 +144,8 @@ impl Report {
 pub struct Assessment {
     /// Every guarantee. Known failures do not affect these.
     pub guarantees: Vec<GuaranteeResult>,
+    /// The cases whose outcome could not be read, so that they may hide a broken guarantee.
+    pub unread: Vec<&'static str>,
     /// The cases.
     #[serde(flatten)]
     pub report: Report,
@@ -159,6 +161,7 @@ impl Assessment {
         report.ok &= report.known > 0 || guarantees.iter().all(|row| row.verdict != Status::Broken);
         Self {
             guarantees,
+            unread: verdicts.unread(),
             report,
             guarantees_only: false,
         }

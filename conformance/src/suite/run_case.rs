@@ -26,6 +26,9 @@ impl CaseRun {
 
     /// A case whose outcome is unknown.
     fn lost(setting: &RunConfig, case: &Case, why: String) -> Self {
+        if let Some(verdicts) = &setting.verdicts {
+            verdicts.could_not_read(case.id);
+        }
         Self {
             left: vec![format!(
                 "resources created by {}: {why}",
@@ -66,7 +69,11 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
             let (exchanges, stop) = s.finish(outcome);
             if let Some(verdicts) = &config.verdicts {
                 let overdue = observe::outcome(&mut s, verdicts, visibility);
-                s.history.report(case.id, overdue, verdicts);
+                if overdue.is_none() {
+                    verdicts.could_not_read(case.id);
+                }
+                s.history
+                    .report(case.id, overdue.unwrap_or_default(), verdicts);
             }
             let left = cleanup::remove_resources(&mut s);
             // The receiver is gone if the case timed out.

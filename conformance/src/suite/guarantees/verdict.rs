@@ -1,5 +1,6 @@
 //! The guarantees, and their verdicts over the cases of a run.
 
+use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use serde::Serialize;
@@ -67,11 +68,14 @@ pub struct GuaranteeResult {
 
 /// The verdicts so far, which concurrent cases share.
 #[derive(Debug)]
-pub(crate) struct Verdicts([Mutex<GuaranteeResult>; 6]);
+pub(crate) struct Verdicts {
+    rows: [Mutex<GuaranteeResult>; 6],
+    unread: Mutex<BTreeSet<&'static str>>,
+}
 
 impl Default for Verdicts {
     fn default() -> Self {
-        Self(Guarantee::NAMES.map(|(id, name)| {
+        let rows = Guarantee::NAMES.map(|(id, name)| {
             Mutex::new(GuaranteeResult {
                 id,
                 name,
@@ -80,13 +84,17 @@ impl Default for Verdicts {
                 reason: String::new(),
                 history: Vec::new(),
             })
-        }))
+        });
+        Self {
+            rows,
+            unread: Mutex::default(),
+        }
     }
 }
 
 impl Verdicts {
     fn row(&self, guarantee: Guarantee) -> std::sync::MutexGuard<'_, GuaranteeResult> {
-        let row = &self.0[guarantee as usize];
+        let row = &self.rows[guarantee as usize];
         row.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -96,6 +104,16 @@ impl Verdicts {
 
     pub(crate) fn results(&self) -> Vec<GuaranteeResult> {
         Guarantee::NAMES.map(|(id, _)| self.row(id).clone()).into()
+    }
+
+    pub(crate) fn could_not_read(&self, case: &'static str) {
+        let mut unread = self.unread.lock().unwrap_or_else(PoisonError::into_inner);
+        unread.insert(case);
+    }
+
+    pub(crate) fn unread(&self) -> Vec<&'static str> {
+        let unread = self.unread.lock().unwrap_or_else(PoisonError::into_inner);
+        Vec::from_iter(unread.iter().copied())
     }
 
     pub(super) fn tested(&self, guarantee: Guarantee, case: &'static str) {

@@ -54,6 +54,10 @@ impl Assessment {
             };
             let _ = writeln!(text, "  {:<24}{verdict}", guarantee.name);
         }
+        if !self.unread.is_empty() {
+            let cases = listed(&self.unread);
+            let _ = writeln!(text, "  Inconclusive: the final reads failed in {cases}");
+        }
         for guarantee in self.with(Status::Broken) {
             let _ = write!(
                 text,

@@ -18,16 +18,18 @@ const SENTINEL: i64 = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const UNSTABLE_OFFSET_COMMIT: ErrorCode = ErrorCode(88);
 
-/// Aborts what the case left open, and reads until nothing is outstanding. Returns what still is after `timeout`.
+/// Aborts what the case left open, and reads until nothing is outstanding. Returns what still is after `timeout`, or
+/// `None` if the outcome cannot be read.
 pub(crate) fn outcome(
     s: &mut TestContext,
     verdicts: &Verdicts,
     timeout: Duration,
-) -> Vec<Violation> {
+) -> Option<Vec<Violation>> {
     const MAX_FAILURES: usize = 10;
-    if !s.history.is_judged() || broker::resume(s).is_err() {
-        return Vec::new();
+    if !s.history.is_judged() {
+        return Some(Vec::new());
     }
+    broker::resume(s).ok()?;
     s.stop_comparing();
     s.set_mode(SendMode::Retrying);
     s.router.reset();
@@ -40,21 +42,21 @@ pub(crate) fn outcome(
         if read_everything(s, round).is_ok() {
             let outstanding = s.history.outstanding();
             if is_last {
-                return outstanding;
+                return Some(outstanding);
             }
             // Waiting in every case for a guarantee that is already broken would exhaust the run's time.
             if outstanding
                 .iter()
                 .all(|found| round > 0 && verdicts.is_broken(found.guarantee))
             {
-                return Vec::new();
+                return Some(Vec::new());
             }
             (round, failures) = (round + 1, 0);
         } else if failures < MAX_FAILURES {
             failures += 1;
             s.router.reset();
         } else {
-            return Vec::new();
+            return None;
         }
         std::thread::sleep(POLL_INTERVAL * round.min(10));
     }

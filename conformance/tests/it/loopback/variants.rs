@@ -238,7 +238,11 @@ fn assert_holds(version: TransactionVersion, variations: &[(&str, Layer)], globs
     let (names, layers): (Vec<_>, Vec<_>) = variations.iter().copied().unzip();
     let found = assessed(version, layers, globs, 30);
     let held = found.with(Status::Held).count();
-    assert_eq!(held, 6, "{version:?} {names:?}\n{}", found.text(false));
+    let text = found.text(false);
+    assert!(
+        held == 6 && found.unread.is_empty(),
+        "{version:?} {names:?}\n{text}"
+    );
 }
 
 /// The bugs run concurrently, because most of their time is waiting.
@@ -288,6 +292,15 @@ fn no_harmless_variation_breaks_a_guarantee() {
 fn each_bug_is_named_alone_and_beside_harmless_variations() {
     assert_named(V2, &BUGS, &[], SAMPLE);
     assert_named(V1, &BUGS, &HARMLESS[..5], SAMPLE);
+}
+
+#[test]
+fn a_case_whose_records_cannot_be_fetched_is_named() {
+    let fails: Layer = |hop| hop.after::<FetchRequest>(|_, it| data(it).error_code = -1);
+    assert_eq!(
+        assessed(V2, vec![fails], &["client/01"], 5).unread,
+        ["client/01"]
+    );
 }
 
 #[test]
