@@ -4,7 +4,7 @@ use std::slice;
 
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
-use fencepost_spec::types::Identity;
+use fencepost_spec::types::{Identity, ProducerId};
 use fencepost_spec::world::{State, World};
 
 use super::moves::{uncorrelated, without};
@@ -77,8 +77,15 @@ impl Track {
             uncorrelated(*earlier) == uncorrelated(*request)
                 && (since.wrapping_add(1) == self.number || is_undelivered(earlier))
         });
-        // Each InitProducerId may bump the epoch, and batches must keep their order.
-        let is_distinct = matches!(request, Message::InitProducerId(_) | Message::Produce(_));
+        let is_distinct = match request {
+            // Each may bump the epoch, although one that has failed rarely does.
+            Message::InitProducerId(_) => {
+                self.is_exhaustive || earlier.map(|at| self.in_flight[at].1) != self.last_failed
+            }
+            // Batches must keep their order.
+            Message::Produce(_) => true,
+            _ => false,
+        };
         let Some(at) = earlier.filter(|_| !is_distinct && is_undelivered(request)) else {
             return false;
         };
@@ -202,6 +209,13 @@ impl Track {
                 never_arrived.network.retain(|it| it != request);
                 states.push(never_arrived);
             }
+        }
+        // Epochs never decrease. Without this bound, each failed InitProducerId would add states.
+        if let Some(ceiling) = self.foreseen_producer {
+            let mut ceiling = self.identity(ceiling);
+            let next_id = ProducerId(self.producer_ids.len() as u8 + 1);
+            ceiling.producer_id = ceiling.producer_id.min(next_id);
+            states.retain(|state| state.log.committed[0].map(|it| it.identity()) <= Some(ceiling));
         }
         let states = self.moves(world).earliest(unique(states));
         if states.is_empty() {

@@ -3,11 +3,13 @@
 //! A track keeps only the simplest explanation of each event, which is fast and nearly always right. But a commit and a timeout
 //! bump the epoch alike, and only a much later event may tell them apart.
 
+use std::collections::HashMap;
+
 use fencepost_spec::world::World;
 
 use super::projection::Projection;
 use super::{Cause, Mismatch, ObservedResponse, Operation, OperationId, Track};
-use crate::recording::event::{PartitionId, Stored};
+use crate::recording::event::{Pair, PartitionId, Stored};
 
 /// The limit on replayed entries for one ID.
 const MAX_REPLAYED: usize = 2_000_000;
@@ -93,7 +95,9 @@ impl History {
         let mut projection = Projection::new(self.start.clone());
         projection.track.is_exhaustive = true;
         let (shared, own) = self.entries.split_at(refused.first_entry);
+        let mut producers = self.later_producers();
         for entry in shared {
+            projection.track.foreseen_producer = producers.next().flatten();
             entry.apply(world, &mut projection)?;
         }
         projection.first_entry = refused.first_entry;
@@ -107,9 +111,27 @@ impl History {
             }
         }
         for entry in own {
+            projection.track.foreseen_producer = producers.next().flatten();
             entry.apply(world, &mut projection)?;
         }
         projection.track.is_exhaustive = false;
         Ok(projection)
+    }
+
+    /// For each entry, the producer ID and epoch that the first later request received. The last entry has none.
+    fn later_producers(&self) -> impl Iterator<Item = Option<Pair>> + use<> {
+        let (mut received, mut next) = (HashMap::new(), None);
+        let backwards = self.entries.iter().rev().map(|entry| {
+            let later = next;
+            match entry {
+                Entry::Response(id, response) if response.error == 0 => {
+                    received.extend(response.identity.filter(|it| it.0 >= 0).map(|it| (*id, it)));
+                }
+                Entry::Request(id, _) => next = received.remove(id).or(next),
+                _ => {}
+            }
+            later
+        });
+        Vec::from_iter(backwards).into_iter().rev()
     }
 }

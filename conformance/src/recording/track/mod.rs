@@ -108,6 +108,8 @@ pub(super) struct Track {
     is_exhaustive: bool,
     /// In a replay: the markers that Fetch responses will show, from the start of the first partition's model log.
     foreseen: VecDeque<Stored>,
+    /// In a replay: the next producer ID and epoch that the coordinator will return to a later request.
+    foreseen_producer: Option<Pair>,
 }
 
 impl Track {
@@ -134,6 +136,7 @@ impl Track {
             options,
             is_exhaustive: false,
             foreseen: VecDeque::new(),
+            foreseen_producer: None,
         }
     }
 
