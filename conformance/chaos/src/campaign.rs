@@ -294,6 +294,7 @@ fn run_all(
     let restart = restart.filter(|it| it.status != Status::Passed);
     let results: Vec<OnceLock<Run>> = vec![OnceLock::new(); faults.len()];
     let finished = || results.iter().filter_map(OnceLock::get);
+    let has_spare_time = || context.started.elapsed() < PROMPT && !context.is_out_of_time();
     let run_or_skip = |fault: Disturbance<'_>| {
         let untested = fault.report(Status::Untested, None);
         let count = |status| {
@@ -310,11 +311,12 @@ fn run_all(
         } else if context.is_out_of_time() {
             Error::OutOfTime.to_string()
         } else {
+            let planned = faults.iter().zip(&results);
             progress(Progress {
                 finished: finished().count(),
-                planned: (faults.iter().zip(&results))
+                planned: planned
                     .filter(|((_, is_required), result)| {
-                        *is_required || result.get().is_some() || context.started.elapsed() < PROMPT
+                        *is_required || result.get().is_some() || has_spare_time()
                     })
                     .count(),
                 fault: untested.fault.clone().unwrap_or_default(),
@@ -339,8 +341,11 @@ fn run_all(
             scope.spawn(|| {
                 while let Some(index) = take() {
                     let (fault, is_required) = faults[index];
+                    // After a failure, the report lists the runs that the progress has counted.
+                    let is_decided = context.is_decided.load(Ordering::SeqCst);
                     if is_required
-                        || context.started.elapsed() < PROMPT && !context.is_out_of_time()
+                        || has_spare_time()
+                        || is_decided && context.started.elapsed() < PROMPT
                     {
                         results[index].get_or_init(|| run_or_skip(fault));
                     }

@@ -18,7 +18,7 @@ pub(crate) struct Conduct {
     interrupted: BTreeSet<usize>,
     /// Whether the open transaction of each transactional ID has offsets.
     open: BTreeMap<String, bool>,
-    /// Whether an instance went on to commit, or to produce without a transaction, after a rejected Produce.
+    /// Whether an instance went on to commit after a rejected Produce.
     pub(crate) ignored_failed_send: bool,
     /// Whether an instance committed again after an abort, without a restart.
     pub(crate) continued_after_abort: bool,
@@ -99,9 +99,8 @@ impl Conduct {
                     self.interrupted.insert(instance);
                 }
             }
-            RecordedRequest::Produce { id: None, .. } | RecordedRequest::OffsetCommit { .. } => {
-                self.ignored_failed_send |= has_failed_send;
-            }
+            // A later plain Produce is no such evidence: it may be another batch of the same flush.
+            RecordedRequest::OffsetCommit { .. } => self.ignored_failed_send |= has_failed_send,
             _ => {}
         }
     }

@@ -1,6 +1,6 @@
 //! The errors that Apache Kafka can return to a well-formed transactional request.
 
-use fencepost::error_code::ErrorCode::{self, *};
+use kafka_protocol::ResponseError::{self, *};
 
 use crate::step::Step::{self, *};
 
@@ -18,7 +18,7 @@ pub(crate) enum Effect {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
-    pub(crate) code: ErrorCode,
+    pub(crate) code: ResponseError,
     pub(crate) effect: Effect,
 }
 
@@ -43,10 +43,10 @@ const EITHER: &[Effect] = &[Effect::Rejected, Effect::Applied];
 
 /// Those that reach application code come first.
 #[rustfmt::skip]
-const TABLE: &[(&[ErrorCode], &[Step], &[Effect])] = &[
+const TABLE: &[(&[ResponseError], &[Step], &[Effect])] = &[
     (&[UnknownServerError], ALL, EITHER),
     (&[TransactionAbortable], &[EndTxn, Produce, TxnOffsetCommit], REJECTED),
-    (&[IllegalGeneration, UnknownMemberId, FencedInstanceId], &[TxnOffsetCommit], &[Effect::Evicted]),
+    (&[IllegalGeneration, UnknownMemberId, FencedInstanceId, StaleMemberEpoch, GroupIdNotFound], &[TxnOffsetCommit], &[Effect::Evicted]),
     (&[ProducerFenced], &[EndTxn, AddOffsetsToTxn, AddPartitionsToTxn], &[Effect::Aborted]),
     (&[InvalidProducerEpoch, InvalidProducerIdMapping], IN_TRANSACTION, &[Effect::Aborted]),
     (&[InvalidTxnState], &[EndTxn, Produce, TxnOffsetCommit], &[Effect::Aborted]),
@@ -55,7 +55,8 @@ const TABLE: &[(&[ErrorCode], &[Step], &[Effect])] = &[
     (&[TopicAuthorizationFailed, UnknownTopicOrPartition], &[Produce, TxnOffsetCommit, AddPartitionsToTxn], REJECTED),
     (&[GroupAuthorizationFailed], &[TxnOffsetCommit, AddOffsetsToTxn], REJECTED),
     (&[OffsetMetadataTooLarge], &[TxnOffsetCommit], REJECTED),
-    (&[InvalidTransactionTimeout], &[InitProducerId], REJECTED),
+    (&[InvalidTransactionTimeout, ProducerFenced, InvalidProducerEpoch], &[InitProducerId], REJECTED),
+    (&[UnknownTopicId], &[Produce, TxnOffsetCommit], REJECTED),
     (&[RequestTimedOut, NotLeaderOrFollower, KafkaStorageError], &[Produce], EITHER),
     (&[NotEnoughReplicasAfterAppend], &[Produce], &[Effect::Applied]),
     (&[NotEnoughReplicas], &[Produce], REJECTED),
@@ -81,8 +82,13 @@ impl Failure {
             (ConcurrentTransactions, Produce) => version >= 12,
             (ConcurrentTransactions, TxnOffsetCommit) => version >= 5,
             // KIP-588 has replaced one error with the other at the transaction coordinator.
+            (ProducerFenced, InitProducerId) => version >= 4,
+            (InvalidProducerEpoch, InitProducerId) => version < 4,
             (ProducerFenced, _) => version >= 2,
             (InvalidProducerEpoch, EndTxn | AddOffsetsToTxn | AddPartitionsToTxn) => version < 2,
+            // KIP-516 and KIP-1319.
+            (UnknownTopicId, Produce) => version >= 13,
+            (UnknownTopicId | StaleMemberEpoch | GroupIdNotFound, _) => version >= 6,
             // KIP-447.
             _ => self.effect != Effect::Evicted || version >= 3,
         }
@@ -95,7 +101,7 @@ impl Failure {
 
     /// Its part of a fault's name.
     pub(crate) fn name(self) -> String {
-        let code = fencepost_broker::protocol::ErrorCode(self.code as i16).name();
+        let code = fencepost_broker::protocol::ErrorCode(self.code.code()).name();
         let effect = if self.effect == Effect::Applied {
             "applied"
         } else {

@@ -256,6 +256,10 @@ fn command_with(selection: &str, repeats: Option<u32>, args: &Chaos) -> String {
         ("partitions", args.partitions.map(|it| it.to_string())),
         ("compare", args.compare.map(|it| word(&it))),
         ("compare-with", args.compare_with.clone()),
+        (
+            "artifacts",
+            args.artifacts.as_ref().map(|it| it.display().to_string()),
+        ),
         ("budget", args.budget.map(time)),
         ("hold", args.hold.map(time)),
         ("stall-timeout", args.stall_timeout.map(time)),

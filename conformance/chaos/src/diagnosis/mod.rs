@@ -258,10 +258,14 @@ fn explain<'a>(damage: &Damage<'a>, has_wrong_values: bool, rules: &Rules<'a>) -
     let until = last
         .filter(|_| !damage.is_missing)
         .and_then(|it| work.transaction(it.row));
+    // With several producers, a result is also lost if one of them commits another's offsets.
+    let may_blame_state = has_wrong_values
+        || !rules.state_topics.is_empty()
+        || damage.writes.is_empty() && rules.usual.trace.owners.len() <= 1;
     let state = || {
         rules
             .wrong_state(until.map_or(usize::MAX, |it| it.end))
-            .filter(|_| may_have_state)
+            .filter(|_| may_blame_state)
     };
     let of_relay = match last {
         _ if !damage.is_missing => (damage.writes.len() > 1).then_some(Cause::RelayRepublishes),

@@ -9,7 +9,7 @@ use fencepost::types::TopicPartition;
 pub struct InjectedError {
     api_key: i16,
     /// `None` applies the request and drops its response.
-    code: Option<ErrorCode>,
+    code: Option<i16>,
     times: u32,
     at: Option<TopicPartition>,
 }
@@ -33,10 +33,20 @@ impl InjectedError {
         Self::new(OFFSET_COMMIT, code)
     }
 
+    /// As [`Self::next`], with the protocol's numbers, some of which [`Api`] and [`ErrorCode`] lack.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn numbered(api_key: i16, code: i16) -> Self {
+        Self {
+            code: Some(code),
+            ..Self::new(api_key, None)
+        }
+    }
+
     pub(crate) fn new(api_key: i16, code: Option<ErrorCode>) -> Self {
         Self {
             api_key,
-            code,
+            code: code.map(ErrorCode::code),
             times: 1,
             at: None,
         }
@@ -80,7 +90,7 @@ impl InjectedErrors {
     }
 
     /// The error for an operation, if one is due.
-    pub(super) fn take(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<ErrorCode> {
+    pub(super) fn take(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<i16> {
         let found = self.pending.iter().position(|it| {
             let is_there = it.at.as_ref().is_none_or(|only| Some(only) == at);
             it.api_key == api_key && it.code.is_some() && is_there
@@ -89,7 +99,7 @@ impl InjectedErrors {
     }
 
     /// Consumes one use of an injected error.
-    fn count(&mut self, found: usize) -> Option<ErrorCode> {
+    fn count(&mut self, found: usize) -> Option<i16> {
         let injected = &mut self.pending[found];
         let code = injected.code;
         injected.times = injected.times.saturating_sub(1);

@@ -126,7 +126,7 @@ def run(fencepost: str, case: Case) -> list[str]:
             grade = "omitted" if not it["fix"] else "right" if re.search(case.advice, it["fix"]) else "wrong"
             scores.append(f"advice {grade}")
         if repeatable := [it for it in failed if it["rate"] and it["rate"]["failures"] and case.advice]:
-            replay = subprocess.run(command[:5] + shlex.split(repeatable[0]["replay"])[2:], capture_output=True)
+            replay = subprocess.run(command[:3] + shlex.split(repeatable[0]["replay"])[2:], capture_output=True)
             scores.append("replay failed" if replay.returncode == 1 else "replay passed")
     print(f"{case.blocks}: {case.bug or 'correct'}: {report.get('seconds', 0):.0f} s, {', '.join(scores)}", flush=True)
     if not is_right or {"advice omitted", "advice wrong", "replay passed"} & set(scores):
