@@ -5,6 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use fencepost_storage::is_environmental;
 use fencepost_storage::replica::{ReplicaStore, SnapshotFit};
 use openraft_rt::{Instant as _, WatchReceiver};
 
@@ -214,7 +215,7 @@ impl Receiver {
             Err(error) => {
                 host.warn(format!("cannot receive a snapshot: {error}"));
                 // Files that do not pass a start's checks would fail every round.
-                if error.kind() != io::ErrorKind::StorageFull {
+                if !is_environmental(&error) {
                     self.clean(host).await;
                 }
                 Response::Failed(error.to_string())

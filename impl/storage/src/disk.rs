@@ -263,7 +263,7 @@ impl RealDisk {
 
     fn open_with(&self, options: &OpenOptions, path: &str) -> io::Result<Arc<dyn DiskFile>> {
         Ok(Arc::new(RealFile {
-            file: options.open(self.root.join(path))?,
+            file: options.open(self.root.join(path)).map_err(quota_as_full)?,
             is_kept: self.is_kept,
         }))
     }
@@ -297,9 +297,17 @@ fn missing_is_fine(result: io::Result<()>) -> io::Result<()> {
     }
 }
 
+/// An exhausted quota is a full disk to every caller, although the volume shows free space.
+fn quota_as_full(error: io::Error) -> io::Error {
+    match error.kind() {
+        io::ErrorKind::QuotaExceeded => io::Error::new(io::ErrorKind::StorageFull, error),
+        _ => error,
+    }
+}
+
 impl Disk for RealDisk {
     fn create_dir(&self, dir: &str) -> io::Result<()> {
-        fs::create_dir_all(self.root.join(dir))
+        fs::create_dir_all(self.root.join(dir)).map_err(quota_as_full)
     }
 
     fn list(&self, dir: &str) -> io::Result<Vec<String>> {
@@ -330,7 +338,7 @@ impl Disk for RealDisk {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        fs::rename(self.root.join(from), self.root.join(to))
+        fs::rename(self.root.join(from), self.root.join(to)).map_err(quota_as_full)
     }
 
     fn remove(&self, path: &str) -> io::Result<()> {
@@ -417,7 +425,7 @@ impl DiskFile for RealFile {
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.file.write_all_at(bytes, offset)
+        self.file.write_all_at(bytes, offset).map_err(quota_as_full)
     }
 
     /// Linux sizes a page cache folio after the write that creates it, and ext4 visits all of its blocks at each later write and
@@ -438,7 +446,7 @@ impl DiskFile for RealFile {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.file.set_len(len)
+        self.file.set_len(len).map_err(quota_as_full)
     }
 
     fn len(&self) -> io::Result<u64> {

@@ -134,6 +134,8 @@ pub use bulk_sync::BulkSync;
 pub use codec::FormatError;
 pub use disk::{Disk, DiskFile, Lock, RealDisk};
 pub use error::OpenError;
+#[doc(hidden)]
+pub use failure::is_environmental;
 pub use findings::Finding;
 pub use journal::{Entry, Group, Journal, Position, Writer};
 pub use metadata::{Config, Metadata, MetadataImage, PartitionId, Topic};
