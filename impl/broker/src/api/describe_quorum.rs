@@ -2,6 +2,9 @@
 //! reports itself as the only voter of an empty log, since health checks run `kafka-metadata-quorum.sh`. The partition index selects
 //! the shard, and the error message has the node's warnings, one on each line.
 
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
 use fencepost_cluster::{ReplicaStatus, ShardId};
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
@@ -60,6 +63,8 @@ pub(super) fn handle(
         let response = leaderless(shard, other, cx.version());
         return cx.respond(&response);
     }
+    let rejections = rejections.iter().map(|rejection| rejection.message());
+    let rejections = (REJECTIONS_TAG, Vec::from_iter(rejections).join("\n"));
     let Some(cluster) = &topology.cluster else {
         let own = ReplicaState::default()
             .with_replica_id(topology.node.into())
@@ -68,7 +73,8 @@ pub(super) fn handle(
         let partition = PartitionData::default()
             .with_leader_id(topology.leader_id())
             .with_leader_epoch(leader_epoch)
-            .with_current_voters(vec![own]);
+            .with_current_voters(vec![own])
+            .with_unknown_tagged_fields(tagged([rejections]));
         return cx.respond(&response.with_topics(vec![metadata_topic(partition)]));
     };
     let status = &cluster.status;
@@ -106,26 +112,17 @@ pub(super) fn handle(
     }
     if cx.version() >= ENDPOINTS_VERSION {
         partition.error_message = Some(warnings.join("\n").into());
-        let rejections = rejections
-            .iter()
-            .map(|rejection| rejection.message())
-            .join("\n");
         let notices = status
             .replicas
             .iter()
             .filter(|replica| replica.is_reachable)
             .filter_map(notice)
             .join("\n");
-        let fields = [
-            (REJECTIONS_TAG, rejections),
+        partition.unknown_tagged_fields = tagged([
+            rejections,
             (NOTICES_TAG, notices),
             (CLUSTER_ID_TAG, cluster_id.unwrap_or_default()),
-        ]
-        .into_iter();
-        let fields = fields.filter(|(_, text)| !text.is_empty());
-        partition
-            .unknown_tagged_fields
-            .extend(fields.map(|(tag, text)| (tag, text.into())));
+        ]);
         response.nodes.extend(
             status
                 .replicas
@@ -136,6 +133,11 @@ pub(super) fn handle(
     }
     response.topics.push(metadata_topic(partition));
     cx.respond(&response)
+}
+
+fn tagged(fields: impl IntoIterator<Item = (i32, String)>) -> BTreeMap<i32, Bytes> {
+    let fields = fields.into_iter().filter(|(_, text)| !text.is_empty());
+    fields.map(|(tag, text)| (tag, text.into())).collect()
 }
 
 fn notice(replica: &ReplicaStatus) -> Option<String> {

@@ -7,11 +7,11 @@ use std::time::Duration;
 use fencepost::client::{CallError, Cause};
 use fencepost_broker::testing::{self, Producer, TransactionVersion};
 use fencepost_conformance::suite::wire::{Connection, ErrorCode, TopicSpec};
-use fencepost_tests::cluster::{Cluster, TIMEOUT, eventually};
+use fencepost_tests::cluster::{Cluster, TIMEOUT, eventually, expect};
 use fencepost_tests::program::program;
 
 use crate::cluster::support::{
-    SLOW_ELECTIONS, TOPIC, begin, commit, committed, followers, transfer_leader,
+    SLOW_ELECTIONS, TOPIC, begin, commit, committed, followers, http_get, transfer_leader,
 };
 
 /// The error code of the response that made a producer's call fail.
@@ -199,6 +199,18 @@ fn a_recovered_member_rejects_writes_that_need_two_replicas() {
         Some(testing::ErrorCode::NotEnoughReplicas),
         "{error}"
     );
+    let status = cluster.admin(&["status"]).unwrap().to_string();
+    assert!(
+        status.contains("min.insync.replicas needs more"),
+        "{status}"
+    );
+    eventually(|| {
+        let page = http_get(&cluster, cluster.leader(), "/metrics")?;
+        expect(
+            page.contains("fencepost_writes_rejected{reason=\"min_insync_replicas\"} 1"),
+            true,
+        )
+    });
 }
 
 #[test]
