@@ -128,7 +128,8 @@ pub(crate) struct ClusterRecover {
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
     /// This member with its peer address, which may be a new one.
-    #[arg(long, value_name = "ID@HOST:PORT", value_parser = parse_members, required_unless_present = "dry_run")]
+    #[arg(long, value_name = "ID@HOST:PORT", value_parser = parse_members)]
+    #[arg(required_unless_present_any = ["dry_run", "drop_corrupt_records"])]
     pub voters: Option<BTreeMap<i32, String>>,
     /// Give the member another cluster ID, so that it and the original cluster ignore each other: for testing a backup.
     #[arg(long, value_name = "NAME", allow_hyphen_values = true)]
@@ -147,8 +148,8 @@ pub(crate) struct ClusterRecover {
     /// TLS and SASL for --bootstrap.
     #[command(flatten)]
     pub client: ClientArgs,
-    /// Give up the records of each missing or corrupt segment of a user's topic, from its first unreadable batch on. With --dry-run:
-    /// only list them.
+    /// Give up the records of each missing or corrupt segment, from its first unreadable batch on. With --dry-run: only list them.
+    /// This also repairs a single broker's directory, which needs no --voters.
     #[arg(long)]
     pub drop_corrupt_records: bool,
     /// Confirm that no member of the old cluster runs, and that writes which this member lacks may be lost.

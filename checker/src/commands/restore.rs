@@ -39,15 +39,12 @@ struct Node {
 
 pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     let from: Arc<dyn Disk> = Arc::new(RealDisk::read_only(&args.from));
-    let may_drop = args
-        .drop_corrupt_records
-        .then_some(corruption::is_user_topic as _);
-    let mut backup = match backup::verify(&from, may_drop) {
+    let mut backup = match backup::verify(&from, args.drop_corrupt_records) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             match json {
                 true => print_json(false, &json!({ "corruption": error.to_string() }))?,
                 false => print_text(&format!(
-                    "The backup is corrupt: {error}\nIf the cluster still runs, delete the corrupt files and take the backup again. Otherwise use an older backup, or give up a user topic's segment with --drop-corrupt-records.\n"
+                    "The backup is corrupt: {error}\nIf the cluster still runs, delete the corrupt files and take the backup again. Otherwise use an older backup, or give up the unreadable records with --drop-corrupt-records.\n"
                 ))?,
             }
             return Ok(Exit::Finding);

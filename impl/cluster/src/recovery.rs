@@ -68,13 +68,10 @@ pub fn corrupt_segments(
         .map_err(describe)
 }
 
-/// Gives up the unreadable records of the topics with these names. The member then differs from the others, so [`recover`] must follow.
-pub fn drop_corrupt_records(
-    disk: &Arc<dyn Disk>,
-    is_selected: fn(&str) -> bool,
-) -> io::Result<Vec<(String, CorruptSegment)>> {
+/// Gives up the unreadable records. The member then differs from the others, so [`recover`] must follow.
+pub fn drop_corrupt_records(disk: &Arc<dyn Disk>) -> io::Result<Vec<(String, CorruptSegment)>> {
     let (_, log, _, directory) = open(disk, Directory::open)?;
-    directory.drop_corrupt_records(log.state().base.generation, is_selected)
+    directory.drop_corrupt_records(log.state().base.generation)
 }
 
 /// Gives a stopped member another cluster ID, so that the members of its former cluster ignore it.

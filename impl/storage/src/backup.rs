@@ -59,16 +59,15 @@ pub fn corrupt_segments(
         .map_err(io::Error::other)
 }
 
-/// Gives up the unreadable records of the topics with these names. Returns the topic of each such segment too.
+/// Gives up the unreadable records. Returns the topic of each such segment too.
 pub fn drop_corrupt_records(
     view: &Arc<DryRun>,
     dir: &str,
-    is_selected: fn(&str) -> bool,
 ) -> io::Result<Vec<(String, CorruptSegment)>> {
     let view: Arc<dyn Disk> = view.clone();
     let disk = Subdirectory::open(&view, dir);
     read_checkpoint(disk.as_ref())?;
-    verification::drop_corrupt_records(disk.as_ref(), Options::default(), is_selected)
+    verification::drop_corrupt_records(disk.as_ref(), Options::default())
 }
 
 /// Makes the empty directory `to` that of a single broker, which has stopped in `term` with the contents of a copy.

@@ -157,8 +157,9 @@ impl Background {
         let says = match segments::is_unusable(error) && !self.is_replica {
             true => format!(
                 "the partition {name} cannot be recovered: {error}. Restore the data directory \
-                 from a backup. To discard all records of {name}, move {dir} out of the data directory \
-                 and restart the broker"
+                 from a backup, or give up the unreadable records with `fencepost cluster recover \
+                 --drop-corrupt-records`. To discard all records of {name}, move {dir} out of the \
+                 data directory and restart the broker"
             ),
             false => format!("the partition {name} cannot be opened: {error}"),
         };

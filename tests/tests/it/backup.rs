@@ -308,6 +308,45 @@ fn a_second_backup_copies_only_what_is_new_or_missing() {
 }
 
 #[test]
+fn the_loss_of_any_segment_leaves_the_other_logs_of_a_single_broker() {
+    for lost in ["a", "__consumer_offsets", "__transaction_state"] {
+        let mut broker = restartable(&[]);
+        let cluster = Fixture(broker.address());
+        let [a, b] = ["a", "b"].map(|name| cluster.topic(name, 1));
+        cluster.commit("id", cluster.begin("id", &b));
+        cluster.send(9, &requests::produce_value("a", 0, "plain"));
+        cluster.send(8, &requests::commit_offset("group", "b", 0));
+        broker.stop().unwrap();
+        let data = broker.data().to_owned();
+        let recover = |exit, option| {
+            let words = format!("cluster recover --drop-corrupt-records {option}");
+            run(exit, &words, &[("--data-dir", &data)])["dropped_segments"].take()
+        };
+        let mut segments = files(&data.join("topics"));
+        segments.retain(|path| path.extension().is_some_and(|it| it == "log"));
+        // Directories are named by topic ID, so a dry run identifies the segment.
+        let is_removed = segments.iter().any(|path| {
+            let bytes = fs::read(path).unwrap();
+            fs::remove_file(path).unwrap();
+            let mut dry_run =
+                command(&["cluster", "recover", "--drop-corrupt-records", "--dry-run"]);
+            let output = dry_run.arg("--data-dir").arg(&data).output().unwrap();
+            let is_it = output.stdout.starts_with(format!("{lost}-").as_bytes());
+            is_it || fs::write(path, bytes).map(|()| false).unwrap()
+        });
+        assert!(is_removed, "{lost}");
+        assert_eq!(recover(1, "--dry-run"), recover(0, "--accept-data-loss"));
+        assert_eq!(recover(0, "--dry-run"), serde_json::json!([]));
+        broker.restart().unwrap();
+        cluster.commit("id", cluster.begin("id", &b));
+        assert_eq!(committed(cluster, &b), ["id", "id"]);
+        assert_eq!(committed(cluster, &a).is_empty(), lost == "a");
+        let offset = group_offset(cluster, "group", &b, true);
+        assert_eq!(offset < 0, lost == "__consumer_offsets");
+    }
+}
+
+#[test]
 fn a_batch_of_70_mib_is_backed_up() {
     let broker = restartable(&["--set", "message.max.bytes=100000000"]);
     let (original, backup) = (Fixture(broker.address()), TempDir::new().unwrap());

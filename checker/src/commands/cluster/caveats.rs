@@ -21,6 +21,8 @@ pub(super) fn of(shard: ShardId, contents: &Contents) -> Vec<String> {
     let caveats = [
         (true, "Acknowledged writes that this directory lacks are lost. Reset any offsets that applications store elsewhere."),
         (true, "Every open transaction is aborted, two-phase ones included, and every transactional producer is fenced."),
+        (true, "Retention and the expiry of offsets count the time since this directory last served. If it is an old copy, start it with \
+             long log.retention.check.interval.ms and offsets.retention.check.interval.ms, until you have raised the retention times."),
         (true, &clock),
         (!is_clock_usable(shard, metadata.next_producer_id, seconds),
             "That clock is wrong, or was ahead at an earlier recovery. Producer IDs therefore skip a gap instead; discard all older copies of this shard."),

@@ -4,16 +4,9 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 use fencepost_storage::Disk;
-use fencepost_storage::replica::{Contents, CorruptSegment};
+use fencepost_storage::replica::{COORDINATOR_LOGS, Contents, CorruptSegment};
 use itertools::Itertools;
 use serde::Serialize;
-
-/// A leader loads these whole, and exits at a corrupt batch.
-const INTERNAL_TOPICS: [&str; 3] = [
-    "__cluster_metadata",
-    "__consumer_offsets",
-    "__transaction_state",
-];
 
 #[derive(Serialize)]
 pub(crate) struct Segment {
@@ -36,8 +29,17 @@ impl Segment {
     }
 
     pub(crate) fn describe_loss(&self) -> String {
+        let consequence = match self.topic.as_str() {
+            "__consumer_offsets" => {
+                " Its groups lose the offsets that they have not committed again since."
+            }
+            "__transaction_state" => {
+                " Transactions that were in progress can be left open: run `fencepost txn hanging` after the start."
+            }
+            _ => "",
+        };
         format!(
-            "{}-{} loses its records from offset {} to before {}.\n",
+            "{}-{} loses its records from offset {} to before {}.{consequence}\n",
             self.topic, self.partition, self.intact_below, self.end_offset
         )
     }
@@ -69,10 +71,6 @@ pub(super) fn find(
     Ok(segments.sorted_by(|a, b| a.topic.cmp(&b.topic)).collect())
 }
 
-pub(crate) fn is_user_topic(name: &str) -> bool {
-    !INTERNAL_TOPICS.contains(&name)
-}
-
 pub(crate) fn named(segments: Vec<(String, CorruptSegment)>) -> Vec<Segment> {
     segments
         .into_iter()
@@ -80,13 +78,14 @@ pub(crate) fn named(segments: Vec<(String, CorruptSegment)>) -> Vec<Segment> {
         .collect()
 }
 
+/// A leader loads these whole, and exits at a corrupt batch.
 pub(super) fn check_internal_topics(disk: &Arc<dyn Disk>, contents: &Contents) -> io::Result<()> {
-    let segments = find(disk, contents, |name| INTERNAL_TOPICS.contains(&name))?;
+    let segments = find(disk, contents, |name| COORDINATOR_LOGS.contains(&name))?;
     if segments.is_empty() {
         return Ok(());
     }
     Err(io::Error::other(format!(
-        "{}, so this member could not lead. Recover another member's directory, or another backup",
+        "{}, so this member could not lead. Recover another member's directory, or add --drop-corrupt-records",
         segments.iter().join(", and ")
     )))
 }

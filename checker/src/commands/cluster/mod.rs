@@ -3,13 +3,14 @@
 mod caveats;
 pub(super) mod corruption;
 
+use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use fencepost_storage::backup::DryRun;
-use fencepost_storage::replica::Contents;
+use fencepost_storage::replica::{self, Contents};
 use fencepost_storage::{Disk, PartitionId, RealDisk};
 use serde_json::json;
 
@@ -150,6 +151,9 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     let usage = |error: std::io::Error| Failure::Usage(error.to_string());
     let unchanged: Arc<dyn Disk> =
         Arc::new(DryRun::new(Arc::new(RealDisk::read_only(&args.data_dir))));
+    if args.drop_corrupt_records && replica::holds_single_node(&args.data_dir) {
+        return salvage_single_broker(args, unchanged, json);
+    }
     let (mut identity, last) = fencepost_cluster::inspect(&unchanged).map_err(usage)?;
     let (term, index) = (last.term, last.index);
     let mut text = format!("Its last entry has term {term} and index {index}. ");
@@ -160,13 +164,10 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     }
     if args.drop_corrupt_records {
         // A member that has dropped records must not be left without its recovery.
-        if args
-            .voters
-            .as_ref()
-            .is_some_and(|voters| !voters.keys().eq([&identity.id.node]))
-        {
+        let is_only_voter = |voters: &BTreeMap<_, _>| voters.keys().eq([&identity.id.node]);
+        if !args.voters.as_ref().map_or(args.dry_run, is_only_voter) {
             return Err(Failure::Usage(format!(
-                "the voters must be node {} alone",
+                "--voters must name node {} alone",
                 identity.id.node
             )));
         }
@@ -175,7 +176,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         } else {
             open(&args.data_dir)?
         };
-        let dropped = fencepost_cluster::drop_corrupt_records(&disk, corruption::is_user_topic)
+        let dropped = fencepost_cluster::drop_corrupt_records(&disk)
             .map(corruption::named)
             .map_err(usage)?;
         text += "\n";
@@ -187,7 +188,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     }
     let contents = fencepost_cluster::contents(&unchanged).map_err(|error| {
         Failure::Usage(format!(
-            "{error}. If there is none, --drop-corrupt-records gives up a segment of a user's topic"
+            "{error}. If there is none, --drop-corrupt-records gives up the unreadable records"
         ))
     })?;
     let caveats = caveats::of(identity.sharding.shard, &contents);
@@ -246,10 +247,33 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     )
 }
 
+/// A single broker has no quorum to recover, so it only gives up its unreadable records.
+fn salvage_single_broker(
+    args: &ClusterRecover,
+    unchanged: Arc<dyn Disk>,
+    json: bool,
+) -> Result<Exit, Failure> {
+    let disk = match args.dry_run {
+        true => unchanged,
+        false => check_owner(&args.data_dir).and_then(|()| open(&args.data_dir))?,
+    };
+    let dropped = replica::drop_corrupt_records(disk.as_ref())
+        .map(corruption::named)
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+    let is_ok = !args.dry_run || dropped.is_empty();
+    let losses = dropped.iter().map(corruption::Segment::describe_loss);
+    match json {
+        true => print_json(is_ok, &json!({ "dropped_segments": dropped }))?,
+        false if dropped.is_empty() => print_text("No segment is missing or corrupt.\n")?,
+        false => print_text(&String::from_iter(losses))?,
+    }
+    Ok(Exit::of_report(is_ok))
+}
+
 /// The broker could not open the files that root creates.
 fn check_owner(directory: &Path) -> Result<(), Failure> {
     match directory
-        .join(fencepost_storage::replica::MEMBER)
+        .join(replica::FORMAT)
         .metadata()
         .map(|file| file.uid())
     {

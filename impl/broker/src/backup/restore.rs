@@ -11,7 +11,9 @@ use fencepost::types::{Offset, Timestamp};
 use fencepost_cluster::{self as engine, CONTROLLER, ReplicaId, Sharding};
 use fencepost_storage::backup::{self, Downtime, DryRun};
 use fencepost_storage::replica::{Contents, CorruptSegment};
-use fencepost_storage::{Disk, Entry, Lock, Metadata, Options, Recovered, Storage};
+use fencepost_storage::{
+    Disk, Entry, Lock, Metadata, Options, Recovered, Storage, is_environmental,
+};
 use itertools::Itertools;
 use uuid::Uuid;
 
@@ -35,8 +37,8 @@ pub struct Verified {
     _lock: Option<Lock>,
 }
 
-/// Changes no file. The error is `InvalidData` if the backup is corrupt, except in the topics whose names `may_drop` accepts.
-pub fn verify(disk: &Arc<dyn Disk>, may_drop: Option<fn(&str) -> bool>) -> io::Result<Verified> {
+/// Changes no file. The error is `InvalidData` if the backup is corrupt, unless `may_drop` gives those records up.
+pub fn verify(disk: &Arc<dyn Disk>, may_drop: bool) -> io::Result<Verified> {
     // A copy of a backup may lack the lock file, or be on a medium without locks.
     let lock = match disk.lock("lock") {
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -51,17 +53,18 @@ pub fn verify(disk: &Arc<dyn Disk>, may_drop: Option<fn(&str) -> bool>) -> io::R
     let (disk, mut dropped): (Arc<dyn Disk>, _) = (view.clone(), Vec::new());
     let shards = manifest.shards.iter().map(|point| {
         let dir = manifest::directory(point.shard.into(), manifest.generation);
-        if let Some(may_drop) = may_drop {
-            dropped.extend(backup::drop_corrupt_records(&view, &dir, may_drop)?);
+        if may_drop {
+            dropped.extend(backup::drop_corrupt_records(&view, &dir)?);
         }
         verify_shard(&disk, &dir, point)
     });
     let (contents, errors): (_, Vec<_>) = shards.partition_result();
     if !errors.is_empty() {
-        return Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            errors.iter().join("\n"),
-        ));
+        let kind = match errors.iter().all(is_environmental) {
+            true => io::ErrorKind::Other,
+            false => io::ErrorKind::InvalidData,
+        };
+        return Err(io::Error::new(kind, errors.iter().join("\n")));
     }
     Ok(Verified {
         manifest,

@@ -35,12 +35,15 @@ pub use crate::transfer::{Export, Import, PendingExport};
 pub use applier::{Applier, EncodedGroup, Space};
 pub use contents::Contents;
 pub use store::{FollowerState, LeaderState, ReplicaStore, SnapshotFit};
-pub use verification::CorruptSegment;
+pub use verification::{COORDINATOR_LOGS, CorruptSegment};
 
 const RAFT: &str = "raft";
 
 /// The file whose presence makes a directory a replica.
 pub const MEMBER: &str = directory::MEMBER;
+
+/// A file that every data directory has.
+pub const FORMAT: &str = format::NAME;
 
 /// Whether the directory belongs to a cluster.
 pub fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {
@@ -51,6 +54,12 @@ pub fn is_replica(disk: &dyn Disk) -> Result<bool, OpenError> {
 pub fn holds_single_node(path: &Path) -> bool {
     let has = |name| path.join(name).exists();
     has(format::NAME) && !has(MEMBER) && !has(UNFINISHED_MEMBER)
+}
+
+/// As [`Directory::drop_corrupt_records`], for the directory of a single node.
+pub fn drop_corrupt_records(disk: &dyn Disk) -> io::Result<Vec<(String, CorruptSegment)>> {
+    let (_lock, _) = directory::claim(disk).map_err(io::Error::other)?;
+    verification::drop_corrupt_records(disk, Options::default())
 }
 
 /// The data that a standalone node left in its directory.
@@ -177,15 +186,14 @@ impl Directory {
         verification::corrupt_segments(disk, &self.options, topics)
     }
 
-    /// Gives up the unreadable records of the topics with these names. Returns the topic of each such segment too.
+    /// Gives up the unreadable records. Returns the topic of each such segment too.
     #[doc(hidden)]
     pub fn drop_corrupt_records(
         &self,
         generation: u64,
-        is_selected: fn(&str) -> bool,
     ) -> io::Result<Vec<(String, CorruptSegment)>> {
         let disk = store::disk_of(&self.disk, generation);
-        verification::drop_corrupt_records(disk.as_ref(), self.options, is_selected)
+        verification::drop_corrupt_records(disk.as_ref(), self.options)
     }
 
     fn defaults(&self, config: Config) -> Defaults {

@@ -1,4 +1,4 @@
-//! Reads a stopped replica's logs with the code of a start and of a fetch, to report or to give up their corrupt records.
+//! Reads a stopped broker's logs with the code of a start and of a fetch, to report or to give up their corrupt records.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -15,7 +15,11 @@ use crate::metadata::PartitionId;
 use crate::segments::{self, Kind, LogFiles, Segment, StoredLog};
 use crate::settings::Defaults;
 use crate::sync_failure::SyncFailure;
-use crate::{Disk, OpenError, Options};
+use crate::{Disk, METADATA_TOPIC_ID, OpenError, Options};
+
+/// These also lose the records before a corrupt segment, so that each key has its latest value or none. An older value could commit
+/// another transaction, or leave offsets pending for ever.
+pub const COORDINATOR_LOGS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
 /// A segment with a batch that cannot be served.
 #[doc(hidden)]
@@ -88,11 +92,11 @@ fn verify_segment(
     }
 }
 
-/// Gives up the unreadable records of the topics with these names. Returns the topic of each such segment too.
+/// Gives up the unreadable records, except those of the metadata log, without which ACLs would change. Returns the topic of each
+/// such segment too.
 pub(crate) fn drop_corrupt_records(
     disk: &dyn Disk,
     options: Options,
-    is_selected: fn(&str) -> bool,
 ) -> io::Result<Vec<(String, CorruptSegment)>> {
     let defaults = Defaults {
         options,
@@ -133,7 +137,7 @@ pub(crate) fn drop_corrupt_records(
             .metadata
             .topics
             .get(&at.topic)
-            .filter(|topic| is_selected(&topic.name))
+            .filter(|_| at.topic != METADATA_TOPIC_ID)
         else {
             continue;
         };
@@ -157,9 +161,14 @@ pub(crate) fn drop_corrupt_records(
             if log.segments.contains(segment)
                 && let Some(mut corrupt) = verify_segment(&files(*at), *at, segment)?
             {
-                let limits = defaults.of(&checkpoint.metadata, *at).segments();
-                corrupt.offsets =
-                    files(*at).salvage(&original, number, Arc::make_mut(log), limits)?;
+                if COORDINATOR_LOGS.contains(&topic.name.as_str()) {
+                    corrupt.offsets = log.start..segment.end;
+                    Arc::make_mut(log).delete_below(segment.end);
+                } else {
+                    let limits = defaults.of(&checkpoint.metadata, *at).segments();
+                    corrupt.offsets =
+                        files(*at).salvage(&original, number, Arc::make_mut(log), limits)?;
+                }
                 dropped.push((topic.name.clone(), corrupt));
             }
         }

@@ -116,7 +116,7 @@ fn consumers_of_a_new_member_miss_only_the_reported_offsets() {
             _ => disk.remove_dir(path.rsplit_once('/').unwrap().0).unwrap(),
         }
         let directory = Directory::open(Arc::new(disk.clone()), small(Fsync::Group)).unwrap();
-        let dropped = directory.drop_corrupt_records(0, |_| true).unwrap();
+        let dropped = directory.drop_corrupt_records(0).unwrap();
         let lost = BTreeSet::from_iter(
             dropped
                 .iter()

@@ -85,7 +85,7 @@ fn restore(cluster: &mut Deployment, disk: &Arc<dyn Disk>) {
         .all_hosts()
         .into_iter()
         .for_each(|host| cluster.bed.kill(host));
-    let verified = backup::verify(disk, None).expect("the backup is intact");
+    let verified = backup::verify(disk, false).expect("the backup is intact");
     let targets = Vec::from_iter(verified.manifest.shards.iter().map(|point| {
         let shard = usize::from(point.shard);
         let history = cluster.bed.monitor().history(shard);
