@@ -3,6 +3,7 @@
 use super::SEPARATOR;
 use super::clauses::{self, budget, number};
 use super::fields::{Field, fields};
+use crate::fault::Fault;
 use crate::scenario::seed::Seed;
 use crate::scenario::{Entry, RuleSet, Scenario};
 use crate::types::ProducerIndex;
@@ -27,6 +28,11 @@ impl Entry {
             found.extend(
                 needed.map(|what| format!("`{}` never occurs without {what}", fault.name())),
             );
+        }
+        if scenario.budgets.left(Fault::ResendRequest) == 0
+            && lines.iter().any(|it| it.key == "resend")
+        {
+            found.push("`resend` is ignored without the fault `resent-request`".to_owned());
         }
         let rules = self.extended_rules();
         let lifts_f3 = rules.older_coordinator
@@ -102,10 +108,12 @@ fn replaced_clauses(lines: &[Field<'_>]) -> Vec<String> {
 }
 
 fn replaced_budgets(lines: &[Field<'_>]) -> Vec<String> {
-    let mut items = Vec::new();
+    let mut items: Vec<(String, &str)> = Vec::new();
     for line in lines.iter().filter(|it| it.key == "faults") {
         if line.value.eq_ignore_ascii_case("none") {
-            items.clear();
+            items.extend(Vec::from_iter(
+                items.iter().map(|(name, _)| (name.clone(), "0")),
+            ));
             continue;
         }
         let budgets = clauses::split(line.value).map(budget);
@@ -196,6 +204,11 @@ mod tests {
                 "P: send p0;faults: timer 2;faults: timer",
                 "`timer 2` is ignored",
             ),
+            (
+                "P: send p0;faults: timer 2;faults: none",
+                "`timer 2` is ignored",
+            ),
+            ("P: send p0;resend: end_txn", "`resend` is ignored"),
             ("P: send p0;faults: late-callback", "never occurs without"),
             ("P: no id, send p0, two-phase", "has no transactional ID"),
             (
@@ -226,7 +239,7 @@ mod tests {
         let repeated = [
             "P: send p0, send p0;reader: p0;reader: p0 read_uncommitted",
             "P: send p0;breaks: tv1 S1;breaks: tv2 S2;faults: timer;faults: election",
-            "like: late;faults: timer 2;faults: none;faults: timer 1",
+            "like: late;faults: none;faults: timer 1",
             "P: no id, idempotent, send p0;brokers: 3;faults: election",
         ];
         let files = CATALOGUE.iter().map(|it| it.file());
