@@ -123,11 +123,9 @@ impl ExtendedLockstep {
             (Pauses(Pause::BeforeInstall), Base::Load(broker), _) => {
                 Counterpart::Coordinator(broker, FaultInput::UnfinishedLoad)
             }
-            (
-                LoadFails(LoadError::CorruptMessage | LoadError::CorruptLaterMessage(_)),
-                Base::Load(broker),
-                _,
-            ) => Counterpart::Coordinator(broker, FaultInput::CorruptLoad),
+            (LoadFails(LoadError::CorruptMessage) | LoadFailsAfter(_), Base::Load(broker), _) => {
+                Counterpart::Coordinator(broker, FaultInput::CorruptLoad)
+            }
             // The coordinator keeps waiting for the result.
             (Pauses(Pause::BeforeRemoval), ..)
             | (AppendFails(AppendError::RequestTimedOut), ..)

@@ -70,7 +70,7 @@ pub(super) enum Content {
     /// As `LogRecords`, for a load that pauses.
     SlowLogRecords(Box<TransactionLog>),
     /// Transaction log to its leader's coordinator.
-    LoadFailed(LoadError),
+    LoadFailed(LoadError, Option<Identity>),
     /// Transaction log to its leader's coordinator.
     AppendFailed(AppendTxnRecord, AppendError),
     /// Partition leader to coordinator: an error that the coordinator does not list.
@@ -121,7 +121,10 @@ impl fmt::Debug for Packet {
             Content::ElectWithTail(broker, records) => {
                 write!(f, "new_leader broker={} keeps={records}", broker.0)
             }
-            Content::LoadFailed(error) => write!(f, "load_failed error={error:?}"),
+            Content::LoadFailed(error, None) => write!(f, "load_failed error={error:?}"),
+            Content::LoadFailed(error, Some(last)) => {
+                write!(f, "load_failed error={error:?} after={last}")
+            }
             Content::AppendFailed(_, error) => write!(f, "append_failed error={error:?}"),
             Content::MarkerFailed(marker) => {
                 write!(f, "marker_failed partition=p{}", marker.partition.0)

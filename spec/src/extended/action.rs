@@ -38,6 +38,8 @@ pub enum Variation {
     MovesGroup,
     /// An OffsetFetch reaches the deposed group coordinator.
     ReachesDeposedGroup,
+    /// As [`LoadError::CorruptMessage`], for the record after the one that gave an instance this producer ID and epoch.
+    LoadFailsAfter(Identity),
 }
 
 /// A point at which a thread of Kafka's coordinator holds no lock.
@@ -90,8 +92,6 @@ pub enum LoadError {
     CorruptMessage,
     /// On trunk, the partition fails while the load waits for the high watermark. Nothing retries the load.
     KafkaStorageError,
-    /// As `CorruptMessage`, for the record after the one that gave an instance this producer ID and epoch.
-    CorruptLaterMessage(Identity),
 }
 
 impl Action {
@@ -150,9 +150,10 @@ impl Action {
             Variation::Pauses(BeforeMarkers | BeforeRemoval | BeforeInstall) => {
                 ExtendedFault::LateCallback
             }
-            Variation::AppendFails(_) | Variation::MarkerFails(_) | Variation::LoadFails(_) => {
-                ExtendedFault::UnexpectedError
-            }
+            Variation::AppendFails(_)
+            | Variation::MarkerFails(_)
+            | Variation::LoadFails(_)
+            | Variation::LoadFailsAfter(_) => ExtendedFault::UnexpectedError,
             Variation::MovesGroup => ExtendedFault::OffsetsFailOver,
             Variation::InPlace | Variation::ReachesDeposedGroup => return None,
         })

@@ -111,16 +111,21 @@ impl Broker<'_> {
         }
     }
 
-    /// Ends a load without the log's records.
-    pub(crate) fn load_failed(&mut self, error: LoadError, out: &mut Out) -> Step {
+    /// Ends a load without the log's records, except the one that issued `last_read`.
+    pub(crate) fn load_failed(
+        &mut self,
+        error: LoadError,
+        last_read: Option<Identity>,
+        out: &mut Out,
+    ) -> Step {
         match error {
             // The coordinator serves nothing until a later load succeeds.
             _ if self.rules.retries_internal_errors() => {}
             LoadError::KafkaStorageError => self.lose_cache(out),
-            LoadError::CorruptMessage | LoadError::CorruptLaterMessage(_) => {
+            LoadError::CorruptMessage => {
                 let mut read = TransactionLog::new(self.coordinator.slots.len());
                 read.epoch = self.coordinator.epoch;
-                if let LoadError::CorruptLaterMessage(identity) = error {
+                if let Some(identity) = last_read {
                     read.committed[0] = Some(TransactionMetadata {
                         producer_epoch: identity.producer_epoch,
                         ..TransactionMetadata::created(identity.producer_id, false)

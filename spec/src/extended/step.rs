@@ -202,7 +202,12 @@ impl ExtendedWorld {
                 self.on_broker(state, broker, |broker| broker.pause_load(log))
             }
             (Base::Load(broker), Variation::LoadFails(error)) => {
-                self.on_broker(state, broker, |broker| broker.load_failed(error, out))
+                self.on_broker(state, broker, |broker| broker.load_failed(error, None, out))
+            }
+            (Base::Load(broker), Variation::LoadFailsAfter(identity)) => {
+                self.on_broker(state, broker, |broker| {
+                    broker.load_failed(LoadError::CorruptMessage, Some(identity), out)
+                })
             }
             (_, Variation::MovesGroup) => match state
                 .world
@@ -283,7 +288,7 @@ fn variations(model: &ExtendedWorld, state: &State, base: &Base, mut offer: impl
             offer(LoadFails(LoadError::CorruptMessage));
             offer(LoadFails(LoadError::KafkaStorageError));
             for identity in model.fenced_identities(state) {
-                offer(LoadFails(LoadError::CorruptLaterMessage(identity)));
+                offer(LoadFailsAfter(identity));
             }
         }
         Base::Deliver { message, .. } => {

@@ -15,7 +15,7 @@ impl Action {
                 let (key, value, _) = variation.text();
                 let mut line = Line::from(base);
                 line.fields.push((key.to_owned(), value));
-                if let Variation::LoadFails(LoadError::CorruptLaterMessage(identity)) = variation {
+                if let Variation::LoadFailsAfter(identity) = variation {
                     line.fields
                         .push(("identity".to_owned(), identity.to_string()));
                 }
@@ -101,7 +101,7 @@ impl Variation {
             | Self::MarkerFails(MarkerError::KafkaStorageError) => fails("KAFKA_STORAGE_ERROR"),
             Self::MarkerFails(MarkerError::InvalidProducerEpoch) => fails("INVALID_PRODUCER_EPOCH"),
             Self::MarkerFails(MarkerError::UnknownTopicId) => fails("UNKNOWN_TOPIC_ID"),
-            Self::LoadFails(LoadError::CorruptMessage | LoadError::CorruptLaterMessage(_)) => (
+            Self::LoadFails(LoadError::CorruptMessage) | Self::LoadFailsAfter(_) => (
                 "fails",
                 "CORRUPT_MESSAGE",
                 "it stops at an unreadable record (#)",

@@ -128,7 +128,9 @@ impl Behaviour for CoordinatorActor {
             Content::SlowLogRecords(log) => {
                 return self.broker(topology).pause_load((**log).clone());
             }
-            Content::LoadFailed(error) => return self.broker(topology).load_failed(*error, out),
+            Content::LoadFailed(error, last_read) => {
+                return self.broker(topology).load_failed(*error, *last_read, out);
+            }
             Content::AppendFailed(record, error) => {
                 return self.broker(topology).append_failed(record, *error, out);
             }

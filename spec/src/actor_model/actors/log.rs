@@ -2,7 +2,7 @@
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
 use crate::coordinator::TransactionLog;
-use crate::extended::{self, Action::Varied, Variation, tail};
+use crate::extended::{self, Action::Varied, LoadError, Variation, tail};
 use crate::message::Message;
 use crate::step::Step;
 use crate::trace::FactList;
@@ -53,7 +53,12 @@ impl Behaviour for LogActor {
             Varied(Action::Load(_), Variation::Pauses(_)) => {
                 Content::SlowLogRecords(Box::new(tail::as_loaded(&self.log)))
             }
-            Varied(Action::Load(_), Variation::LoadFails(error)) => Content::LoadFailed(error),
+            Varied(Action::Load(_), Variation::LoadFails(error)) => {
+                Content::LoadFailed(error, None)
+            }
+            Varied(Action::Load(_), Variation::LoadFailsAfter(identity)) => {
+                Content::LoadFailed(LoadError::CorruptMessage, Some(identity))
+            }
             _ => return Step::NotEnabled,
         };
         outbox.send(Address::Coordinator(self.log.leader), content)
