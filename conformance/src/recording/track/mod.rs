@@ -540,7 +540,7 @@ fn unique(states: Vec<State>) -> Vec<State> {
     let mut seen = HashSet::new();
     states
         .into_iter()
-        .filter(|state| seen.insert(state.clone()))
+        .filter(|state| seen.insert(state.digest_without_budgets()))
         .collect()
 }
 

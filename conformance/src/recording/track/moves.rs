@@ -58,7 +58,8 @@ impl Moves<'_> {
         if !self.is_external || states.len() < 2 {
             return states;
         }
-        let indexes: HashMap<&State, usize> = states.iter().zip(0..).collect();
+        let digests = states.iter().map(State::digest_without_budgets);
+        let indexes: HashMap<_, usize> = digests.zip(0..).collect();
         let mut redundant = HashSet::new();
         for root in 0..states.len() {
             let mut open = Vec::from_iter((!redundant.contains(&root)).then_some(root));
@@ -66,7 +67,7 @@ impl Moves<'_> {
                 let requests = self.abandoned.iter();
                 let undelivered = requests.filter_map(|(_, it)| without(&states[at], it));
                 for next in self.successors(&states[at]).into_iter().chain(undelivered) {
-                    let index = indexes.get(&next).copied();
+                    let index = indexes.get(&next.digest_without_budgets()).copied();
                     open.extend(index.filter(|it| *it != root && redundant.insert(*it)));
                 }
             }

@@ -78,13 +78,15 @@ impl Track {
         goal: &mut impl Goal,
     ) -> Result<Vec<State>, Mismatch> {
         use Unseen::*;
-        let attempts: [(&[Unseen], bool); 9] = [
+        let attempts: [(&[Unseen], bool); 10] = [
             (&[], true),
             (&[Timer], true),
             (&[Reload], true),
             (&[FailedAppend], self.is_external()),
             (&[Reordering], self.is_external()),
             (&[Timer, IdleReload], self.is_external()),
+            // Internal events omit a failed append, and no client sees that of a timeout.
+            (&[Timer, FailedAppend, Reload], !self.is_external()),
             (&[Timer, IdExpiry, OffsetExpiry], self.options.expiry),
             (&[Timer, ProducerExpiry], self.options.expiry),
             (&[Timer, SequenceExpiry], self.options.expiry),
@@ -168,7 +170,7 @@ impl Track {
             ..self.moves(world)
         };
         let mut found = Vec::new();
-        let mut seen: HashSet<(State, usize)> = HashSet::new();
+        let mut seen = HashSet::new();
         // Unless the search is exhaustive, each unseen step happens at most once and in the given order.
         let mut open: Vec<(State, usize)> = from.iter().map(|it| (it.clone(), 0)).collect();
         while let Some((mut state, passed)) = open.pop() {
@@ -183,11 +185,10 @@ impl Track {
             if seen.len() >= self.options.max_states {
                 return Err(Mismatch::Abandoned(Cause::Orders(self.options.max_states)));
             }
-            let key = (state, passed);
-            if seen.contains(&key) {
+            if !seen.insert((state.digest_without_budgets(), passed)) {
                 continue;
             }
-            let state = &key.0;
+            let state = &state;
             for next in moves.successors(state) {
                 let shown = did(state, &next).filter(|did| self.shows(*did));
                 match shown.map(|did| goal.step(did, state, &next)) {
@@ -202,7 +203,6 @@ impl Track {
                     open.push((next, if self.is_exhaustive { 0 } else { index + 1 }));
                 }
             }
-            seen.insert(key);
         }
         Ok(unique(found))
     }

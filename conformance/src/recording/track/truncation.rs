@@ -85,7 +85,7 @@ impl Track {
             }
             let mut present = state.clone();
             rebase(&mut present, 0, u8::MAX);
-            seen.insert((present, matched))
+            seen.insert((present.digest_without_budgets(), matched))
         });
         match self.states.is_empty() {
             true => Err(Mismatch::Refused("a Fetch shows another marker".to_owned())),

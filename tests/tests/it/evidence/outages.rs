@@ -238,6 +238,36 @@ pub(crate) fn a_run_with_internal_events_is_not_blamed_on_the_broker(
     Ok(report.code == 0)
 }
 
+#[test]
+fn a_timeout_whose_append_failed_explains_a_fenced_producer_despite_internal_events() {
+    let logged = |state, partitions| {
+        let record = json!({"producer": [0, 0], "previous": null, "next": null, "state": state, "partitions": partitions});
+        json!({"event": "logged", "id": ID, "record": record})
+    };
+    let request =
+        |exchange, request| json!({"event": "asked", "exchange": exchange, "request": request});
+    let response =
+        |exchange, answer| json!({"event": "answered", "exchange": exchange, "answer": answer});
+    let add = json!({"kind": "add_partitions", "id": ID, "producer": [0, 0], "partitions": [["orders", 0]]});
+    let init =
+        json!({"kind": "init_producer_id", "id": ID, "two_phase": false, "keep_prepared": false});
+    let events = [
+        json!({"event": "shows", "inside": INTERNAL}),
+        request(1, init),
+        logged("Empty", json!([])),
+        response(
+            1,
+            json!({"kind": "identity", "error": 0, "producer": [0, 0]}),
+        ),
+        request(2, add.clone()),
+        logged("Ongoing", json!([["orders", 0]])),
+        response(2, json!({"kind": "plain", "error": 0})),
+        request(3, add),
+        response(3, json!({"kind": "plain", "error": 90})),
+    ];
+    assert_eq!(validate(&lines(&events), false, false).code, 0);
+}
+
 /// The file lacks its start, its end or lines in between.
 pub(crate) fn a_part_of_a_run_is_not_blamed_on_the_broker(rng: &mut Rng) -> Result<bool, String> {
     let (events, is_tv2) = record(rng);
