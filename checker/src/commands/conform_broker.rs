@@ -225,7 +225,7 @@ fn conclude_guarantees(args: &Conform, assessment: &mut Assessment) -> Exit {
     let has = |verdict| assessment.with(verdict).next().is_some();
     let has_core = args.level.is_none_or(|level| level.includes(Level::Core));
     let needs_all = has_core && args.names.is_empty() && args.shard.is_none();
-    let has_gaps = assessment.is_partial() || !assessment.unread.is_empty();
+    let has_gaps = assessment.gap().is_some();
     let exit = if has(Status::Broken) {
         Exit::of_report(false)
     } else if has_gaps || !has(Status::Held) || needs_all && has(Status::NotReached) {

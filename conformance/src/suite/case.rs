@@ -112,7 +112,7 @@ impl std::fmt::Display for Need {
                 let kafka = configuration.name();
                 write!(
                     f,
-                    "a broker that the suite can pause and kill (--serve, --kafka {kafka})"
+                    "a process that the suite can pause and kill (--serve, --kafka {kafka})"
                 )
             }
         }

@@ -66,14 +66,18 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
         .spawn(move || {
             let mut s = TestContext::new(&config, case.id);
             let outcome = setup::create_topic(&mut s).and_then(|()| case.body.execute(&mut s));
-            let (exchanges, stop) = s.finish(outcome);
+            let (exchanges, mut stop) = s.finish(outcome);
             if let Some(verdicts) = &config.verdicts {
-                let overdue = observe::outcome(&mut s, verdicts, visibility);
-                if overdue.is_none() {
-                    verdicts.could_not_read(case.id);
-                }
-                s.history
-                    .report(case.id, overdue.unwrap_or_default(), verdicts);
+                let overdue =
+                    observe::outcome(&mut s, verdicts, visibility).unwrap_or_else(|why| {
+                        verdicts.could_not_read(case.id);
+                        stop.get_or_insert(Stop::Unclear(format!(
+                            "the final reads failed: {}",
+                            why.reason()
+                        )));
+                        Vec::new()
+                    });
+                s.history.report(case.id, overdue, verdicts);
             }
             let left = cleanup::remove_resources(&mut s);
             // The receiver is gone if the case timed out.

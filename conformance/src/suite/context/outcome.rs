@@ -23,6 +23,13 @@ pub(crate) enum Stop {
 pub(crate) type Outcome = Result<(), Stop>;
 
 impl Stop {
+    pub(crate) fn reason(self) -> String {
+        match self {
+            Self::Wrong(text) | Self::Skip(text) | Self::Unclear(text) => text,
+            Self::ResponseFailure(failure) => failure.text,
+        }
+    }
+
     /// A broker that the suite started could not be controlled.
     pub(crate) fn broker_control(error: impl fmt::Display) -> Self {
         Self::Unclear(format!("broker control: {error}"))

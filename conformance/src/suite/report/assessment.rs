@@ -18,10 +18,27 @@ impl Assessment {
         let [held, broken, not_reached] = [Status::Held, Status::Broken, Status::NotReached]
             .map(|status| self.with(status).count());
         let totals = self.report.totals();
+        let gap = self
+            .gap()
+            .map_or_else(String::new, |it| format!("; inconclusive, because {it}"));
         format!(
-            "{}\n\nguarantees: {held} held, {broken} broken, {not_reached} not reached{totals}",
+            "{}\n\nguarantees: {held} held, {broken} broken, {not_reached} not reached{gap}{totals}",
             text.trim_end()
         )
+    }
+
+    /// Why a guarantee that has held may be broken all the same.
+    #[must_use]
+    pub fn gap(&self) -> Option<String> {
+        match self.unread.is_empty() {
+            true => self
+                .is_partial()
+                .then(|| "the run was cut short".to_owned()),
+            false => Some(format!(
+                "the final reads failed in {}",
+                listed(&self.unread)
+            )),
+        }
     }
 
     /// A known-failures file that accepts every case that failed or was inconclusive.
@@ -53,10 +70,6 @@ impl Assessment {
                 Status::Broken => format!("BROKEN: {}", guarantee.reason),
             };
             let _ = writeln!(text, "  {:<24}{verdict}", guarantee.name);
-        }
-        if !self.unread.is_empty() {
-            let cases = listed(&self.unread);
-            let _ = writeln!(text, "  Inconclusive: the final reads failed in {cases}");
         }
         for guarantee in self.with(Status::Broken) {
             let _ = write!(

@@ -31,7 +31,12 @@ pub(super) fn render_assessment(assessment: &Assessment) -> String {
             details,
         }
     });
-    suites.insert(0, ("guarantees", guarantees.collect()));
+    let gap = assessment.gap().filter(|_| !assessment.report.ok);
+    let gap = gap.map(|reason| Case {
+        status: Status::Error,
+        ..Case::new("every case is judged".to_owned(), 0.0, Some(reason))
+    });
+    suites.insert(0, ("guarantees", guarantees.chain(gap).collect()));
     junit::report_suites(&suites, assessment.report.seconds)
 }
 

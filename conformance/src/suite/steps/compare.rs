@@ -7,9 +7,7 @@ use std::time::Duration;
 use fencepost_spec::partition::{RecordKind, read_committed_view};
 use fencepost_spec::types::{Offset, TransactionResult};
 use fencepost_spec::world::State;
-use fencepost_wire::{
-    BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition, WireError,
-};
+use fencepost_wire::{BatchView, Connection, CoordinatorKey, IsolationLevel, TopicPartition};
 
 use super::observe::{self, MAX_FETCHES, delivered};
 use crate::oracle::OFFSETS;
@@ -249,14 +247,14 @@ fn fetch_all(
     partition: &TopicPartition,
     start: i64,
     level: IsolationLevel,
-) -> Result<Fetched, WireError> {
+) -> Result<Fetched, Stop> {
     let mut batches: Vec<BatchView> = Vec::new();
     let mut aborted = BTreeSet::new();
     for _ in 0..MAX_FETCHES {
         let from = batches.last().map_or(start, |batch| batch.last_offset + 1);
         let response = leader.fetch(partition, from, level)?;
         if response.error != fencepost_wire::ErrorCode::NONE {
-            return Err(WireError::Malformed(format!("Fetch: {}", response.error)));
+            return Err(Stop::Wrong(format!("Fetch returns {}", response.error)));
         }
         aborted.extend(response.aborted.unwrap_or_default());
         let end = batches.len();
@@ -275,9 +273,7 @@ fn fetch_all(
             });
         }
     }
-    Err(WireError::Malformed(
-        "Fetch never reaches the log end".to_owned(),
-    ))
+    Err(Stop::Wrong("Fetch never reaches the log end".to_owned()))
 }
 
 fn log_text(batches: &[BatchView], name: impl Fn(i64) -> String) -> String {

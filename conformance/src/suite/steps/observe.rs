@@ -18,18 +18,17 @@ const SENTINEL: i64 = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const UNSTABLE_OFFSET_COMMIT: ErrorCode = ErrorCode(88);
 
-/// Aborts what the case left open, and reads until nothing is outstanding. Returns what still is after `timeout`, or
-/// `None` if the outcome cannot be read.
+/// Aborts what the case left open, and reads until nothing is outstanding. Returns what still is after `timeout`.
 pub(crate) fn outcome(
     s: &mut TestContext,
     verdicts: &Verdicts,
     timeout: Duration,
-) -> Option<Vec<Violation>> {
+) -> Result<Vec<Violation>, Stop> {
     const MAX_FAILURES: usize = 10;
     if !s.history.is_judged() {
-        return Some(Vec::new());
+        return Ok(Vec::new());
     }
-    broker::resume(s).ok()?;
+    broker::resume(s)?;
     s.stop_comparing();
     s.set_mode(SendMode::Retrying);
     s.router.reset();
@@ -39,26 +38,27 @@ pub(crate) fn outcome(
     loop {
         // Only reads that begin after the deadline can convict, however long this thread was suspended.
         let is_last = Instant::now() >= deadline;
-        if read_everything(s, round).is_ok() {
+        if let Err(stop) = read_everything(s, round) {
+            if failures == MAX_FAILURES {
+                return Err(stop);
+            }
+            failures += 1;
+            s.router.reset();
+        } else {
             let outstanding = s.history.outstanding();
             if is_last {
-                return Some(outstanding);
+                return Ok(outstanding);
             }
             // Waiting in every case for a guarantee that is already broken would exhaust the run's time.
             if outstanding
                 .iter()
                 .all(|found| round > 0 && verdicts.is_broken(found.guarantee))
             {
-                return Some(Vec::new());
+                return Ok(Vec::new());
             }
             (round, failures) = (round + 1, 0);
-        } else if failures < MAX_FAILURES {
-            failures += 1;
-            s.router.reset();
-        } else {
-            return None;
         }
-        std::thread::sleep(POLL_INTERVAL * round.min(10));
+        std::thread::sleep(POLL_INTERVAL * round.max(failures).min(10));
     }
 }
 
@@ -112,12 +112,14 @@ fn append_sentinel(s: &mut TestContext) -> Outcome {
 pub(super) fn consume(s: &mut TestContext, limit: usize, max_wait: Duration) -> Outcome {
     let mut read = Read::default();
     let partition = s.topics.partition();
+    let mut obstacle = "never reaches the log end".to_owned();
     for _ in 0..MAX_FETCHES {
         let mut response =
             s.router
                 .leader(&partition)?
                 .poll(&partition, read.position, max_wait)?;
         if succeeded(response.error).is_err() {
+            obstacle = format!("keeps returning {}", response.error);
             s.router.reset();
             continue;
         }
@@ -143,7 +145,7 @@ pub(super) fn consume(s: &mut TestContext, limit: usize, max_wait: Duration) -> 
             return Ok(());
         }
     }
-    Err(Stop::Unclear("Fetch never reaches the log end".to_owned()))
+    Err(Stop::Unclear(format!("Fetch {obstacle}")))
 }
 
 /// The offsets and values that a `read_committed` consumer hands to the application. It drops the records of a listed producer

@@ -37,7 +37,7 @@ fn all_pass(bootstrap: SocketAddr, level: Level) -> Report {
 
 /// The skip reasons for a single broker that the suite does not control.
 const ALONE: &str = "the cluster has one broker";
-const NOBODY_HALTS: &str = "a broker that the suite can pause and kill";
+const NOBODY_HALTS: &str = "a process that the suite can pause and kill";
 
 fn skips_only_for(report: &Report, reasons: &[&str]) {
     let skipped = report.cases.iter().filter(|it| it.verdict == Verdict::Skip);

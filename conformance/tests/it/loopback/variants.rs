@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencepost::types::TransactionVersion::{self, V1, V2};
 use fencepost_conformance::suite::Guarantee::{self, *};
-use fencepost_conformance::suite::{Assessment, Level, Options, Status, assess};
+use fencepost_conformance::suite::{Assessment, Format, Level, Options, Status, assess};
 use fencepost_wire::{Batch, Connection, Producer, read_batches};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::*;
@@ -297,10 +297,9 @@ fn each_bug_is_named_alone_and_beside_harmless_variations() {
 #[test]
 fn a_case_whose_records_cannot_be_fetched_is_named() {
     let fails: Layer = |hop| hop.after::<FetchRequest>(|_, it| data(it).error_code = -1);
-    assert_eq!(
-        assessed(V2, vec![fails], &["client/01"], 5).unread,
-        ["client/01"]
-    );
+    let found = assessed(V2, vec![fails], &["client/01"], 10);
+    assert_eq!(found.unread, ["client/01"]);
+    assert!(found.render(Format::Junit).contains("<error "));
 }
 
 #[test]
