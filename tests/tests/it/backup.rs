@@ -340,7 +340,11 @@ fn the_loss_of_any_segment_leaves_the_other_logs_of_a_single_broker() {
         broker.restart().unwrap();
         cluster.commit("id", cluster.begin("id", &b));
         assert_eq!(committed(cluster, &b), ["id", "id"]);
-        assert_eq!(committed(cluster, &a).is_empty(), lost == "a");
+        cluster.send(9, &requests::produce_value("a", 0, "new"));
+        assert_eq!(
+            committed(cluster, &a),
+            ["plain", "new"][usize::from(lost == "a")..]
+        );
         let offset = group_offset(cluster, "group", &b, true);
         assert_eq!(offset < 0, lost == "__consumer_offsets");
     }

@@ -34,9 +34,9 @@ impl Segment {
                 " Its groups lose the offsets that they have not committed again since."
             }
             "__transaction_state" => {
-                " Transactions that were in progress can be left open: run `fencepost txn hanging` after the start."
+                " Transactions that were in progress can be left open: after the start, run `fencepost txn hanging --min-age 0s`, and abort those that it lists."
             }
-            _ => "",
+            _ => " Other partitions keep their parts of those transactions.",
         };
         format!(
             "{}-{} loses its records from offset {} to before {}.{consequence}\n",

@@ -151,7 +151,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
     let usage = |error: std::io::Error| Failure::Usage(error.to_string());
     let unchanged: Arc<dyn Disk> =
         Arc::new(DryRun::new(Arc::new(RealDisk::read_only(&args.data_dir))));
-    if args.drop_corrupt_records && replica::holds_single_node(&args.data_dir) {
+    if replica::holds_single_node(&args.data_dir) {
         return salvage_single_broker(args, unchanged, json);
     }
     let (mut identity, last) = fencepost_cluster::inspect(&unchanged).map_err(usage)?;
@@ -253,6 +253,12 @@ fn salvage_single_broker(
     unchanged: Arc<dyn Disk>,
     json: bool,
 ) -> Result<Exit, Failure> {
+    if !args.drop_corrupt_records {
+        return Err(Failure::Usage(format!(
+            "{} is not the data directory of a cluster member. A single broker needs no recovery, except with --drop-corrupt-records",
+            args.data_dir.display()
+        )));
+    }
     let disk = match args.dry_run {
         true => unchanged,
         false => check_owner(&args.data_dir).and_then(|()| open(&args.data_dir))?,
