@@ -236,8 +236,10 @@ mod tests {
     fn the_rules_named_fencepost_have_every_deviation() {
         for entry in CATALOGUE.iter().chain(extended::CATALOGUE) {
             for (rules, _) in entry.runs {
-                let missing = deviations(entry.on_fencepost(), *rules);
-                assert_eq!(missing, [], "{}", entry.name);
+                let shipped = ExtendedWorld::new(entry.on_fencepost(), *rules);
+                let mut compared = implemented_model(entry.on_fencepost(), *rules);
+                compared.world.scenario.clone_from(&shipped.world.scenario);
+                assert_eq!(format!("{compared:?}"), format!("{shipped:?}"));
             }
         }
     }

@@ -4,6 +4,7 @@ use crate::browser;
 use crate::explorer::server::Explorer;
 use crate::support::{code, fencepost, json, root, stderr};
 use fencepost_model::defects::{DEFECTS, Defect};
+use fencepost_model::model;
 use fencepost_proof::assumptions::NAMES;
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::pairs::reasons;
@@ -85,10 +86,16 @@ fn cause(defect: &Defect) -> &'static str {
         let of_pair = || reasons::cause(entry.strike()?, rules, defect.property).map(|it| it.0);
         entry.cause(rules).map(|it| it.says).or_else(of_pair)
     };
-    defect
+    let of_other_model = || {
+        model::scenario(defect.scenario)
+            .ok()
+            .map(|it| it.description)
+    };
+    let cause = defect
         .explanation
         .or_else(of_scenario)
-        .expect(defect.scenario)
+        .or_else(of_other_model);
+    cause.expect(defect.scenario)
 }
 
 #[test]
