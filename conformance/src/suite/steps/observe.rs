@@ -24,7 +24,7 @@ pub(crate) fn outcome(
     verdicts: &Verdicts,
     timeout: Duration,
 ) -> Result<Vec<Violation>, Stop> {
-    const MAX_FAILURES: usize = 10;
+    const MAX_FAILURES: u32 = 10;
     if !s.history.is_judged() {
         return Ok(Vec::new());
     }

@@ -241,7 +241,7 @@ pub(crate) fn a_run_with_internal_events_is_not_blamed_on_the_broker(
 #[test]
 fn a_timeout_whose_append_failed_explains_a_fenced_producer_despite_internal_events() {
     let logged = |state, partitions| {
-        let record = json!({"producer": [0, 0], "previous": null, "next": null, "state": state, "partitions": partitions});
+        let record = json!({"producer": [0, 0], "previous": 0, "next": null, "state": state, "partitions": partitions});
         json!({"event": "logged", "id": ID, "record": record})
     };
     let request =
