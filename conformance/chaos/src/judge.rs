@@ -135,7 +135,7 @@ fn doubt(
     let text = if is_lost && ending.is_prepared {
         "a prepared transaction is still open, and may hold the missing records; if it is recovered late, raise --stall-timeout"
     } else if experiment.inputs.is_empty() && !experiment.trusts_stall_timeout && !has_evidence {
-        "the application has marked records as sent too early, or it retries them later, for example when a lease expires. \
+        "the application may retry the missing records later, for example when a lease expires, or it has marked them as sent too early. \
          Set --stall-timeout above its longest lease or retry delay; what is missing after that time is a violation"
     } else if is_stalled && is_troubled && !experiment.trusts_stall_timeout {
         "the application keeps exiting, or has stopped committing after an error, but nothing is lost or duplicated. It may be backing \
@@ -216,11 +216,17 @@ fn status(
         (Ok(()), Some(stall)) if evidence.ending.is_caught_up => stall,
         (Ok(()), _) => return (Status::Passed, None),
     };
+    const SUSPECT: &str = "and no sign of an ignored error, so suspect the client library (librdkafka may need metadata.recovery.strategy=none)";
     let cause = match (&stall.fence, &stall.error) {
-(Some(setting), _) => format!("after a second instance with the same {setting} had fenced this one"),
-(None, Some(error)) => format!("after {error}"),
-(None, None) => "and no sign of an ignored error, so suspect the client library (librdkafka may need metadata.recovery.strategy=none)".to_owned(),
-};
+        (Some(setting), _) => {
+            format!("after a second instance with the same {setting} had fenced this one")
+        }
+        (None, Some(error)) => format!("after {error}"),
+        (None, None) if context.experiment.inputs.is_empty() => {
+            "(harmless if it was waiting for a lease to expire)".to_owned()
+        }
+        (None, None) => SUSPECT.to_owned(),
+    };
     let seconds = evidence.stall.as_secs();
     let reason =
         format!("there was no progress for {seconds} s {cause}; nothing was lost after a restart");

@@ -86,7 +86,7 @@ impl Cause {
             Self::UnfencedWriter => "The partitions were reassigned, and Kafka cannot fence a database write. In each database transaction, check that the stored offset is the one you expect.",
             Self::SeparateDatabaseWrite => "The offsets are stored apart from the external write. Make that write idempotent and finish it first, or store the offsets in the same database transaction.",
             Self::RelayRepublishes => "The relay published rows again. Write its position in the same Kafka transaction; or, if consumers deduplicate, test with --compare distinct.",
-            Self::RelayMarksEarly => "Mark a row as sent only after Kafka has acknowledged it, or its transaction has committed.",
+            Self::RelayMarksEarly => "Mark a row as sent only after Kafka has acknowledged it, or its transaction has committed. If the missing rows are only leased, raise --stall-timeout instead.",
             Self::PlainBesideTransaction => "Some records were produced outside the transaction. Send them with the transactional producer.",
             Self::NoTransactions => "The output was produced outside a transaction. Write it and the offsets in one transaction; or, if consumers deduplicate, test with --compare distinct.",
             Self::OffsetsOutsideTransaction => "Set enable.auto.commit=false, and commit offsets only with sendOffsetsToTransaction.",

@@ -466,7 +466,7 @@ fn hold(
     fired_if(
         gave_up || !retries.is_empty(),
         &format!(
-            "no timeout was observed in {limit:?}; set --hold above the client's request timeout, or pass --require-complete"
+            "no timeout was observed in {limit:?}; set --hold above the client's request timeout, as --require-complete does"
         ),
     )
 }
