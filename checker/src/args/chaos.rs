@@ -135,7 +135,7 @@ pub(crate) struct Chaos {
     /// Stop after this time, and count the remaining faults as untested [default: 15m].
     #[arg(long, help_heading = "Limits", value_name = "TIME", value_parser = time)]
     pub budget: Option<Duration>,
-    /// The minimum time that counts as no progress.
+    /// The minimum time without progress that can be a violation. A shorter stall only causes a restart.
     ///
     /// A tenth of it is allowed for writes after the last request. Set it above
     /// the longest lease or retry delay: a stall, or a relay's missing records, are then a violation [default: 75s].
