@@ -182,14 +182,16 @@ fn fencepost_specific_cases_pass_on_kafka() {
 }
 
 #[test]
-#[ignore = "ten minutes: 100,000 exchanges"]
-fn random_walks_of_100_000_requests_pass() {
+#[ignore = "ten minutes: 1,000 exchanges for each of FENCEPOST_SCALE (100)"]
+fn long_random_walks_pass() {
+    let scale = std::env::var("FENCEPOST_SCALE").map_or(100, |it| it.parse().expect("a number"));
+    let steps = 1_000 * scale;
     let _permit = Permit::wait();
     let Some(judge) = judge(Configuration::OneNode, 2) else {
         return;
     };
     let walks = Walks {
-        steps: 100_000,
+        steps,
         seed: 10_000,
         parallel: 4,
     };
@@ -201,5 +203,5 @@ fn random_walks_of_100_000_requests_pass() {
             ..Options::default()
         },
     );
-    assert!(report.steps >= 100_000, "{}", report.summary());
+    assert!(report.steps >= steps, "{}", report.summary());
 }

@@ -1,4 +1,4 @@
-//! Unmodified clients run transactions on our broker. `.ci/nightly kafka` validates the test programs on Apache Kafka.
+//! Unmodified clients run transactions on our broker. `.ci/nightly kafka-clients` validates the test programs on Apache Kafka.
 //!
 //! A client whose runtime is absent is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 

@@ -1,4 +1,4 @@
-//! Real clients under load while the broker is killed, paused, and restarted with a clock step. `.ci/nightly kafka`
+//! Real clients under load while the broker is killed, paused, and restarted with a clock step. `.ci/nightly kafka-clients`
 //! validates the workload and its checker on Apache Kafka.
 
 use std::net::SocketAddr;
