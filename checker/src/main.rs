@@ -2,7 +2,7 @@
 
 use clap::Parser;
 use fencepost_checker::{Arguments, execute};
-use fencepost_model::reports::exit_unparsed;
+use fencepost_model::reports;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
@@ -11,7 +11,12 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let arguments = Arguments::try_parse().unwrap_or_else(|error| exit_unparsed(&error));
+    let arguments = Arguments::try_parse().unwrap_or_else(|error| {
+        if error.use_stderr() {
+            reports::fail_unparsed(error.to_string());
+        }
+        error.exit()
+    });
     execute(&arguments).unwrap_or_else(|error| {
         // If stderr is closed, the exit code still reports the error.
         let _ = writeln!(io::stderr(), "error: {error}");

@@ -47,14 +47,12 @@ pub fn replacing<'a>(
     result
 }
 
-/// Ends the process for arguments that cannot be parsed. The JUnit reports that they name then fail too.
-pub fn exit_unparsed(error: &clap::Error) -> ! {
-    if error.use_stderr() {
-        let words = Vec::from_iter(env::args_os().map(|it| it.to_string_lossy().into_owned()));
-        let failure = Failure::Usage(error.to_string());
-        let _ = replacing("arguments", &junit_paths(&words), [], || Err(failure));
-    }
-    error.exit()
+/// Fails the JUnit reports that the process's arguments name, although those cannot be parsed.
+pub fn fail_unparsed(message: String) {
+    let words = Vec::from_iter(env::args_os().map(|it| it.to_string_lossy().into_owned()));
+    let _ = replacing("arguments", &junit_paths(&words), [], || {
+        Err(Failure::Usage(message))
+    });
 }
 
 /// The option may itself be the mistake, so a file that is no report is left alone.

@@ -47,12 +47,15 @@ enum Command {
 
 fn parse() -> Result<Arguments, Failure> {
     Arguments::try_parse().map_err(|error| {
+        if error.use_stderr() {
+            reports::fail_unparsed(error.to_string());
+        }
         let unknown = error.get(ContextKind::InvalidSubcommand);
         match unknown.map(ToString::to_string) {
             Some(name) if help::is_command(&name) => Failure::Usage(format!(
                 "`{name}` is a command of `fencepost`. Install it with `cargo install --locked --path checker`"
             )),
-            _ => reports::exit_unparsed(&error),
+            _ => error.exit(),
         }
     })
 }
