@@ -31,8 +31,10 @@ pub(crate) fn a_valid_recording_is_accepted(rng: &mut Rng) -> Result<bool, Strin
     let text = lines.join("\n");
     let report = validate(&text, history.is_tv2, is_compacted);
     let is_checked = report.has("/judged");
+    let starts_late =
+        lines.first() != recording.lines.first() && report.has("/unchecked_transactions");
     report.require(
-        report.code == if is_checked { 0 } else { 2 },
+        report.code == if is_checked && !starts_late { 0 } else { 2 },
         "no accusation",
         &text,
     )?;
