@@ -142,6 +142,21 @@ fn a_commit_that_only_the_second_run_sees_is_late() {
 
 #[test]
 #[ignore = "nightly"]
+fn the_default_timeout_convicts_no_relay_that_retries_after_a_lease() {
+    let Some(relay) = python("python", "generated/application.py lease long-lease") else {
+        return;
+    };
+    let fill = shlex::try_join(relay.iter().map(String::as_str)).unwrap() + " fill";
+    let options = format!(
+        "--output output --setup {} --compare distinct --fault abortable-error@Produce:default",
+        shlex::try_quote(&fill).unwrap()
+    );
+    let (report, _) = Fixture::new().run(&options, &relay, 2);
+    assert_mentions(&report, &["lease expires"]);
+}
+
+#[test]
+#[ignore = "nightly"]
 fn the_default_timeout_convicts_only_a_sink_without_a_queue_of_its_own() {
     #[rustfmt::skip]
     let cases = [
