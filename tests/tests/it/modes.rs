@@ -2,7 +2,7 @@
 
 use fencepost_tests::cpu;
 
-use crate::support::{code, command, fencepost, json, stderr};
+use crate::support::{code, command, fencepost, json, root, stderr};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -285,20 +285,28 @@ fn resumes(scenario: &str) {
 }
 
 #[test]
-fn a_checkpoint_of_a_model_with_fewer_steps_gives_the_current_result() {
-    let directory = tempfile::tempdir().expect("a temporary folder");
-    let copy = directory.path().join("sender-race-tv2");
-    std::fs::create_dir(&copy).expect("a new folder");
-    let sample = include_bytes!("../../checkpoints/sender-race.checkpoint");
-    std::fs::write(copy.join("search.checkpoint"), sample).expect("a writable file");
-    let run = ["sender-race", "--rules", "tv2"];
-    let resume = [&run[..], &["--resume", text(directory.path())]].concat();
-    let restarts = || {
-        let output = fencepost(&[&["check"], &resume[..]].concat());
-        String::from_utf8_lossy(&output.stderr).contains("starts again")
-    };
-    assert_eq!([restarts(), restarts()], [true, false]);
-    assert_eq!(whole(&check(&resume)), whole(&check(&run)));
+fn a_checkpoint_of_an_earlier_model_gives_the_current_result() {
+    // A handler throws in this run, which the earlier model did not record.
+    let last_bump = "P: send p0, 2 transactions;faults: given-up-produce, resent-request;start: id 0 at 42/32764, next producer id 73";
+    for (sample, folder, run) in [
+        (
+            "sender-race",
+            "sender-race-tv2",
+            ["sender-race", "--rules", "tv2"],
+        ),
+        ("last-bump", "written-tv1", [last_bump, "--rules", "tv1"]),
+    ] {
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let copy = directory.path().join(folder);
+        fs::create_dir(&copy).expect("a new folder");
+        let sample = root().join(format!("tests/checkpoints/{sample}.checkpoint"));
+        fs::copy(sample, copy.join("search.checkpoint")).expect("a sample");
+        let resume = [&run[..], &["--resume", text(directory.path())]].concat();
+        let restarts =
+            || stderr(&fencepost(&[&["check"], &resume[..]].concat())).contains("starts again");
+        assert_eq!([restarts(), restarts()], [true, false], "{folder}");
+        assert_eq!(whole(&check(&resume)), whole(&check(&run)));
+    }
 }
 
 #[test]

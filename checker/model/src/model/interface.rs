@@ -143,10 +143,7 @@ pub trait Model:
         )?
         .stepping(|model, from, action, to| model.step_into(from, &action, to, &mut None))
         .pacing(Fingerprint::of, Self::budgets_digest);
-        let (method, name) = (
-            method.unwrap_or(&Method::IN_MEMORY),
-            target.checkpoint_name(),
-        );
+        let (method, name) = (method.unwrap_or(&Method::IN_MEMORY), target.title());
         let checkpoint = Checkpoint::of(method, &name, name.clone(), Self::CODEC)?;
         let unsupported = [
             ("--symmetry on", method.symmetry),

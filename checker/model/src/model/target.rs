@@ -11,8 +11,6 @@ use fencepost_spec::fault::AllBudgets;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{Entry, Granularity, RuleSet};
 
-const RELEASED_PRODUCER: &str = "client.drain_before_bump=on";
-
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
@@ -158,19 +156,6 @@ impl Target {
     pub fn description(self) -> &'static str {
         self.mutant
             .map_or(self.scenario.description, |it| it.description)
-    }
-
-    /// The same with the idempotent producer of earlier releases, whose checkpoints do not record that rule.
-    pub(crate) fn with_released_producer(self) -> Option<Self> {
-        let (entry, rules) = self.entry()?;
-        let differs = !entry.rules(rules).client.drain_before_bump;
-        let setting = Setting::read(RELEASED_PRODUCER).ok().filter(|_| differs)?;
-        self.with_settings(&[setting]).ok()
-    }
-
-    /// Its name in checkpoints. Resuming verifies the states, so it need not distinguish [`Self::with_released_producer`].
-    pub(crate) fn checkpoint_name(self) -> String {
-        self.title().replace(&format!(" {RELEASED_PRODUCER}"), "")
     }
 
     /// Its name in titles and progress lines.

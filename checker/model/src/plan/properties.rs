@@ -121,7 +121,7 @@ pub fn omitted(target: Target, wanted: Option<Id>) -> Option<&'static str> {
 
 impl Search {
     pub(crate) fn run(&self, method: &Method, options: &Options) -> Result<Checked, Failure> {
-        let (target, mut searched) = self.execute(method, options)?;
+        let (target, mut searched) = (self.target, self.execute(method, options)?);
         // Further searches are exhaustive, so they would exceed a limit that this one has reached.
         let is_complete = searched.stats.incomplete.is_none();
         let more = is_complete.then_some(options);
@@ -150,26 +150,22 @@ impl Search {
         })
     }
 
-    /// The result, with the target that it belongs to: a checkpoint of an earlier release resumes with that release's rules.
-    fn execute(&self, method: &Method, options: &Options) -> Result<(Target, Searched), Failure> {
+    fn execute(&self, method: &Method, options: &Options) -> Result<Searched, Failure> {
         if method.engine == Engine::Stateright {
-            return Ok((self.target, actor_model::search(self.target, options)?));
+            return actor_model::search(self.target, options);
         }
-        let targets = [Some(self.target), self.target.with_released_producer()];
-        for target in targets.into_iter().flatten() {
-            match search(target, Some(method), options) {
-                Err(Failure::Checkpoint {
-                    source: StorageError::OtherModel { .. },
-                    ..
-                }) => {}
-                searched => return Ok((target, searched?)),
+        match search(self.target, Some(method), options) {
+            Err(Failure::Checkpoint {
+                source: StorageError::OtherModel { .. },
+                ..
+            }) => {
+                eprintln!(
+                    "warning: the model has changed since the checkpoint of {}, so the search starts again",
+                    self.target.title()
+                );
+                search(self.target, Some(&method.restarted()), options)
             }
+            searched => searched,
         }
-        eprintln!(
-            "warning: the model has changed since the checkpoint of {}, so the search starts again",
-            self.target.title()
-        );
-        let searched = search(self.target, Some(&method.restarted()), options)?;
-        Ok((self.target, searched))
     }
 }

@@ -30,7 +30,7 @@ pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Fail
         selected = shard.select(selected)?;
     }
     let targets = Vec::from_iter(selected.iter().map(|(_, target)| *target));
-    let names = Vec::from_iter(targets.iter().map(|it| it.checkpoint_name()));
+    let names = Vec::from_iter(targets.iter().map(|it| it.title()));
     let method = Method::of(args, &names)?;
     let allocation = ThreadAllocation::of(args, &targets);
     let planned = |(written, target)| searches(written, target, &method);
