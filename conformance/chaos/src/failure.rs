@@ -1,6 +1,8 @@
 //! The errors that Apache Kafka can return to a well-formed transactional request.
+//!
+//! The proxy offers no version that names topics by ID, so the errors of those versions cannot occur.
 
-use kafka_protocol::ResponseError::{self, *};
+use fencepost::error_code::ErrorCode::{self, *};
 
 use crate::step::Step::{self, *};
 
@@ -18,7 +20,7 @@ pub(crate) enum Effect {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
-    pub(crate) code: ResponseError,
+    pub(crate) code: ErrorCode,
     pub(crate) effect: Effect,
 }
 
@@ -43,10 +45,10 @@ const EITHER: &[Effect] = &[Effect::Rejected, Effect::Applied];
 
 /// Those that reach application code come first.
 #[rustfmt::skip]
-const TABLE: &[(&[ResponseError], &[Step], &[Effect])] = &[
+const TABLE: &[(&[ErrorCode], &[Step], &[Effect])] = &[
     (&[UnknownServerError], ALL, EITHER),
     (&[TransactionAbortable], &[EndTxn, Produce, TxnOffsetCommit], REJECTED),
-    (&[IllegalGeneration, UnknownMemberId, FencedInstanceId, StaleMemberEpoch, GroupIdNotFound], &[TxnOffsetCommit], &[Effect::Evicted]),
+    (&[IllegalGeneration, UnknownMemberId, FencedInstanceId], &[TxnOffsetCommit], &[Effect::Evicted]),
     (&[ProducerFenced], &[EndTxn, AddOffsetsToTxn, AddPartitionsToTxn], &[Effect::Aborted]),
     (&[InvalidProducerEpoch, InvalidProducerIdMapping], IN_TRANSACTION, &[Effect::Aborted]),
     (&[InvalidTxnState], &[EndTxn, Produce, TxnOffsetCommit], &[Effect::Aborted]),
@@ -56,7 +58,6 @@ const TABLE: &[(&[ResponseError], &[Step], &[Effect])] = &[
     (&[GroupAuthorizationFailed], &[TxnOffsetCommit, AddOffsetsToTxn], REJECTED),
     (&[OffsetMetadataTooLarge], &[TxnOffsetCommit], REJECTED),
     (&[InvalidTransactionTimeout, ProducerFenced, InvalidProducerEpoch], &[InitProducerId], REJECTED),
-    (&[UnknownTopicId], &[Produce, TxnOffsetCommit], REJECTED),
     (&[RequestTimedOut, NotLeaderOrFollower, KafkaStorageError], &[Produce], EITHER),
     (&[NotEnoughReplicasAfterAppend], &[Produce], &[Effect::Applied]),
     (&[NotEnoughReplicas], &[Produce], REJECTED),
@@ -86,9 +87,6 @@ impl Failure {
             (InvalidProducerEpoch, InitProducerId) => version < 4,
             (ProducerFenced, _) => version >= 2,
             (InvalidProducerEpoch, EndTxn | AddOffsetsToTxn | AddPartitionsToTxn) => version < 2,
-            // KIP-516 and KIP-1319.
-            (UnknownTopicId, Produce) => version >= 13,
-            (UnknownTopicId | StaleMemberEpoch | GroupIdNotFound, _) => version >= 6,
             // KIP-447.
             _ => self.effect != Effect::Evicted || version >= 3,
         }
@@ -101,7 +99,7 @@ impl Failure {
 
     /// Its part of a fault's name.
     pub(crate) fn name(self) -> String {
-        let code = fencepost_broker::protocol::ErrorCode(self.code.code()).name();
+        let code = fencepost_broker::protocol::ErrorCode(self.code as i16).name();
         let effect = if self.effect == Effect::Applied {
             "applied"
         } else {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kafka_protocol::ResponseError;
+use fencepost::error_code::ErrorCode;
 
 use crate::failure::{Effect, Failure};
 pub(crate) use crate::step::Step;
@@ -200,7 +200,7 @@ impl Fault {
                     && self.topic.is_none()
                     && self
                         .failure
-                        .is_some_and(|it| it.code != ResponseError::TransactionAbortable)
+                        .is_some_and(|it| it.code != ErrorCode::TransactionAbortable)
             }
             Position::Record(_) if matches!(self.step, None | Some(Step::InitProducerId)) => false,
             Position::Usual | Position::First | Position::Record(_) => {

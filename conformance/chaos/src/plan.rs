@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use fencepost::error_code::ErrorCode;
 use itertools::Itertools;
-use kafka_protocol::ResponseError;
 
 use crate::conduct::is_surfaced;
 use crate::failure::Effect;
@@ -95,7 +95,7 @@ impl Behavior {
                         .is_some_and(|it| failure.fits(step, *it))
                     && (self.gets_any_error || !failure.is_hypothetical(step))
                     && (failure.effect != Effect::Evicted || self.joins_group)
-                    && (failure.code != ResponseError::FencedInstanceId || self.is_static_member)
+                    && (failure.code != ErrorCode::FencedInstanceId || self.is_static_member)
             })
     }
 
@@ -226,7 +226,7 @@ pub(crate) fn plan(
     }
     let is_skipped = |fault: &Fault| {
         // Skipping a class of errors skips each of its codes.
-        let class = fault.failure.map(|it| match is_surfaced(it.code.code()) {
+        let class = fault.failure.map(|it| match is_surfaced(it.code as i16) {
             true => Fault::new(Kind::AbortableError, fault.step),
             false => Fault::new(Kind::RetriableError, fault.step),
         });

@@ -1,8 +1,8 @@
 //! The requests at which faults are injected.
 
+use fencepost::client::Api;
+use fencepost::error_code::ErrorCode;
 use fencepost_broker::testing::InjectedError;
-use kafka_protocol::ResponseError;
-use kafka_protocol::messages::ApiKey;
 
 /// A request at which a fault can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,41 +30,39 @@ impl Step {
         Self::Fetch,
     ];
 
-    pub(crate) fn retriable_error(self) -> Option<ResponseError> {
+    pub(crate) fn retriable_error(self) -> Option<ErrorCode> {
         Some(match self {
-            Self::Produce => ResponseError::NotEnoughReplicas,
-            Self::TxnOffsetCommit => ResponseError::NotCoordinator,
-            Self::AddPartitionsToTxn => ResponseError::ConcurrentTransactions,
+            Self::Produce => ErrorCode::NotEnoughReplicas,
+            Self::TxnOffsetCommit => ErrorCode::NotCoordinator,
+            Self::AddPartitionsToTxn => ErrorCode::ConcurrentTransactions,
             Self::EndTxn | Self::AddOffsetsToTxn | Self::InitProducerId | Self::OffsetCommit => {
-                ResponseError::CoordinatorLoadInProgress
+                ErrorCode::CoordinatorLoadInProgress
             }
             Self::Fetch => return None,
         })
     }
 
     /// Kafka returns these while an ACL is being replaced. Unlike TRANSACTION_ABORTABLE, they exist in every request version.
-    pub(crate) fn abortable_error(self) -> Option<ResponseError> {
+    pub(crate) fn abortable_error(self) -> Option<ErrorCode> {
         Some(match self {
-            Self::Produce | Self::AddPartitionsToTxn => ResponseError::TopicAuthorizationFailed,
-            Self::TxnOffsetCommit | Self::AddOffsetsToTxn => {
-                ResponseError::GroupAuthorizationFailed
-            }
+            Self::Produce | Self::AddPartitionsToTxn => ErrorCode::TopicAuthorizationFailed,
+            Self::TxnOffsetCommit | Self::AddOffsetsToTxn => ErrorCode::GroupAuthorizationFailed,
             Self::EndTxn | Self::InitProducerId | Self::OffsetCommit | Self::Fetch => return None,
         })
     }
 
     /// Makes the broker reject the next such request.
-    pub(crate) fn rejection(self, code: ResponseError) -> Option<InjectedError> {
+    pub(crate) fn rejection(self, code: ErrorCode) -> Option<InjectedError> {
         let api = match self {
-            Self::Produce => ApiKey::Produce,
-            Self::EndTxn => ApiKey::EndTxn,
-            Self::TxnOffsetCommit => ApiKey::TxnOffsetCommit,
-            Self::AddOffsetsToTxn => ApiKey::AddOffsetsToTxn,
-            Self::AddPartitionsToTxn => ApiKey::AddPartitionsToTxn,
-            Self::InitProducerId => ApiKey::InitProducerId,
-            Self::OffsetCommit => ApiKey::OffsetCommit,
+            Self::Produce => Api::Produce,
+            Self::EndTxn => Api::EndTxn,
+            Self::TxnOffsetCommit => Api::TxnOffsetCommit,
+            Self::AddOffsetsToTxn => Api::AddOffsetsToTxn,
+            Self::AddPartitionsToTxn => Api::AddPartitionsToTxn,
+            Self::InitProducerId => Api::InitProducerId,
+            Self::OffsetCommit => return Some(InjectedError::offset_commit(Some(code))),
             Self::Fetch => return None,
         };
-        Some(InjectedError::numbered(api as i16, code.code()))
+        Some(InjectedError::next(api, code))
     }
 }

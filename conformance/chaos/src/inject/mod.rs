@@ -10,8 +10,8 @@ use std::io::Write;
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
+use fencepost::error_code::ErrorCode;
 use fencepost_conformance::recording::Sent;
-use kafka_protocol::ResponseError;
 
 pub(crate) use actions::perform;
 
@@ -384,7 +384,7 @@ fn reject(
     session: &mut Session<'_>,
     request: Message,
     fault: &Fault,
-    code: Option<ResponseError>,
+    code: Option<ErrorCode>,
 ) -> Result<Fired> {
     let injected = code.and_then(|it| fault.step?.rejection(it));
     let mut injected = injected.expect("the plan has only steps with such an error");
@@ -397,7 +397,7 @@ fn reject(
     if let Some(response) = exchange(session, request)? {
         response.forward();
     }
-    if code == Some(ResponseError::TopicAuthorizationFailed) {
+    if code == Some(ErrorCode::TopicAuthorizationFailed) {
         delay_abort(session, instance)?;
     }
     fired_if(
@@ -409,7 +409,7 @@ fn reject(
 /// Rejects a write, and then the abort. An application that exits instead has no abort that could fail.
 fn fail_abort(session: &mut Session<'_>, fault: &Fault, write: Message) -> Result<Fired> {
     let (instance, cause) = (write.instance, Fault::new(Kind::Error, Some(Step::Produce)));
-    let fired = reject(session, write, &cause, Some(ResponseError::InvalidRecord))?;
+    let fired = reject(session, write, &cause, Some(ErrorCode::InvalidRecord))?;
     let is_over = |it: &Session<'_>| {
         fired.is_err()
             || !it.instances.is_running(instance)

@@ -9,7 +9,7 @@ use fencepost::types::TopicPartition;
 pub struct InjectedError {
     api_key: i16,
     /// `None` applies the request and drops its response.
-    code: Option<i16>,
+    code: Option<ErrorCode>,
     times: u32,
     at: Option<TopicPartition>,
 }
@@ -33,20 +33,10 @@ impl InjectedError {
         Self::new(OFFSET_COMMIT, code)
     }
 
-    /// As [`Self::next`], with the protocol's numbers, some of which [`Api`] and [`ErrorCode`] lack.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn numbered(api_key: i16, code: i16) -> Self {
-        Self {
-            code: Some(code),
-            ..Self::new(api_key, None)
-        }
-    }
-
     pub(crate) fn new(api_key: i16, code: Option<ErrorCode>) -> Self {
         Self {
             api_key,
-            code: code.map(ErrorCode::code),
+            code,
             times: 1,
             at: None,
         }
@@ -90,7 +80,7 @@ impl InjectedErrors {
     }
 
     /// The error for an operation, if one is due.
-    pub(super) fn take(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<i16> {
+    pub(super) fn take(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<ErrorCode> {
         let found = self.pending.iter().position(|it| {
             let is_there = it.at.as_ref().is_none_or(|only| Some(only) == at);
             it.api_key == api_key && it.code.is_some() && is_there
@@ -99,7 +89,7 @@ impl InjectedErrors {
     }
 
     /// Consumes one use of an injected error.
-    fn count(&mut self, found: usize) -> Option<i16> {
+    fn count(&mut self, found: usize) -> Option<ErrorCode> {
         let injected = &mut self.pending[found];
         let code = injected.code;
         injected.times = injected.times.saturating_sub(1);

@@ -10,7 +10,7 @@ use kafka_protocol::ResponseError;
 use super::command::Blocks;
 use super::injected_errors::InjectedErrors;
 use crate::compat::Tamper;
-use crate::protocol::rejection::error_from_code;
+use crate::protocol::rejection::response_error;
 use crate::state::controller::Controller;
 use crate::state::hooks::{Hooks, Rights};
 use crate::state::queue::{Queue, Work};
@@ -98,7 +98,7 @@ impl Hooks for Injector {
     }
 
     fn reject(&mut self, api_key: i16, at: Option<&TopicPartition>) -> Option<ResponseError> {
-        self.injected_errors.take(api_key, at).map(error_from_code)
+        self.injected_errors.take(api_key, at).map(response_error)
     }
 
     fn drops_response(&mut self, api_key: i16) -> bool {
