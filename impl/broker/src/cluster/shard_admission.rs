@@ -5,9 +5,9 @@
 use super::shard_succession::Succession;
 
 const REPLACED: &str = "its shard was replaced by `fencepost cluster recover`. Stop all the old members, and delete their directories";
-const OUTDATED: &str = "it is older than what its shard has committed. To restore a backup, run `fencepost cluster recover` on it";
+const OUTDATED: &str = "it is older than what its shard has committed. To use this copy anyway, run `fencepost cluster recover` on it";
 const CONTESTED: &str = "it was recovered while its shard still runs. To replace that shard, stop all its members and recover this \
-                         directory again. To test a backup, recover it with another --cluster-id";
+                         directory again. To examine a copy, recover it with another --cluster-id";
 const PENDING: &str = "it was recovered, and is admitted once the members that it replaces have been silent for a few seconds";
 
 /// How the sender's lineage relates to the registered ones. Each `cluster recover` starts a lineage.

@@ -86,7 +86,10 @@ impl Store {
     }
 
     pub(crate) fn report_unreadable_log(&mut self, problem: String) {
-        self.report(format!("{problem}. Replace a cluster member. For a single broker, restore a backup or repair the disk, then restart it"));
+        self.report(format!(
+            "{problem}. Replace a cluster member. For a single broker, restore a backup or repair the disk, then restart it. \
+             As a last resort, `fencepost cluster recover --drop-corrupt-records` gives up the corrupt records and all earlier ones"
+        ));
         self.unreadable_log = Some(problem);
     }
 
