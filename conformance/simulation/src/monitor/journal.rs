@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use fencepost_storage::{Entry, Group, Metadata, Position};
 
-use super::view::Conditions;
+use super::view::{Conditions, Recovery};
 
 /// The longest that one thread of a broker takes to react to another, in milliseconds.
 const REACTION_MS: i64 = 100;
@@ -113,6 +113,13 @@ impl Journal {
             .iter()
             .map(|it| (it.position, it.entry.clone(), it.times.1));
         self.entries.iter().cloned().chain(proposed).collect()
+    }
+
+    /// The uncommitted entries may rest on what another shard has just lost.
+    pub(super) fn begin_lossy_recovery(&mut self) {
+        for proposed in &mut self.proposed {
+            proposed.conditions.recovery = Recovery::Lossy;
+        }
     }
 
     /// Discards the uncommitted entries.

@@ -267,6 +267,9 @@ impl Monitor {
             self.journals[shard].is_rewound,
         ) = (history.entries, true);
         self.assume(|it| it.recovery = Recovery::Lossy);
+        self.journals
+            .iter_mut()
+            .for_each(Journal::begin_lossy_recovery);
         // No earlier transaction has to end as its client requests.
         self.transactions.reload(&self.shards);
         let topics = self

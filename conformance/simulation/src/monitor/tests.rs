@@ -65,3 +65,18 @@ fn a_request_and_its_retry_justify_one_append_each() {
     commit(&mut monitor, 2);
     assert_eq!(monitor.violation.map(|it| it.0), Some(UNREQUESTED));
 }
+
+#[test]
+fn a_recovery_applies_to_the_uncommitted_entries_of_other_shards() {
+    let mut monitor = Monitor::new(&Swarm::default());
+    monitor.add_shard();
+    monitor.elected(1, 1, Position(0), 0);
+    let entry = Entry::Batch {
+        at: AT,
+        batch: batch(0),
+    };
+    monitor.proposed(1, 1, (vec![entry], Position(1)), 0);
+    monitor.rewind(CONTROLLER, History::default(), Position(0));
+    let committed = monitor.journals[1].commit_next(1, Position(1), 0);
+    assert_eq!(committed.unwrap().conditions.recovery, Recovery::Lossy);
+}

@@ -84,7 +84,7 @@ pub(super) fn restore_without_recovery(operator: &mut Operator) -> Option<()> {
     if runs_alone {
         others.clone().for_each(|other| operator.stop_shard(other));
     } else if restarts_all {
-        operator.restart_shards_except(shard);
+        operator.restart_shards_except(&[shard]);
     }
     operator.note(format!(
         "start the backup of shard {shard} without a recovery"

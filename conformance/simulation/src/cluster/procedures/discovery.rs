@@ -43,7 +43,7 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
     (shards.iter().all(|members| members.len() > 1)).then_some(())?;
     if operator.chance(50) {
         // In the first term, every member has the leader's epoch from its start.
-        operator.restart_shards_except(usize::MAX);
+        operator.restart_shards_except(&[]);
         operator.cluster.await_health();
     }
     if operator.chance(40) {

@@ -124,7 +124,7 @@ impl Operator {
 
     pub(super) fn conclude(&mut self) {
         // The records must be on disk, not only in a leader's memory.
-        self.restart_shards_except(CONTROLLER);
+        self.restart_shards_except(&[CONTROLLER]);
         self.cluster.await_health();
         self.note("the clients read everything".to_owned());
         self.load.check(&mut self.cluster);
@@ -163,10 +163,10 @@ impl Operator {
         }
     }
 
-    pub(super) fn restart_shards_except(&mut self, spared: usize) {
+    pub(super) fn restart_shards_except(&mut self, spared: &[usize]) {
         self.load.apply(&mut self.cluster);
-        self.note(format!("restart every shard but {spared}"));
-        for shard in (0..self.cluster.shards.len()).filter(|shard| *shard != spared) {
+        for shard in (0..self.cluster.shards.len()).filter(|shard| !spared.contains(shard)) {
+            self.note(format!("restart shard {shard}"));
             self.stop_shard(shard);
             self.start_shard(shard);
         }
@@ -229,7 +229,7 @@ impl Operator {
         if self.chance(50) {
             // A store treats the logs that it has found at its start differently from later ones.
             if self.chance(50) {
-                self.restart_shards_except(CONTROLLER);
+                self.restart_shards_except(&[CONTROLLER]);
                 self.cluster.await_health();
             }
             self.recreate_topic();
