@@ -10,7 +10,7 @@ use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{self, Target};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::traces::{NotEnabled, Trace, replay};
-use fencepost_model::{actor_model, builtin_traces, progress, select, warnings};
+use fencepost_model::{actor_model, builtin_traces, select, warnings};
 use fencepost_spec::extended::{Expect, Id};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -174,17 +174,12 @@ fn subject(args: &Explore) -> Result<Subject, Failure> {
     Ok(Subject::Scenario(target, property))
 }
 
-/// The first property that the mutant violates here and that the UI can search for.
+/// The first property that the mutant violates here. stateright's UI prefers one that the actors have.
 fn violated_by_mutant(target: Target, ui: Ui) -> Option<Id> {
     let expected = target.mutant.map(|_| target.expected_violations())?;
     let is_searchable = |id: &Id| ui == Ui::Fencepost || actor_model::is_checked(*id);
     let found = expected.iter().copied().find(is_searchable);
-    if found.is_none() && !expected.is_empty() {
-        progress::note(
-            "stateright does not check the liveness property that this mutant violates, so it opens at the initial state",
-        );
-    }
-    found
+    found.or(expected.first().copied())
 }
 
 /// The first matching plan of the mutant, or else the scenario under its last rule set.

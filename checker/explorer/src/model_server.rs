@@ -44,14 +44,14 @@ fn free_address() -> io::Result<SocketAddr> {
 }
 
 /// Starts stateright's server on an address from `pick`, retrying if it is in use. Returns once the server is listening.
-fn start(
-    shown: &Adapter<impl Model>,
+fn start<M: Model>(
+    shown: &Adapter<M>,
     mut pick: impl FnMut() -> io::Result<SocketAddr>,
 ) -> Result<(SocketAddr, JoinHandle<()>), Failure> {
     for _ in 0..TRIES {
         let address = pick().map_err(|error| Failure::Internal(error.to_string()))?;
         // With the same type as stateright's own page has, its server is compiled once for each model.
-        let served = Presentation::new(shown.clone(), Vec::new());
+        let served = Presentation::<Adapter<M>>::new(shown.clone(), Vec::new());
         let server = thread::spawn(move || drop(served.checker().threads(1).serve(address)));
         if listens(address, &server, shown) {
             return Ok((address, server));

@@ -26,11 +26,20 @@ pub(crate) struct Exhibit {
     pub explanation: String,
 }
 
-pub(crate) struct Presentation<M: Model> {
-    model: M,
+/// The page shows the Rust type of its model, so `Presentation` takes a type that only names the model.
+pub(crate) trait Subject {
+    type Model: Model;
+}
+
+impl<M: Model> Subject for M {
+    type Model = M;
+}
+
+pub(crate) struct Presentation<S: Subject> {
+    model: S::Model,
     /// Each with the states of its path.
-    exhibits: Vec<(Exhibit, Vec<M::State>)>,
-    properties: Vec<(&'static str, Condition<M>)>,
+    exhibits: Vec<(Exhibit, Vec<<S::Model as Model>::State>)>,
+    properties: Vec<(&'static str, Condition<S::Model>)>,
 }
 
 enum Condition<M: Model> {
@@ -45,7 +54,7 @@ fn name(id: Id) -> &'static str {
     format!("{} {}", id.name(), id.row().name).leak()
 }
 
-impl<M: Model<State: Clone + PartialEq>> Presentation<M> {
+impl<S: Subject<Model = M>, M: Model<State: Clone + PartialEq>> Presentation<S> {
     /// Without exhibits, the checker searches the whole model for violations of all its properties.
     ///
     /// # Panics
@@ -98,7 +107,11 @@ impl<M: Model<State: Clone + PartialEq>> Presentation<M> {
     }
 }
 
-impl<M: Model<State: Clone + PartialEq + Debug, Action: Clone + Debug>> Model for Presentation<M> {
+impl<S, M> Model for Presentation<S>
+where
+    S: Subject<Model = M>,
+    M: Model<State: Clone + PartialEq + Debug, Action: Clone + Debug>,
+{
     type State = M::State;
     type Action = M::Action;
 

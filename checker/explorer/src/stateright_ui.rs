@@ -2,18 +2,18 @@
 
 use crate::adapter::Adapter;
 use crate::child::exit_with_parent;
-use crate::presentation::{Exhibit, Presentation};
+use crate::presentation::{Exhibit, Presentation, Subject};
 use fencepost_model::actor_model;
 use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::export::html;
-use fencepost_model::model::{Model as _, Target, with_model};
+use fencepost_model::model::{Model as _, Source, Target, with_model};
 use fencepost_model::output::print_text;
 use fencepost_model::traces::{Replay, Trace, replay};
 use fencepost_model::{address, progress, select};
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
-use fencepost_spec::extended::Id;
+use fencepost_spec::extended::{ExtendedWorld, Id};
 use maud::html;
 use stateright::Model;
 use std::fmt::Debug;
@@ -44,6 +44,13 @@ pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, 
     }
 }
 
+/// The manual's name for the model.
+enum ProtocolModel {}
+
+impl Subject for ProtocolModel {
+    type Model = Adapter<ExtendedWorld>;
+}
+
 pub(crate) struct Server {
     /// The URL fragment that opens the counterexample; empty without one.
     pub fragment: String,
@@ -63,6 +70,11 @@ impl Server {
         expected: &[Id],
     ) -> Result<Self, Failure> {
         let system = actor_model::system(target)?;
+        // The actors have no liveness properties.
+        if let Some(id) = property.filter(|id| !actor_model::is_checked(*id)) {
+            let trace = crate::counterexample::counterexample(target, id)?;
+            return Self::of_trace(listener, &trace, &replay(&trace)?);
+        }
         let mut exhibits = match (property, expected) {
             (None, []) => Vec::new(),
             (None, _) => counterexamples(&system, target, expected)?,
@@ -99,7 +111,7 @@ impl Server {
                 "a brief search found no known violation, so the page opens at the initial state; --at searches longer",
             );
         }
-        Self::start(listener, system, exhibits)
+        Self::start::<ActorSystem, _>(listener, system, exhibits)
     }
 
     /// Opens a trace at its last step. Its steps are those of its own model, which has reductions that the actor model lacks.
@@ -118,23 +130,29 @@ impl Server {
             violated,
             explanation: explanation(trace, replay),
         }];
-        with_model!(trace.target, |model| Self::start(
+        let title = trace.target.title();
+        if let Source::Protocol(entry) = trace.target.scenario.source {
+            let model = Adapter::new(ExtendedWorld::build(entry, trace.target), title);
+            return Self::start::<ProtocolModel, _>(listener, model.standalone(), exhibits);
+        }
+        with_model!(trace.target, |model| Self::start::<Adapter<_>, _>(
             listener,
-            Adapter::new(model, trace.target.title()).standalone(),
+            Adapter::new(model, title).standalone(),
             exhibits
         ))
     }
 
     /// Serves on the listener's address. Returns once the page is ready.
-    fn start<M>(listener: TcpListener, model: M, exhibits: Vec<Exhibit>) -> Result<Self, Failure>
+    fn start<S, M>(listener: TcpListener, model: M, exhibits: Vec<Exhibit>) -> Result<Self, Failure>
     where
+        S: Subject<Model = M> + 'static,
         M: Model + Send + Sync + 'static,
         M::State: Clone + Debug + Hash + PartialEq + Send + Sync,
         M::Action: Clone + Debug + PartialEq + Send + Sync,
     {
         let internal = |error: io::Error| Failure::Internal(error.to_string());
         let opened = exhibits.first().map(|exhibit| exhibit.choices.clone());
-        let presentation = Presentation::new(model, exhibits);
+        let presentation = Presentation::<S>::new(model, exhibits);
         let address = listener.local_addr().map_err(internal)?;
         // stateright binds its own socket. The listener has reserved the port during the search.
         drop(listener);

@@ -253,7 +253,7 @@ fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String 
         for property in run.execution.violated {
             text += &format!(
                 "  Under the trace's rules, it violates {} too.\n",
-                property.name()
+                fencepost_model::output::property_names([property.name()])
             );
         }
         for (step, fix) in trace_file(file).iter().flat_map(lockstep::disabled_fixes) {

@@ -207,7 +207,10 @@ fn reports_show_what_the_implementation_shares_and_what_was_not_compared() {
     );
     let trace = format!("{folder}/S1_unexpected_error_fencepost.trace");
     let replay = text(&["replay", &trace, "--on", "impl"]);
-    assert!(replay.contains("violates S1 too"), "{replay}");
+    assert!(
+        replay.contains("violates no lost commit (S1) too"),
+        "{replay}"
+    );
     let replay = text(&["replay", "S7_bump_retry_tv1.trace", "--on", "impl"]);
     assert!(replay.contains("fix log.log_last_epoch=on"), "{replay}");
     let report = format!("{folder}/report.xml");

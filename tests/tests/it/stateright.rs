@@ -92,7 +92,7 @@ fn what_stateright_cannot_do_is_a_usage_error() {
         ("check kill --engine stateright", "only the protocol model"),
         (explore, "needs a scenario"),
         (&format!("{explore} kill"), "only the protocol model"),
-        (&format!("{explore} smoke --at L1"), "liveness property"),
+        (&format!("{explore} smoke --at L1"), "L1 is not violated"),
         (&format!("{explore} smoke --at S1"), "S1 is not violated"),
     ] {
         let output = run(line);
@@ -148,6 +148,11 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
             "L2 is violated",
         ),
         (
+            "late-callback --rules tv2 --at L2",
+            &["L2"],
+            "L2 is violated",
+        ),
+        (
             "10_two_phase_overflow.trace",
             &[],
             "<th>NextProducerId</th>",
@@ -161,6 +166,7 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
             serde_json::from_str(&response.body).expect("JSON")
         };
         let status = get("/.status");
+        assert!(!status.to_string().contains("Extended"), "{status}");
         let properties = status["properties"].as_array().expect("a list");
         let found = properties.iter().filter(|it| it[2].is_string());
         let found = found.filter_map(|it| Some(it[1].as_str()?.split_once(' ')?.0));
