@@ -10,7 +10,7 @@ use fencepost::types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::bulk_sync::BulkSync;
 use crate::read_ahead::Generation;
-use crate::segments::{Appender, LogFiles, ReadCursor, SegmentLimits, StoredLog};
+use crate::segments::{Appender, LogFiles, SegmentLimits, StoredLog};
 use crate::verified::Verified;
 
 /// The recovered state of a partition.
@@ -42,7 +42,6 @@ pub(crate) struct PartitionLog {
     /// Whether the next checkpoint closes the active segment.
     must_roll: bool,
     generation: Generation,
-    cursor: ReadCursor,
 }
 
 impl PartitionLog {
@@ -88,7 +87,7 @@ impl PartitionLog {
 
     /// Truncates to `to`. Returns whether segments were affected; if so, a checkpoint must precede the next write to them.
     pub(crate) fn truncate(&mut self, files: &LogFiles<'_>, to: Offset) -> io::Result<bool> {
-        self.invalidate_reads();
+        self.generation = Generation::default();
         let reaches_segments = to < self.stored.end;
         if reaches_segments {
             let (stored, producers) = files.cut(&self.stored, to)?;
@@ -162,12 +161,7 @@ impl PartitionLog {
     /// Switches to compacted segments. The tail stays, since a checkpoint step may have deferred it.
     pub(crate) fn install_compacted(&mut self, stored: StoredLog) {
         self.stored = Arc::new(stored);
-        self.invalidate_reads();
-    }
-
-    fn invalidate_reads(&mut self) {
         self.generation = Generation::default();
-        self.cursor = ReadCursor::default();
     }
 
     /// Drops the segments wholly below the log start offset. The log stays dirty.
@@ -190,14 +184,13 @@ impl PartitionLog {
     ) -> io::Result<Verified> {
         let from = from.max(self.start());
         let mut next = from;
-        while let Some(found) = files.find(&self.stored, next, &self.cursor)? {
+        while let Some(found) = files.find(&self.stored, next)? {
             let Verified {
                 batches: mut read,
                 range,
             } = files.read(&self.stored, found, max_bytes)?;
             if !read.is_empty() {
                 read.retain(|batch| batch.next_offset() <= below);
-                self.cursor.advance(&self.stored, found, &read);
                 return Ok(Verified {
                     batches: read,
                     range,

@@ -36,7 +36,6 @@ pub(crate) use layout::{
     DIR, EPOCHS, Kind, PARTITION_METADATA, dir, partitions, remove_others, remove_topics,
 };
 pub(crate) use limits::{CompactionLimits, SegmentLimits};
-pub(crate) use read::ReadCursor;
 pub(crate) use segment::Segment;
 pub(crate) use stored_log::StoredLog;
 pub(crate) use unopened::{check_unopened, read_unopened};

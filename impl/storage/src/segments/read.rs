@@ -1,7 +1,6 @@
 //! Reads a partition's batches.
 
 use std::io;
-use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
 use fencepost::batch::{BatchError, HEADER_LEN, RecordBatch};
@@ -30,37 +29,6 @@ impl FoundAt {
     /// The offset at which the segment ends.
     pub(crate) fn segment_end(self, log: &StoredLog) -> Offset {
         log.segments[self.segment].end
-    }
-}
-
-/// Where the last read of a log ended. A consumer that continues there needs no index lookup, which takes dozens of system calls.
-/// Truncation and compaction move batches, so they must replace it.
-#[derive(Debug, Default)]
-pub(crate) struct ReadCursor(Mutex<Option<ReadEnd>>);
-
-#[derive(Clone, Copy, Debug)]
-struct ReadEnd {
-    offset: Offset,
-    /// Retention renumbers the segments.
-    segment_base: Offset,
-    position: u64,
-}
-
-impl ReadCursor {
-    /// Records that these batches were read at `from`.
-    pub(crate) fn advance(&self, log: &StoredLog, from: FoundAt, batches: &[RecordBatch]) {
-        let bytes: usize = batches.iter().map(|batch| batch.bytes().len()).sum();
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) =
-            batches.last().map(|last| ReadEnd {
-                offset: last.next_offset(),
-                segment_base: log.segments[from.segment].base,
-                position: from.position + bytes as u64,
-            });
-    }
-
-    fn position(&self, segment: &Segment, offset: Offset) -> Option<u64> {
-        let end = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
-        (end.offset == offset && end.segment_base == segment.base).then_some(end.position)
     }
 }
 
@@ -253,25 +221,15 @@ impl LogFiles<'_> {
         Ok(position)
     }
 
-    /// The first batch that ends after `offset`. If that batch may be corrupt, this or reading it fails.
-    pub(crate) fn find(
-        &self,
-        log: &StoredLog,
-        offset: Offset,
-        cursor: &ReadCursor,
-    ) -> io::Result<Option<FoundAt>> {
+    /// The first batch that ends after `offset`. Fails if that batch may be corrupt.
+    pub(crate) fn find(&self, log: &StoredLog, offset: Offset) -> io::Result<Option<FoundAt>> {
         let first = log.segments.partition_point(|it| it.end <= offset);
         let Some(segment) = log.segments.get(first) else {
             return Ok(None);
         };
-        let position = match cursor.position(segment, offset) {
-            Some(position) => position,
-            None => {
-                let near = self.position_before(segment, offset);
-                let is_before = |batch: &RecordBatch| batch.next_offset() <= offset;
-                self.pass(segment, near, is_before, |it| it.next_offset <= offset)?
-            }
-        };
+        let near = self.position_before(segment, offset);
+        let is_before = |batch: &RecordBatch| batch.next_offset() <= offset;
+        let position = self.pass(segment, near, is_before, |it| it.next_offset <= offset)?;
         Ok(Some(FoundAt {
             segment: first,
             position,

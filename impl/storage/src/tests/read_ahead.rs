@@ -1,4 +1,4 @@
-//! Reading ahead and continuing at a cursor change how the disk is read, and never what a consumer receives.
+//! Reading ahead changes when the disk is read, and never what a consumer receives.
 
 use fencepost::batch::RecordBatch;
 use fencepost::types::{Offset, Timestamp};
@@ -18,13 +18,13 @@ fn random_offset(random: &mut Random, from: Offset, to: Offset) -> Offset {
 }
 
 #[test]
-fn a_planned_or_continued_read_returns_what_the_log_holds_when_it_is_requested() {
+fn a_planned_read_returns_what_the_log_holds_when_it_is_requested() {
     let settings = [
         ("cleanup.policy", "compact"),
         ("segment.bytes", "300"),
         ("min.cleanable.dirty.ratio", "0"),
     ];
-    for seed in 0..80 {
+    for seed in 0..40 {
         let random = &mut Random::new(seed);
         let mut topic = Topic::new(Fsync::Group, &settings);
         topic.append(batch(0, "0=first"));
@@ -34,16 +34,11 @@ fn a_planned_or_continued_read_returns_what_the_log_holds_when_it_is_requested()
         let mut compacted = Offset::ZERO;
         for step in 0..60 {
             topic.append(batch(step, &format!("{}={step}", random.below(3))));
-            let mut from = random_offset(random, start, topic.end);
-            if seed % 2 == 0 {
-                let ahead = topic.storage.reader.plan_read(at(0), from, MAX_BYTES);
-                // Otherwise the consumer's request overtakes the thread that reads ahead.
-                if random.chance(80) {
-                    ahead.unwrap().run();
-                }
-            } else {
-                let earlier = read(&topic, random_offset(random, start, from), from).unwrap();
-                from = earlier.last().map_or(from, RecordBatch::next_offset);
+            let from = random_offset(random, start, topic.end);
+            let ahead = topic.storage.reader.plan_read(at(0), from, MAX_BYTES);
+            // Otherwise the consumer's request overtakes the thread that reads ahead.
+            if random.chance(80) {
+                ahead.unwrap().run();
             }
             match random.below(10) {
                 0..4 => topic.checkpoint(step),
