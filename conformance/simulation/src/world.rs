@@ -497,10 +497,10 @@ impl World {
             FaultKind::FullDisk(left) => {
                 self.record("full-disk");
                 self.machine.fill(left);
-                self.shared
-                    .borrow_mut()
-                    .queue
-                    .after(FULL, ScheduledEvent::DiskSpaceFreed);
+                let shared = &mut *self.shared.borrow_mut();
+                shared.queue.after(FULL, ScheduledEvent::DiskSpaceFreed);
+                let freed = shared.queue.millis() + FULL.as_millis() as i64;
+                shared.monitor.disturb(CONTROLLER, freed);
             }
             // As in Kafka, a step back would postpone those timeouts.
             FaultKind::ClockStep(..0) if self.is_settling => {}

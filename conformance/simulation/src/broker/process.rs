@@ -151,7 +151,13 @@ impl Process {
             Turn::Wake => {}
             Turn::Write => {
                 let group = self.gate.journal().0.take();
-                let up_to = self.writer.write(group.as_slice())?;
+                let Some(up_to) = self.writer.write_unless_full(group.as_slice())? else {
+                    self.gate.journal().0 = group;
+                    return Ok(Step {
+                        turns: vec![(REST, Turn::Write)],
+                        ..Step::default()
+                    });
+                };
                 self.written_at = clock.elapsed;
                 return Ok(Step {
                     turns: vec![

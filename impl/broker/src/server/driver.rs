@@ -84,6 +84,9 @@ impl Driver {
 
     /// Commits what has been appended, and sends the last responses.
     async fn drain(mut self, messages: &mut Messages) -> io::Result<()> {
+        if let Some(gate) = &mut self.gate {
+            gate.journal().begin_shutdown();
+        }
         self.propose()?;
         while self.gate.as_ref().is_some_and(CommitGate::is_in_flight) {
             match messages.next().await {

@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::TcpStream;
 
 use fencepost::types::TransactionVersion;
-use fencepost_storage::{Disk, DiskFile, Lock, Options, SimDisk, Storage};
+use fencepost_storage::{Disk, DiskFile, Fsync, Lock, Options, Recovered, SimDisk, Storage};
 
 use super::*;
 use crate::node::{NodeConfig, Unwatched};
@@ -180,26 +180,74 @@ impl Disk for PanickingDisk {
     }
 }
 
+fn open(disk: impl Disk + 'static, fsync: Fsync) -> (Storage, Recovered) {
+    let options = Options {
+        fsync,
+        ..Options::default()
+    };
+    Storage::open(Arc::new(disk), options).expect("an empty directory")
+}
+
+fn server_on((storage, recovered): (Storage, Recovered)) -> Server {
+    let ends = (storage.journal, storage.reader);
+    let disk = Some((storage.writer, storage.background));
+    let config = ServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)));
+    let started = Server::start(config, disk, |address, clock| {
+        let advertised = (address.ip().to_string(), address.port());
+        let config = NodeConfig::new(advertised, TransactionVersion::V2);
+        let node = Node::open(config, clock, Box::new(Unwatched), ends, recovered);
+        node.map_err(io::Error::other)
+    });
+    started.expect("a server")
+}
+
+fn wait(server: Server) -> io::Result<()> {
+    let (sender, ended) = mpsc::channel();
+    thread::spawn(move || sender.send(server.wait()));
+    ended.recv_timeout(TIMEOUT).expect("the broker stops")
+}
+
 #[test]
 fn a_panicking_storage_thread_stops_the_broker() {
     for thread in ["fencepost-journal", "fencepost-segments"] {
         let disk = SimDisk::new(1);
-        let opened = Storage::open(Arc::new(PanickingDisk { disk, thread }), Options::default());
-        let (storage, recovered) = opened.expect("an empty directory");
-        let ends = (storage.journal, storage.reader);
-        let disk = Some((storage.writer, storage.background));
-        let config = ServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)));
-        let started = Server::start(config, disk, |address, clock| {
-            let advertised = (address.ip().to_string(), address.port());
-            let config = NodeConfig::new(advertised, TransactionVersion::V2);
-            let node = Node::open(config, clock, Box::new(Unwatched), ends, recovered);
-            node.map_err(io::Error::other)
-        });
-        let server = started.expect("a server");
-        let (sender, ended) = mpsc::channel();
-        thread::spawn(move || sender.send(server.wait()));
-        let ended = ended.recv_timeout(TIMEOUT).expect("the broker stops");
+        let ended = wait(server_on(open(
+            PanickingDisk { disk, thread },
+            Fsync::Group,
+        )));
         let error = ended.expect_err("a thread has panicked").to_string();
         assert_eq!(error, format!("thread {thread} panicked"));
+    }
+}
+
+#[test]
+fn a_full_disk_delays_responses_but_not_the_shutdown() {
+    /// InitProducerId 0 without a transactional ID. Its producer ID must be durable.
+    const INIT: &[u8] = b"\0\0\0\x10\0\x16\0\0\0\0\0\x01\xff\xff\xff\xff\0\0\0\x01";
+    for (fsync, is_freed) in [
+        (Fsync::Group, true),
+        (Fsync::Never, true),
+        (Fsync::Group, false),
+    ] {
+        let disk = SimDisk::new(1);
+        let storage = open(disk.clone(), fsync);
+        disk.set_capacity(0);
+        let server = server_on(storage);
+        let mut stream = connect(&server);
+        stream.write_all(INIT).unwrap();
+        stream
+            .set_read_timeout(Some(Duration::from_millis(300)))
+            .unwrap();
+        assert_eq!(
+            response(&mut stream).unwrap_err().kind(),
+            io::ErrorKind::WouldBlock
+        );
+        if is_freed {
+            disk.set_capacity(u64::MAX);
+            stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+            assert_eq!(response(&mut stream).unwrap(), 1);
+        }
+        server.stopper()();
+        assert_eq!(wait(server).is_ok(), is_freed);
     }
 }

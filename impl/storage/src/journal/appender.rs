@@ -17,8 +17,7 @@ const FILL_BYTES: u64 = 1 << 20;
 /// A frame that will be fsynced is padded to the kernel's unit of writing.
 const PAGE: usize = 4096;
 
-/// The open end of the journal. After an error its state is unknown, so it must not be used again, unless
-/// [`Self::undo_if_full`] accepts that error.
+/// The open end of the journal. After an error its state is unknown, so it must not be used again.
 #[derive(Debug)]
 pub(super) struct Appender {
     /// The frame that is being filled.
@@ -102,8 +101,15 @@ impl Appender {
         }
     }
 
-    /// Writes the current frame, starts the next one, and returns where the written one is.
-    pub(super) fn write_frame(&mut self) -> io::Result<Location> {
+    /// Writes the current frame, starts the next one, and returns where the written one is. `None` if the disk is full.
+    pub(super) fn write_frame(&mut self) -> io::Result<Option<Location>> {
+        match self.try_write_frame() {
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => self.undo().map(|()| None),
+            result => result.map(Some),
+        }
+    }
+
+    fn try_write_frame(&mut self) -> io::Result<Location> {
         let align = match self.options.fsync {
             Fsync::Group => PAGE,
             Fsync::Never => SECTOR,
@@ -145,10 +151,7 @@ impl Appender {
     }
 
     /// Discards a frame that the disk had no space for. Unlike a failed fsync, that leaves no doubt about the earlier frames.
-    pub(super) fn undo_if_full(&mut self, error: io::Error) -> io::Result<()> {
-        if error.kind() != io::ErrorKind::StorageFull {
-            return Err(error);
-        }
+    fn undo(&mut self) -> io::Result<()> {
         // The retry may go to another file, so no part of this attempt may survive.
         if self.file.len()? > self.offset {
             self.file.set_len(self.offset)?;

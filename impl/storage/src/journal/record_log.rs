@@ -124,9 +124,8 @@ impl RecordLog {
         for (count, record) in (1..).zip(records).skip(self.written.len()) {
             self.appender.frame.push_record(record);
             if self.appender.frame.is_full() || count == records.len() {
-                let frame = match self.appender.write_frame() {
-                    Ok(frame) => frame,
-                    Err(error) => return self.appender.undo_if_full(error).map(|()| None),
+                let Some(frame) = self.appender.write_frame()? else {
+                    return Ok(None);
                 };
                 self.written
                     .extend((0..count - self.written.len()).map(|index| Address { frame, index }));
@@ -144,7 +143,6 @@ impl RecordLog {
     pub fn confirm(&mut self) -> io::Result<()> {
         self.appender
             .confirm()
-            .or_else(|error| self.appender.undo_if_full(error))
             .map_err(|it| self.appender.describe(&it))
     }
 

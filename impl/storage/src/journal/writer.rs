@@ -4,6 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustix::io::Errno;
+
 use super::appender::Appender;
 use super::backlog::{Backlog, Chunk};
 use super::entry::{Entry, Group, Position};
@@ -31,6 +33,8 @@ pub struct Writer {
     disk: Arc<dyn Disk>,
     backlog: Arc<Backlog>,
     _lock: Arc<Lock>,
+    /// The end of the journal before the groups that wait for disk space. Some of their frames may be written.
+    unfinished: Option<(Location, Position)>,
     /// Set by the first error, after which the on-disk state is unknown.
     has_failed: bool,
 }
@@ -54,6 +58,7 @@ impl Writer {
             disk,
             backlog,
             _lock: lock,
+            unfinished: None,
             has_failed: false,
         })
     }
@@ -68,11 +73,26 @@ impl Writer {
     /// # Panics
     /// If there is a gap between the previous group and these.
     pub fn write(&mut self, groups: &[Group]) -> io::Result<Position> {
-        if groups.is_empty() && !self.has_failed {
-            return Ok(self.appender.written());
+        match self.write_unless_full(groups)? {
+            Some(durable) => Ok(durable),
+            None => self.guarded(|_| Err(Errno::NOSPC.into())),
         }
-        let (start, applied) = (self.location(), self.appender.written());
-        let durable = self.guarded(|writer| writer.write_groups(groups))?;
+    }
+
+    /// As [`Self::write`], but returns `None` if the disk is full. The next call must then have the same groups.
+    #[doc(hidden)]
+    pub fn write_unless_full(&mut self, groups: &[Group]) -> io::Result<Option<Position>> {
+        if groups.is_empty() && !self.has_failed {
+            return Ok(Some(self.appender.written()));
+        }
+        let (start, applied) = self
+            .unfinished
+            .unwrap_or((self.location(), self.appender.written()));
+        let Some(durable) = self.guarded(|writer| writer.write_groups(groups, applied))? else {
+            self.unfinished = Some((start, applied));
+            return Ok(None);
+        };
+        self.unfinished = None;
         if durable > applied {
             let entries = groups.iter().flat_map(|group| &group.entries);
             self.backlog.push(Chunk {
@@ -83,7 +103,7 @@ impl Writer {
                 end: self.location(),
             });
         }
-        Ok(durable)
+        Ok(Some(durable))
     }
 
     /// Whether writing this group is one small write to the page cache: it needs no fsync and no new file.
@@ -157,41 +177,55 @@ impl Writer {
         })
     }
 
-    fn write_groups(&mut self, groups: &[Group]) -> io::Result<Position> {
+    /// The groups follow position `last`.
+    fn write_groups(
+        &mut self,
+        groups: &[Group],
+        mut last: Position,
+    ) -> io::Result<Option<Position>> {
         let mut must_sync = self.options.fsync == Fsync::Group;
-        let (mut last, mut next_producer_id) = (self.appender.written(), 0);
+        // An earlier attempt may have met an entry that needs an fsync.
+        must_sync |= self.unfinished.is_some();
+        let mut next_producer_id = 0;
         for group in groups {
             assert_eq!(group.first, last.next(), "a group is missing");
             last = group.last();
-            for entry in &group.entries {
-                must_sync |= self.policy.record(entry);
+            for (position, entry) in (group.first.0..).zip(&group.entries) {
                 if let Entry::Metadata(Metadata::NextProducerId(next)) = entry {
                     next_producer_id = next_producer_id.max(*next);
                 }
+                if position <= self.appender.written().0 {
+                    continue;
+                }
+                must_sync |= self.policy.record(entry);
                 self.appender.frame.push(entry);
-                if self.appender.frame.is_full() {
-                    self.write_frame()?;
+                if self.appender.frame.is_full() && !self.write_frame()? {
+                    return Ok(None);
                 }
             }
         }
-        if self.appender.frame.count() > 0 {
-            self.write_frame()?;
+        if self.appender.frame.count() > 0 && !self.write_frame()? {
+            return Ok(None);
         }
         if must_sync {
             self.sync()?;
         }
         self.issued.raise(self.disk.as_ref(), next_producer_id)?;
-        Ok(self.appender.written())
+        Ok(Some(self.appender.written()))
     }
 
-    fn write_frame(&mut self) -> io::Result<()> {
+    /// Returns whether the disk had space for it.
+    fn write_frame(&mut self) -> io::Result<bool> {
         let file = self.location().file;
-        if self.appender.write_frame()?.file != file {
+        let Some(written) = self.appender.write_frame()? else {
+            return Ok(false);
+        };
+        if written.file != file {
             // The maintenance thread checks only between checkpoints, which may take long. It also reports any error.
             let _ = self.backlog.is_low_on_space(self.disk.as_ref());
             self.appender.release_before(self.backlog.first_needed());
         }
-        Ok(())
+        Ok(true)
     }
 
     fn sync(&mut self) -> io::Result<()> {

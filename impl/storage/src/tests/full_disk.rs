@@ -3,7 +3,7 @@
 use fencepost::types::{Offset, Timestamp};
 
 use super::support::{TOPIC, at, create_topic, open, read_all, records, small, write};
-use crate::{Entry, Fsync, Metadata, SimDisk};
+use crate::{Entry, Fsync, Metadata, Random, SimDisk};
 
 const NOW: Timestamp = Timestamp::from_millis(0);
 
@@ -149,4 +149,42 @@ fn a_checkpoint_that_runs_out_of_space_releases_what_it_wrote() {
     disk.set_capacity(used + 3000);
     storage.background.checkpoint(NOW).unwrap_err();
     assert_eq!(logs(), before);
+}
+
+#[test]
+fn a_group_that_waits_for_space_is_written_exactly_once() {
+    let mut waits = 0;
+    for seed in 0..100 {
+        let (disk, mut random) = (SimDisk::with_varied_buffers(seed), Random::new(seed));
+        let (mut storage, _) = open(&disk, small(Fsync::Group)).unwrap();
+        storage.journal.append(create_topic(1));
+        let mut appended = Vec::new();
+        for _ in 0..10 {
+            for _ in 0..=random.below(5) {
+                let batch = records(appended.len() as i64, &[random.below(6000) as usize], 1);
+                appended.push(batch.clone());
+                storage.journal.append(Entry::Batch { at: at(0), batch });
+            }
+            let groups = [storage.journal.take_group().unwrap()];
+            let mut capacity = disk.files().iter().map(|(_, length)| length).sum();
+            disk.set_capacity(capacity);
+            while storage.writer.write_unless_full(&groups).unwrap().is_none() {
+                waits += 1;
+                capacity += random.below(8000);
+                disk.set_capacity(capacity);
+            }
+            storage.writer.rest().unwrap();
+            disk.set_capacity(u64::MAX);
+            if random.chance(20) {
+                storage.background.checkpoint(NOW).unwrap();
+            }
+        }
+        disk.lose_power();
+        let (storage, recovered) = open(&disk, small(Fsync::Group)).unwrap();
+        assert!(
+            read_all(&storage, &recovered).unwrap()[&at(0)] == appended,
+            "seed {seed}"
+        );
+    }
+    assert!(waits > 100, "{waits}");
 }
