@@ -20,7 +20,7 @@ pub(super) fn of(shard: ShardId, contents: &Contents) -> Vec<String> {
     #[rustfmt::skip]
     let caveats = [
         (true, "Acknowledged writes that this directory lacks are lost. Reset any offsets that applications store elsewhere."),
-        (true, "Every open transaction is aborted, two-phase ones included, and every transactional producer is fenced."),
+        (true, "Every open transaction in the transaction log is aborted, two-phase ones included, and every producer in it is fenced."),
         (true, "Retention and the expiry of offsets count the time since this directory last served. If it is an old copy, start it with \
              long log.retention.check.interval.ms and offsets.retention.check.interval.ms, until you have raised the retention times."),
         (true, &clock),

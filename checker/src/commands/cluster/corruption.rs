@@ -31,10 +31,10 @@ impl Segment {
     pub(crate) fn describe_loss(&self) -> String {
         let consequence = match self.topic.as_str() {
             "__consumer_offsets" => {
-                " Its groups lose the offsets that they have not committed again since."
+                " Its groups lose the offsets that they have not committed again since. Check every group's offsets before you start its consumers, or they may process records twice."
             }
             "__transaction_state" => {
-                " Transactions that were in progress can be left open: after the start, run `fencepost txn hanging --min-age 0s`, and abort those that it lists."
+                " Its producers are not fenced, and their transactions can be left open: stop them, and after the start run `fencepost txn hanging --min-age 0s --abort`."
             }
             _ => " Other partitions keep their parts of those transactions.",
         };

@@ -54,7 +54,7 @@ fn text(report: &Report, abort: bool) -> String {
         text += &match abort {
             true => format!("{found}, {eligible} aborted\n"),
             false => {
-                format!("{found}; `fencepost txn hanging --abort` would abort {eligible}\n")
+                format!("{found}; with --abort, this command would abort {eligible}\n")
             }
         };
     }

@@ -176,7 +176,17 @@ impl Admin {
             (None, Some(node)) => self.shard_of(node)?,
             _ => shard,
         };
-        let changed = self.transfer(shard.unwrap_or(0), to)?;
+        let mut changed = self.transfer(shard.unwrap_or(0), to)?;
+        // At first the new leader has no response from any follower, which would look like a failure.
+        for _ in 0..3 {
+            if changed.have_voters_replicated(0, Duration::MAX) || !self.back_off() {
+                break;
+            }
+            changed = self
+                .describe(changed.shard)
+                .and_then(require_leader)
+                .unwrap_or(changed);
+        }
         self.status_with(changed)
     }
 

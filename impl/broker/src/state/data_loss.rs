@@ -17,7 +17,7 @@ pub(crate) fn fence_producers(router: &mut Router<'_>) {
         return;
     }
     warn!(
-        "the cluster was recovered: aborting all open transactions and fencing all transactional producers"
+        "the cluster was recovered: aborting the open transactions and fencing the producers in its transaction log"
     );
     remove_transactional_ids(router);
     for entry in router.state.replicas.topics.losses.clear() {
