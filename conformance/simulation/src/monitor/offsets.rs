@@ -292,6 +292,10 @@ fn check_group(
     fetched: &Fetched,
 ) -> Verdict {
     let (keys, group) = (&view.reference.offsets.keys, &fetched.group);
+    // A crash can keep a topic's deletion and its successor, and lose the tombstones of its offsets. The topic ID then hides those.
+    let may_be_absent = |topic: &str, committed_at: Option<_>| {
+        committed_at.is_none_or(|position| is_deleted(view, topic, position))
+    };
     if let Some(requested) = &fetched.requested {
         same_parts(requested.iter(), fetched.results.iter().map(|it| &it.0))?;
     } else {
@@ -300,8 +304,12 @@ fn check_group(
                 .results
                 .iter()
                 .any(|it| it.0 == (key.1.clone(), key.2));
+            let mut commits = states
+                .since(request.since)
+                .map(|state| state.committed.as_ref());
             ensure!(
-                is_listed || states.since(request.since).any(|it| it.committed.is_none()),
+                is_listed
+                    || commits.any(|commit| may_be_absent(&key.1, commit.map(|it| it.position))),
                 WRONG_RESPONSE,
                 "the offsets of the group lack {key:?}"
             );
@@ -318,21 +326,13 @@ fn check_group(
             .get(&key)
             .map_or(!is_unstable && value.offset == -1, |states| {
                 states.since(request.since).any(|state| {
-                    match require_stable && !state.pending.is_empty() {
-                        true => is_unstable,
-                        false => {
-                            !is_unstable
-                                && state
-                                    .committed
-                                    .as_ref()
-                                    // A crash can keep a topic's deletion and lose the tombstones of its offsets.
-                                    .map_or(value.offset == -1, |it| {
-                                        is_value(&it.value)
-                                            || value.offset == -1
-                                                && is_deleted(view, topic, it.position)
-                                    })
-                        }
+                    if require_stable && !state.pending.is_empty() {
+                        return is_unstable;
                     }
+                    let commit = state.committed.as_ref();
+                    let is_absent =
+                        value.offset == -1 && may_be_absent(topic, commit.map(|it| it.position));
+                    !is_unstable && (is_absent || commit.is_some_and(|it| is_value(&it.value)))
                 })
             });
         ensure!(
