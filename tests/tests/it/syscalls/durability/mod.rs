@@ -18,6 +18,7 @@ pub(crate) type Check = fn(&[&str]) -> Result<(), String>;
 
 /// A slow disk, so that a response that does not wait for its fsync overtakes it.
 const SLOW_FSYNC: &str = "fdatasync:delay_enter=20ms";
+const SLOW_WRITE: &str = "pwrite64,fdatasync:delay_enter=20ms";
 
 /// Concurrent producers share group commits while a consumer long-polls; shutdown then writes a checkpoint.
 pub(crate) fn default_settings(command: &[&str]) -> Result<(), String> {
@@ -63,7 +64,11 @@ pub(crate) fn fsync_setting(command: &[&str]) -> Result<(), String> {
             Guarantee::Fsynced,
         ),
     ] {
-        let broker = TracedBroker::start(command, settings, SLOW_FSYNC);
+        let slow_call = match guarantee {
+            Guarantee::Fsynced => SLOW_FSYNC,
+            Guarantee::Written => SLOW_WRITE,
+        };
+        let broker = TracedBroker::start(command, settings, slow_call);
         let mut client = Client::connect(broker.address);
         let partition = client.create_topic(1, configs);
         assert_eq!(client.produce_until_failure(&partition, 10), 10);
