@@ -1,7 +1,7 @@
 """Prints the coverage of production code from the output of `llvm-cov export` on stdin.
 
-Exits with 1 unless the TOML file in the argument explains all that was not reached. Its `unit` is "regions", or "functions" to count
-only whether each function was entered.
+Exits with 1 unless the TOML file in the argument explains all that was not reached. Its `unit` is "regions",
+or "functions" to count only whether each function was entered.
 """
 
 import json
