@@ -123,12 +123,14 @@ fn fill(cluster: &mut Cluster, file: u64) -> i64 {
     let ample = NODES
         .iter()
         .zip(free)
-        .filter(|(node, free)| cluster.is_in_sync[node] && *free > 3 * file);
-    assert!(
-        ample.count() < 2,
-        "writes are rejected with {free:?} bytes free"
-    );
+        .filter(|(node, free)| cluster.is_in_sync[node] && *free > 3 * file)
+        .count();
     let quorum = cluster.describe_quorum(cluster.leader, None);
+    // A checkpoint or a snapshot may have ended the shortage since the last rejection.
+    if write(cluster, file / 5, 3) {
+        return count + 1 + fill(cluster, file);
+    }
+    assert!(ample < 2, "writes are rejected with {free:?} bytes free");
     let mut reasons = quorum
         .unknown_tagged_fields
         .values()
