@@ -36,12 +36,12 @@ fn a_release_run_repeats_only_what_has_not_passed_on_this_code() {
 
     assert_eq!(run(".ci/release first"), "first=100 exit 0");
     assert!(page().ends_with("| passed |\n\n**Not run:** simulate.\n"));
-    assert_eq!(run("FAILING=simulate .ci/release"), "simulate=2 exit 1");
+    assert_eq!(run("FAILING=simulate .ci/release"), "simulate=1 exit 1");
     assert!(page().ends_with("| failed |\n"));
     assert_eq!(run(".ci/release unknown"), "exit 2");
     assert_eq!(run("echo >>.ci/nightly && .ci/release"), "exit 2");
     run(COMMIT);
-    assert_eq!(run(".ci/release --missing"), "simulate=2 exit 0");
+    assert_eq!(run(".ci/release --missing"), "simulate=1 exit 0");
     assert_eq!(run(".ci/release"), "first=100 exit 0");
     assert_eq!(run(".ci/release"), "exit 0");
     run("rm docs/results/release.md && BESIDE=simulate .ci/release first");
