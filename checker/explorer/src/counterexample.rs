@@ -1,4 +1,6 @@
 //! Finds the counterexample that a user wants to open.
+//!
+//! It uses our engine, because the search of stateright's server is neither shortest nor sound for liveness.
 
 use fencepost_model::exit::Failure;
 use fencepost_model::model::Target;

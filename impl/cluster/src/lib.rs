@@ -14,6 +14,15 @@
 //! | `space` | what a member rejects as its disk fills |
 //!
 //! This package is internal to the broker. Its items are not covered by the compatibility promise.
+//!
+//! | Rule | Reason |
+//! |---|---|
+//! | Every response waits for a quorum round that began after its request | A deposed leader cannot respond from stale state, whatever its clock shows |
+//! | A leader serves only after applying its term's first entry | That applies all earlier terms |
+//! | One proposal is in flight, and is retried if rejected | openraft may accept the next one, leaving a gap |
+//! | A restarted leader needs a new term | The term is the leader and coordinator epoch |
+//! | A Raft ID includes a random directory ID (KIP-853) | A wiped node cannot vote with an empty log |
+//! | A silent member is probed before appends resume | A leader that can send but not receive would keep postponing elections |
 
 mod api;
 mod codec;

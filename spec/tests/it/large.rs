@@ -1,7 +1,7 @@
 //! Runs that are too slow for the default test suite: counts, verdicts and digests are pinned.
 //!
 //! `cargo test --release -p fencepost-spec-tests --test it large::default -- --ignored` takes minutes. `large::nightly` takes
-//! 10 minutes and 9 GB.
+//! 10 minutes and 11 GB.
 
 use super::search::{broken, search};
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile};
