@@ -39,7 +39,11 @@ pub(crate) fn switched(file: &str, text: &str, faults: &[Fault]) -> Result<Strin
         let head = lines[function.head].replacen("const fn", "fn", 1);
         push(&mut out, &[head.as_str()]);
         push(&mut out, &lines[function.head + 1..=function.opens]);
-        push(&mut out, &["match fencepost::fault::current() {"]);
+        let candidates = faults
+            .keys()
+            .map(|fault| format!("fencepost::fault::Fault::{fault}"));
+        let candidates = Vec::from_iter(candidates).join(", ");
+        let _ = writeln!(out, "match fencepost::fault::among(&[{candidates}]) {{");
         for (fault, changes) in faults {
             let _ = writeln!(out, "Some(fencepost::fault::Fault::{fault}) => {{");
             push(&mut out, &body(&lines, function.body(), changes));
@@ -77,18 +81,11 @@ fn body<'a>(lines: &[&'a str], body: Range<usize>, mut changes: Vec<Change<'a>>)
 
 /// Generates the copy's `fault` module: the enum of faults and the thread-local switch.
 pub(crate) fn module(faults: &[Fault]) -> String {
-    let mut out = String::from(
-        "//! Faults that are switched on by a value of the thread.\n\n\
-         use std::cell::Cell;\n\n\
-         thread_local! {\n    static CURRENT: Cell<Option<Fault>> = Cell::new(INITIAL.get().copied());\n}\n\n\
-         /// The fault that every thread of this process starts with.\n\
-         pub static INITIAL: std::sync::OnceLock<Fault> = std::sync::OnceLock::new();\n\n\
-         /// The fault that this thread's code has.\n\
-         pub fn current() -> Option<Fault> {\n    CURRENT.get()\n}\n\n\
-         /// Gives this thread's code a fault, or none.\n\
-         pub fn set(fault: Option<Fault>) {\n    CURRENT.set(fault);\n}\n\n\
-         /// A fault.\n\
-         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]\npub enum Fault {\n",
+    let mut out = format!(
+        "{}\nconst COUNT: usize = {};\n\n\
+         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]\npub enum Fault {{\n",
+        include_str!("../found/switch.rs"),
+        faults.len()
     );
     for fault in faults {
         let _ = writeln!(out, "    /// {}\n    {},", fault.description, fault.name);
@@ -148,7 +145,7 @@ mod tests {
         let switched =
             switched("src/a.rs", text, &faults.expect("a table")).expect("the line is unique");
         let wanted = "fn answer() -> u8 {\n\
-                      match fencepost::fault::current() {\n\
+                      match fencepost::fault::among(&[fencepost::fault::Fault::Wrong]) {\n\
                       Some(fencepost::fault::Fault::Wrong) => {\n2\n}\n\
                       _ => {\n    1\n}\n}\n}\n";
         assert_eq!(switched, wanted);

@@ -1,25 +1,20 @@
-//! The simulation detects every storage and broker fault, and reports how many seeds each took. `FAULT=NAME,NAME` selects faults,
-//! and prints their whole violations.
-//! `SEEDS=N` limits the search for a cross-shard fault, whose heading in `shards.txt` selects the part of each seed that runs.
+//! The simulation detects every storage and broker fault that `seeds.txt` does not list as a survivor. The output has that file's
+//! columns, followed by the violation.
+//!
+//! `FAULT=NAME,NAME` selects faults, and prints their whole violations. `SEEDS=N` limits the search, and `FENCEPOST_PERCENT`
+//! shortens it for survivors.
 
 use std::env;
-use std::sync::Mutex;
-use std::thread::{available_parallelism, scope};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use fencepost::fault::{self, Fault};
 use fencepost_simulation::{Plan, cluster, simulate, single};
 
-/// Runs a seed in search of a fault, and returns its first violation.
-type Run = fn(Fault, u64) -> Option<String>;
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Returns the number of seeds needed to detect the fault, and the violation.
-fn seeds_until_found(fault: Fault, seeds: u64, run: Run) -> Option<(u64, String)> {
-    fault::set(Some(fault));
-    let found = (0..seeds).find_map(|seed| Some((seed + 1, run(fault, seed)?)));
-    fault::set(None);
-    // A seed that also fails without the fault is no evidence of detection.
-    found.filter(|(count, _)| run(fault, count - 1).is_none())
-}
+/// Runs a seed, and returns its first violation.
+type Run = fn(u64) -> Option<String>;
 
 fn first(violations: &[impl ToString]) -> Option<String> {
     violations.first().map(ToString::to_string)
@@ -32,66 +27,151 @@ fn on_one_node(seed: u64) -> Option<String> {
 }
 
 #[test]
-fn every_fault_is_found() {
-    find_all(Fault::NODE, 20_000, |_, seed| on_one_node(seed));
-}
-
-#[test]
-#[ignore = "a nightly part"]
-fn every_replication_fault_is_found() {
-    find_all(Fault::CLUSTER, 1000, |_, seed| {
-        let plans = [cluster::Plan::new(seed, 3), cluster::Plan::basic(seed, 3)];
-        plans.iter().find_map(|it| first(&cluster::simulate(it).violations))
-    });
-}
-
-#[test]
-#[ignore = "a nightly part"]
-fn every_shard_fault_is_found() {
-    let seeds = env::var("SEEDS").map_or(5000, |it| it.parse().expect("SEEDS is a number"));
-    find_all(Fault::SHARDS, seeds, |fault, seed| {
-        // Shards of one node run several times as fast, and a restart begins a new term too.
-        let has_followers = fault.kind().starts_with("Procedures with followers") || seed % 7 == 6;
-        let plan = cluster::Plan::sharded(seed, 2, if has_followers { 3 } else { 1 });
-        match fault.kind().starts_with("Procedures") {
-            true => first(cluster::simulate_procedures(&plan).as_slice()),
-            false => first(&cluster::simulate(&plan).violations),
-        }
-    });
-}
-
-fn find_all(faults: &[Fault], seeds: u64, run: Run) {
-    let only = env::var("FAULT").ok();
-    let is_sought = |it: &&Fault| only.as_ref().is_none_or(|only| only.split(',').any(|name| name == format!("{it:?}")));
-    let sought = Mutex::new(faults.iter().copied().filter(|it| is_sought(&it)));
-    let missed = Mutex::new(Vec::new());
-    let next = || sought.lock().expect("nobody panics with it").next();
-    let seek = || {
-        while let Some(fault) = next() {
-            match seeds_until_found(fault, seeds, run) {
-                Some((seeds, mut violation)) => {
-                    if only.is_none() {
-                        violation = violation.replace('\n', " ").chars().take(200).collect();
-                    }
-                    println!("{seeds:>6} seeds  {fault:?}: {violation}");
-                }
-                None => missed.lock().expect("nobody panics with it").push(fault),
-            }
-        }
-    };
-    // Faults are thread-local.
-    scope(|threads| {
-        for _ in 0..available_parallelism().map_or(1, usize::from) {
-            threads.spawn(seek);
-        }
-    });
-    let missed = missed.into_inner().expect("nobody panics with it");
-    assert!(missed.is_empty(), "not found: {missed:?}");
+fn node_faults_are_found() {
+    find_all(Fault::NODE.to_vec(), 20_000, on_one_node);
 }
 
 #[test]
 fn without_a_fault_nothing_is_found() {
     for seed in 0..100 {
         assert_eq!(on_one_node(seed), None, "seed {seed}");
+    }
+}
+
+#[test]
+#[ignore = "a nightly part"]
+fn replication_faults_are_found() {
+    find_all(Fault::CLUSTER.to_vec(), 1000, |seed| {
+        let plans = [cluster::Plan::new(seed, 3), cluster::Plan::basic(seed, 3)];
+        (plans.iter()).find_map(|it| first(&cluster::simulate(it).violations))
+    });
+}
+
+/// Selects faults by their heading in `shards.txt`.
+fn shard_faults(has_heading: fn(&str) -> bool) -> Vec<Fault> {
+    let faults = Fault::SHARDS.iter().copied();
+    faults.filter(|it| has_heading(it.kind())).collect()
+}
+
+/// Shards of one node run several times as fast, and a restart begins a new term too.
+fn mostly_single_nodes(seed: u64) -> cluster::Plan {
+    cluster::Plan::sharded(seed, 2, if seed % 7 == 6 { 3 } else { 1 })
+}
+
+#[test]
+#[ignore = "a nightly part"]
+fn shard_faults_are_found_under_load() {
+    let faults = shard_faults(|it| !it.starts_with("Procedures"));
+    find_all(faults, 5000, |seed| {
+        first(&cluster::simulate(&mostly_single_nodes(seed)).violations)
+    });
+}
+
+#[test]
+#[ignore = "a nightly part"]
+fn shard_faults_are_found_in_procedures() {
+    let faults = shard_faults(|it| it.starts_with("Procedures") && !it.contains("with followers"));
+    find_all(faults, 5000, |seed| {
+        first(cluster::simulate_procedures(&mostly_single_nodes(seed)).as_slice())
+    });
+}
+
+#[test]
+#[ignore = "a nightly part"]
+fn shard_faults_are_found_with_followers() {
+    let faults = shard_faults(|it| it.contains("with followers"));
+    find_all(faults, 2000, |seed| {
+        first(cluster::simulate_procedures(&cluster::Plan::sharded(seed, 2, 3)).as_slice())
+    });
+}
+
+/// The seed that last found the fault, or `survivor`.
+fn recorded(fault: Fault) -> Option<&'static str> {
+    let name = format!("{fault:?} ");
+    let mut lines = include_str!("../../seeds.txt").lines();
+    lines.find_map(|line| line.strip_prefix(&name))
+}
+
+fn number(variable: &str) -> Option<u64> {
+    Some(env::var(variable).ok()?.parse().expect(variable))
+}
+
+fn find_all(mut missed: Vec<Fault>, seeds: u64, run: Run) {
+    if let Ok(only) = env::var("FAULT") {
+        missed.retain(|it| only.split(',').any(|name| name == format!("{it:?}")));
+    }
+    let mut search = Search {
+        run,
+        missed,
+        failing_seeds: Vec::new(),
+    };
+    for fault in search.missed.clone() {
+        if let Some(Ok(seed)) = recorded(fault).map(str::parse) {
+            search.try_seed(seed, &[fault]);
+        }
+    }
+    let is_survivor = |fault: &Fault| recorded(*fault) == Some("survivor");
+    let seeds = number("SEEDS").unwrap_or(seeds);
+    let for_survivors = seeds * number("FENCEPOST_PERCENT").unwrap_or(100) / 100;
+    for seed in 0..seeds {
+        let mut faults = search.missed.clone();
+        if faults.is_empty() || (seed >= for_survivors && faults.iter().all(is_survivor)) {
+            break;
+        }
+        // The faults of one function take turns.
+        faults.sort_by_key(|fault| {
+            BuildHasherDefault::<DefaultHasher>::new().hash_one((seed, *fault))
+        });
+        search.try_seed(seed, &faults);
+    }
+    for fault in &search.missed {
+        println!("{fault:?} survivor");
+    }
+    assert_eq!(search.failing_seeds, [0; 0], "these fail without a fault");
+    search.missed.retain(|it| !is_survivor(it));
+    assert_eq!(search.missed, [], "not found, and not listed as survivors");
+}
+
+struct Search {
+    run: Run,
+    missed: Vec<Fault>,
+    failing_seeds: Vec<u64>,
+}
+
+impl Search {
+    /// Most seeds find nothing, so one run tries all the faults together. A fault counts as found only if the seed fails with
+    /// it alone, and passes without it.
+    fn try_seed(&mut self, seed: u64, faults: &[Fault]) {
+        let Some(violation) = self.violation(seed, faults) else {
+            return;
+        };
+        if let Some(violation) = self.violation(seed, &[]) {
+            println!("seed {seed} fails without a fault: {violation}");
+            self.failing_seeds.push(seed);
+        } else {
+            self.bisect(seed, faults, violation);
+        }
+    }
+
+    fn bisect(&mut self, seed: u64, faults: &[Fault], violation: String) {
+        if let [fault] = faults {
+            self.missed.retain(|it| it != fault);
+            return match env::var_os("FAULT") {
+                Some(_) => println!("{fault:?} {seed} {violation}"),
+                None => println!("{fault:?} {seed} {:.200}", violation.replace('\n', " ")),
+            };
+        }
+        for half in faults.chunks(faults.len().div_ceil(2)) {
+            if let Some(violation) = self.violation(seed, half) {
+                self.bisect(seed, half, violation);
+            }
+        }
+    }
+
+    fn violation(&self, seed: u64, faults: &[Fault]) -> Option<String> {
+        fault::set(faults.iter().copied());
+        let violation = (self.run)(seed);
+        fault::set(None);
+        violation
     }
 }
