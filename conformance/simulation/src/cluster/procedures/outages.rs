@@ -3,6 +3,7 @@
 use kafka_protocol::messages::DescribeClusterRequest;
 
 use super::clients::USER;
+use super::deployment::Deployment;
 use super::operator::{LONG, Operator};
 use super::{bystanders, calls};
 use crate::cluster::testbed::Testbed;
@@ -83,7 +84,8 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
     let Operator {
         cluster, clients, ..
     } = operator;
-    if stopped.is_empty() && cluster.random.chance(50) {
+    let is_long_cut = stopped.is_empty() && cluster.random.chance(50);
+    if is_long_cut {
         // The controller stops sending updates, even over a link that still works in that direction.
         cluster.bed.run_for(LONG / 2);
     }
@@ -98,6 +100,9 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
             // The shard's heartbeats return first, and the update that they cause is lost.
             cluster.bed.cut = itertools::iproduct!(controller.clone(), hosts).collect();
             cluster.bed.run_for(1);
+            if is_long_cut {
+                check_no_leader(cluster, controller[0], &topic);
+            }
         }
         cluster.bed.cut.clear();
         clients.write(cluster, &topic, &controller);
@@ -125,6 +130,14 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
         }
     }
     Some(())
+}
+
+/// The topic has been recreated on a shard that cannot know that yet.
+fn check_no_leader(cluster: &mut Deployment, controller: i32, topic: &str) {
+    assert!(
+        cluster.succeed(controller, 12, &metadata(topic)).is_none(),
+        "the controller sends clients to a shard that has the deleted {topic}"
+    );
 }
 
 /// Only a shard's leader loses its links to the other shards, so it must hand over.
@@ -225,10 +238,7 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
     for host in cluster.hosts(restarted) {
         match recreates {
             false => calls::locate(cluster, other, &[host]),
-            true => assert!(
-                cluster.succeed(host, 12, &metadata(&topic)).is_none(),
-                "the controller sends clients to a shard that has the deleted {topic}"
-            ),
+            true => check_no_leader(cluster, host, &topic),
         }
     }
     if !recreates {

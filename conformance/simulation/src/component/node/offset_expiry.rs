@@ -1,10 +1,11 @@
 //! KIP-211 and KIP-496: an offset expires unless its group subscribes to the topic, and an empty group goes with its last offset.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use fencepost_broker::test_support::{Client, Fixture, TICK_MS};
-use fencepost_storage::Random;
+use fencepost_storage::{Entry, Metadata, Random, Storage};
 use kafka_protocol::messages::*;
 
 use crate::requests::*;
@@ -48,10 +49,8 @@ pub(in crate::component) fn check(random: &mut Random) {
             now < since + RETENTION_MS || now <= leaves_at && (keeps_all || *topic == "s")
         });
         for topic in TOPICS {
-            let offset =
-                broker.call(7, &fetch_offset("g", topic)).topics[0].partitions[0].committed_offset;
             assert_eq!(
-                offset == 0,
+                committed_offset(broker, topic) == 0,
                 with_offset.contains(topic),
                 "{topic} at {now} ms; {member} leaves at {leaves_at} ms"
             );
@@ -64,6 +63,32 @@ pub(in crate::component) fn check(random: &mut Random) {
     }
     broker.restart();
     assert_eq!(broker.call(5, &ListGroupsRequest::default()).groups, []);
+    check_interrupted_deletion(broker);
+}
+
+/// A crash keeps a topic's deletion, and loses the tombstones that follow it in the journal.
+fn check_interrupted_deletion(broker: &mut Fixture) {
+    for topic in TOPICS {
+        broker.succeed(8, &commit_offset("g", topic, 0));
+    }
+    let id = broker.succeed(12, &metadata(TOPICS[0])).topics[0].topic_id;
+    broker.disk.kill();
+    let (mut storage, _) =
+        Storage::open(Arc::new(broker.disk.clone()), broker.options).expect("storage opens");
+    let deletion = Entry::Metadata(Metadata::TopicDeleted { id });
+    storage.journal.append(deletion);
+    let written = storage
+        .writer
+        .write(storage.journal.take_group().as_slice());
+    written.expect("the disk is healthy");
+    drop(storage);
+    broker.restart();
+    let offsets = TOPICS.map(|topic| committed_offset(broker, topic));
+    assert_eq!(offsets, [-1, 0], "only the deleted topic loses its offset");
+}
+
+fn committed_offset(broker: &mut Fixture, topic: &str) -> i64 {
+    broker.call(7, &fetch_offset("g", topic)).topics[0].partitions[0].committed_offset
 }
 
 /// Returns the member ID.

@@ -66,6 +66,7 @@ pub(in crate::component) fn check(random: &mut Random) {
             log.check_reads(&fixture.storage.reader, random);
         }
     }
+    check_returning_topic(fixture, random);
     fixture.change(Metadata::TopicDeleted { id: TOPIC });
     if random.chance(50) {
         fixture.restart();
@@ -78,6 +79,21 @@ pub(in crate::component) fn check(random: &mut Random) {
     fixture.disk.lose_power();
     let recovered = fixture.restart();
     assert!(recovered.partitions.is_empty() && recovered.metadata.topics.is_empty());
+}
+
+/// A recovery of the controller can bring a deleted topic back under its ID, before the old files are removed.
+fn check_returning_topic(fixture: &mut Fixture, random: &mut Random) {
+    fixture.checkpoint(0);
+    let creation = fixture.entries[0].clone();
+    fixture.change(Metadata::TopicDeleted { id: TOPIC });
+    fixture.entries.clear();
+    fixture.append(creation);
+    fixture.produce(0, 1 + random.below(8), random);
+    fixture.checkpoint(0);
+    fixture.disk.lose_power();
+    let recovered = fixture.restart();
+    fixture.log(0).check_recovered(&recovered);
+    fixture.log(0).check_reads(&fixture.storage.reader, random);
 }
 
 /// Writes several groups at once.
