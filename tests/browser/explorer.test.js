@@ -225,7 +225,7 @@ test('the filter matches common terms, and reports an empty result', async () =>
 test('a trace of the journal model opens', async () => {
     await open('/trace/journal/S1_j01_power_cut_tv2.trace');
     assert.match(await text('nav.steps ol'), /loses power/);
-    assert.match(await text('.change'), /S1 is violated/);
+    assert.match(await text('.change'), /Violated: [^(]*\(S1\)/);
 });
 
 test('a counterexample opens on its cause, one click from the full trace', async () => {
@@ -301,7 +301,7 @@ test('a counterexample is walked back and forth', async () => {
     assert.ok(last > 10);
     assert.equal(await count('nav.steps ol li'), last + 1);
     assert.equal(await steps(), last);
-    assert.match(await text('.change'), /S1 is violated/);
+    assert.match(await text('.change'), /Violated: [^(]*\(S1\)/);
     assert.match(await text('.actors section.violated'), /S1\s+Once a commit is acknowledged/);
     // Where several steps can follow, the reader chooses one.
     assert.equal(await page.locator('#forth').isDisabled(), await count('nav.steps ul li') !== 1);
@@ -309,7 +309,7 @@ test('a counterexample is walked back and forth', async () => {
     await page.click('#back');
     await isAt(`Step ${last - 1} of ${last}`);
     assert.equal(await steps(), last - 1);
-    assert.doesNotMatch(await text('.change'), /is violated/);
+    assert.doesNotMatch(await text('.change'), /Violated: /);
     assert.equal(await count('.actors section.violated div:not(.gone)'), 0);
     await page.keyboard.press('ArrowLeft');
     await isAt(`Step ${last - 2} of ${last}`);
@@ -334,7 +334,7 @@ test('the chart has a lane for each actor, the markers and the last stable offse
     assert.ok(names.some((name) => /^last stable \d+$/.test(name)));
     assert.ok(await count('#chart .arrow.marker') > 0);
     assert.match((await page.locator('#chart text.stable').allTextContents()).join(), /last_stable_offset: \d+ -> \d+/);
-    assert.match((await page.locator('#chart text.broken').allTextContents()).join(), /S1 is violated/);
+    assert.match((await page.locator('#chart text.broken').allTextContents()).join(), /Violated: [^(]*\(S1\)/);
     await page.locator('#chart [data-step="20"] .dot').click();
     await page.waitForFunction(() => document.getElementById('where').textContent.startsWith('Step 20 '));
     assert.equal(await count('#chart [data-step]'), 20);
@@ -364,7 +364,7 @@ test('a saved trace opens from the start page', async () => {
     const [, at, last] = (await step()).match(/^Step (\d+) of (\d+)$/);
     assert.equal(at, last);
     assert.match(await text('.about'), /S9_m10_smoke_tv2\.trace/);
-    assert.match(await text('.change'), /S9 is violated/);
+    assert.match(await text('.change'), /Violated: [^(]*\(S9\)/);
 });
 
 test('a lasso shows where it repeats', async () => {
@@ -460,7 +460,7 @@ test('a rule is changed on the page, and the link to the search repeats it', asy
     assert.equal(await text('#verdict .violated'), violated);
     await page.locator('#verdict a.open').first().click();
     await drawn();
-    assert.match(await text('#cause'), /is violated[^]*The rule change end_txn\.bump_epoch_at_prepare=off/);
+    assert.match(await text('#cause'), /Violated: [^]*The rule change end_txn\.bump_epoch_at_prepare=off/);
 });
 
 test('a search shows progress, is cancelled, and the next one runs', async () => {
@@ -502,6 +502,6 @@ test('a model’s page leads to stateright’s own Explorer, and to its countere
     // The list begins with a placeholder.
     assert.equal(await count('.path-list li'), steps.length + 1);
     await page.waitForSelector('li:has-text("Counterexample found"):has-text("S7 accurate responses")');
-    assert.match(await text('.main-flex-right h3'), /S7 is violated/);
+    assert.match(await text('.main-flex-right h3'), /Violated: [^(]*\(S7\)/);
     await picture('stateright');
 });

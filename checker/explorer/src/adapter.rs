@@ -146,7 +146,7 @@ impl<M: Model> stateright::Model for Adapter<M> {
         let mut lines = step.effects();
         lines.retain(|line| !line.starts_with("property "));
         for id in step.violates {
-            lines.push(format!("{} is violated: {}", id.name(), id.row().name));
+            lines.push(fencepost_model::output::violation_title(id));
         }
         Some(lines.join("\n"))
     }

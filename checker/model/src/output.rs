@@ -9,6 +9,11 @@ use std::io::{self, ErrorKind, IsTerminal, Write};
 /// The version of every JSON report.
 pub const SCHEMA_VERSION: u32 = 1;
 
+/// The title of a violation, as in "Violated: atomicity (S3)".
+pub fn violation_title(id: Id) -> String {
+    format!("Violated: {}", property_names([id.name()]))
+}
+
 /// Properties by name and ID, as in "atomicity (S3), fencing (S5)".
 pub fn property_names(ids: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     let name = |id: &str| {

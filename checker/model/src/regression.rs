@@ -232,7 +232,7 @@ impl Comparison {
 
     /// What the result does not cover, as a sentence without its full stop.
     pub fn warning(&self) -> Option<String> {
-        let names = |ids: &[Id]| Vec::from_iter(ids.iter().map(|id| id.name())).join(", ");
+        let names = |ids: &[Id]| crate::output::property_names(ids.iter().map(|id| id.name()));
         match (&self.masked[..], &self.declared[..]) {
             ([], []) => None,
             ([], declared) => Some(format!(
@@ -476,7 +476,7 @@ mod tests {
         assert!(
             comparison
                 .warning()
-                .is_some_and(|warning| warning.contains("any violation of S7"))
+                .is_some_and(|warning| warning.contains("any violation of accurate responses (S7)"))
         );
     }
 }

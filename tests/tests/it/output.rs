@@ -44,10 +44,7 @@ fn a_violation_shows_the_mutation_and_the_relevant_steps() {
 #[test]
 fn a_known_violation_is_reported_and_exits_with_0() {
     let text = run(&["check", "upgrade-retry"], 0);
-    assert!(
-        text.contains("S7 is violated: accurate responses"),
-        "{text}"
-    );
+    assert!(text.contains("Violated: accurate responses (S7)"), "{text}");
     assert!(text.contains("OK: only known violations."), "{text}");
 }
 
@@ -107,7 +104,7 @@ fn a_rule_override_that_fixes_a_known_violation_exits_with_0() {
     let path = path.to_str().expect("a UTF-8 path");
     let text = run(&["check", "--scenario", path], 1);
     assert!(
-        text.contains("the known violation of L1 was not found"),
+        text.contains("the known violation of no hanging transaction (L1) was not found"),
         "{text}"
     );
 }

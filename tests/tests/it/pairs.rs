@@ -27,7 +27,8 @@ fn a_mutant_of_the_offsets_model_is_detected() {
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
-        text.contains("S6 is violated") && text.contains("committed offset of topic 0"),
+        text.contains("Violated: exactly once and in order (S6)")
+            && text.contains("committed offset of topic 0"),
         "{text}"
     );
 }

@@ -200,10 +200,7 @@ fn a_chart_draws_each_message_from_its_sender_and_names_the_violation() {
         "{chart}"
     );
     let broken = drawn("tests/traces/counterexample/S1_m01a_retry_tv2.trace");
-    assert!(
-        broken.contains("S1 is violated: no lost commit"),
-        "{broken}"
-    );
+    assert!(broken.contains("Violated: no lost commit (S1)"), "{broken}");
 }
 
 /// Editors and shells re-encode files. The trace must replay the same, or the error must name the cause.

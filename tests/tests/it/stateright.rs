@@ -140,17 +140,17 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
         (
             "S6_consumer_two_revocations_tv2.trace",
             &["S6"],
-            "S6 is violated: exactly once",
+            "Violated: exactly once",
         ),
         (
             "L2_m61_lost_marker_tv2_lasso.trace",
             &["L1", "L2"],
-            "L2 is violated",
+            "Violated: prepared transactions complete (L2)",
         ),
         (
             "late-callback --rules tv2 --at L2",
             &["L2"],
-            "L2 is violated",
+            "Violated: prepared transactions complete (L2)",
         ),
         (
             "10_two_phase_overflow.trace",

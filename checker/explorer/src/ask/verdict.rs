@@ -79,7 +79,7 @@ fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Mar
     let (id, target, replay) = (found.property, found.trace.target, replay(&found.trace)?);
     let fragment = address::fragment(&replay.choices, None);
     Ok(html! {
-        h3 { (id.name()) " " (id.row().name) }
+        h3 { (fencepost_model::output::property_names([id.name()])) }
         @if let Some(cause) = comparison.cause(found, &replay.execution) { p { "Cause: " (cause) "." } }
         p { a.open href={ (address::page(target)) "?at=" (id.name()) (fragment) } {
             "Open the counterexample (" (replay.choices.len()) " steps)"

@@ -188,7 +188,7 @@ window.Fencepost = (() => {
     }
 
     function kindOf(line) {
-        if (/^[SL]\d+ is violated/.test(line)) {
+        if (line.startsWith('Violated: ')) {
             return 'violated';
         }
         if (line.startsWith('rejected ')) {

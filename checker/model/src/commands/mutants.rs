@@ -98,7 +98,10 @@ fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
         print_json(true, &Listing { mutants })?;
     } else {
         for it in &mutants {
-            let (columns, property) = (it.subject.columns(), it.property.unwrap_or("-"));
+            let (columns, property) = (
+                it.subject.columns(),
+                crate::output::property_names([it.property.unwrap_or("-")]),
+            );
             print_text(&format!(
                 "{columns} {} {property}: {}\n",
                 it.expect, it.subject.says
@@ -109,7 +112,7 @@ fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
 }
 
 fn line(row: &Row) -> String {
-    let property = row.property.unwrap_or("-");
+    let property = crate::output::property_names([row.property.unwrap_or("-")]);
     let steps = match (row.steps, row.loop_start) {
         (Some(steps), Some(from)) if steps == from => {
             format!(" after {from} steps, then stuttering")

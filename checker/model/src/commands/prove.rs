@@ -331,6 +331,7 @@ fn mismatch_text(mismatch: &Mismatch, subject: &str) -> String {
             )
         }
         Mismatch::Property { property } => {
+            let property = crate::output::property_names([property]);
             format!("the model violates {property}, although the abstract protocol does not.")
         }
     }

@@ -130,7 +130,7 @@ fn text(scenario: &Scenario) -> String {
     for run in &scenario.runs {
         let broken = match run.expected_violations.as_slice() {
             [] => "holds".to_owned(),
-            ids => format!("violates {}", ids.join(", ")),
+            ids => format!("violates {}", crate::output::property_names(ids)),
         };
         let _ = writeln!(text, "  {}: {broken}. {}.", run.rules, run.bounds.text);
     }

@@ -54,7 +54,7 @@ fn line(tried: &Trial) -> String {
             let (scenario, rules, steps) = (it.scenario, it.rules, it.steps);
             format!(
                 "violates {} in {steps} steps of {scenario} {rules}",
-                it.property
+                crate::output::property_names([it.property])
             )
         }
         (Some(it), Some(_)) => format!("VIOLATES {} in {} {}", it.property, it.scenario, it.rules),

@@ -202,12 +202,10 @@ fn notes(step: &traces::Step) -> Vec<(Note, String)> {
         "last_stable_offset" => (Note::StableOffset, it.to_string()),
         _ => (Note::Change, traces::readable(it)),
     });
-    let violations = step.violates.iter().map(|id| {
-        (
-            Note::Violation,
-            format!("{} is violated: {}", id.name(), id.row().name),
-        )
-    });
+    let violations = step
+        .violates
+        .iter()
+        .map(|id| (Note::Violation, crate::output::violation_title(*id)));
     faults
         .map(|it| (Note::Fault, it))
         .chain(changes)

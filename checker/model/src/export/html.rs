@@ -18,7 +18,7 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
     let (row, shown) = (id.row(), key_steps(run, Some(id), KEY_STEPS));
     let of_defect = Defect::found_in(trace).and_then(|it| Some(Cause::new(it.explanation?, &[])));
     Some(html! {
-        h3 { (id.name()) " is violated: " (row.name) }
+        h3 { (crate::output::violation_title(id)) }
         @if let Some(cause) = of_defect.or_else(|| Cause::of(trace.target, id, run)) {
             p { b { "Cause: " } (cause.text) "."
                 @for name in cause.references { " " (reference(name)) } }

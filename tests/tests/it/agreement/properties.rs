@@ -218,7 +218,10 @@ fn printed_command_shows_the_counterexample(subject: &Subject, mode: &str) {
     let output = run_printed(command, &["--json"]);
     assert!(code(&output) < 2, "{command}: {output:?}");
     let is_shown = |it: &Value| {
-        let title = format!("{} is violated: ", text(&it["property"]));
+        let title = format!(
+            "Violated: {}",
+            fencepost_model::output::property_names([text(&it["property"])])
+        );
         summary.contains(&title) && it["steps"].as_u64() == steps.parse().ok()
     };
     assert!(violations(&json(&output)).any(is_shown), "{summary}");

@@ -104,7 +104,10 @@ fn traces_of_every_model_are_saved_replayed_and_exported() {
         for format in ["html", "svg", "mermaid"] {
             let exported = succeeds(&["export", saved, "--format", format]);
             assert!(
-                exported.contains(&format!("{property} is violated")),
+                exported.contains(&format!(
+                    "Violated: {}",
+                    fencepost_model::output::property_names([property])
+                )),
                 "{exported}"
             );
         }

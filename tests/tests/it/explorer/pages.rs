@@ -85,7 +85,7 @@ fn a_mutant_opens_at_the_last_step_of_its_counterexample_in_every_process() {
     assert!(
         chosen["outcome"]
             .as_str()
-            .is_some_and(|o| o.contains("S1 is violated"))
+            .is_some_and(|o| o.contains("Violated: no lost commit (S1)"))
     );
     assert!(
         chosen["state"]

@@ -72,7 +72,10 @@ fn a_rule_change_turns_a_scenario_that_holds_into_a_counterexample() {
     let (folder, property) = page.split_once("?at=").expect("a property");
     let cause = Explorer::start(&[]).get(&format!("{folder}run{steps}/cause?at={property}"));
     assert!(
-        cause.body.contains(&format!("{property} is violated")),
+        cause.body.contains(&format!(
+            "Violated: {}",
+            fencepost_model::output::property_names([property])
+        )),
         "{}",
         cause.body
     );

@@ -77,7 +77,9 @@ fn check_finds_a_livelock_in_a_scenario_that_sends_retriable_errors() {
     let check = |more: &[&str]| fencepost(&[&["check", scenario, "--rules", "tv2"], more].concat());
     assert_eq!(code(&check(&[])), 0);
     let rule = "end_txn.cell=tv2:ongoing:commit:current:CONCURRENT_TRANSACTIONS";
-    assert!(stdout(&check(&["--rule", rule])).contains("L4 is violated"));
+    assert!(
+        stdout(&check(&["--rule", rule])).contains("Violated: a live producer makes progress (L4)")
+    );
 }
 
 #[test]
@@ -148,7 +150,7 @@ fn a_known_violation_does_not_excuse_a_rule_change_that_needs_no_fault() {
     let (exit, report) = check("log.log_last_epoch=on");
     assert_eq!(exit, 0);
     assert!(
-        report["warnings"][0].to_string().contains("S7 can hide"),
+        report["warnings"][0].to_string().contains("(S7) can hide"),
         "{report}"
     );
 }

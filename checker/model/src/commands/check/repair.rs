@@ -63,7 +63,11 @@ pub(super) fn summary(text: &mut String, runs: &[RunReport]) {
         text.push_str("\nKnown violations that the change repairs:\n");
     }
     for ((scenario, rules), ids) in rows {
-        let _ = writeln!(text, "  {scenario:<18} {rules:<8} {}", once(ids).join(" "));
+        let _ = writeln!(
+            text,
+            "  {scenario:<18} {rules:<8} {}",
+            crate::output::property_names(once(ids))
+        );
     }
 }
 

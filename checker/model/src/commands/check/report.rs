@@ -293,10 +293,12 @@ impl RunReport {
             .incomplete
             .iter()
             .map(|why| format!("the search is incomplete: {why}"));
-        let missing = self
-            .missing
-            .iter()
-            .map(|id| format!("the known violation of {id} was not found"));
+        let missing = self.missing.iter().map(|id| {
+            format!(
+                "the known violation of {} was not found",
+                crate::output::property_names([id])
+            )
+        });
         let met = self
             .met
             .iter()
@@ -314,7 +316,7 @@ impl RunReport {
             .unexpected
             .iter()
             .filter_map(|id| Id::parse(id))
-            .map(|id| format!("{} is violated: {}", id.name(), id.row().name));
+            .map(crate::output::violation_title);
         let reasons: Vec<_> = violated.chain(self.problems()).collect();
         let kind = if self.target.fair { " liveness" } else { "" };
         let name = format!("{} {}{kind}", self.scenario, self.rules);

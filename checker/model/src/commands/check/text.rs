@@ -16,7 +16,10 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
     let mut out = headline(run);
     out.extend(run.problems().iter().map(|it| format!("  Note: {it}.\n")));
     for id in &run.repaired {
-        out += &format!("  {id} holds: the changed rules repair it.\n");
+        out += &format!(
+            "  The changed rules repair {}.\n",
+            crate::output::property_names([id])
+        );
     }
     let mut violations: Vec<_> = run.violations.iter().collect();
     violations.sort_by_key(|it| it.path.steps);
@@ -108,7 +111,7 @@ pub(super) fn counterexample(
 ) -> Result<String, Failure> {
     let (trace, id) = (&violation.found.trace, violation.found.property);
     let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
-    let title = bold(&format!("{} is violated: {}", id.name(), row.name));
+    let title = bold(&crate::output::violation_title(id));
     let mut out = format!("{title}\n  Property: {}\n", row.says);
     let waiver = trace
         .target
