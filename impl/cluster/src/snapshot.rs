@@ -60,7 +60,7 @@ pub(crate) async fn send(rpc: &Rpc, peer: &Peer, vote: Vote, base: Base) -> Opti
         Err(error) => {
             rpc.needs_other_sender.set(true);
             Some(format!(
-                "node {} cannot read its data for a snapshot: {error}. Replace it after another voter has sent the rest. If none can, delete that segment's records",
+                "node {} cannot read its data for a snapshot: {error}. Replace it after another voter has sent the rest. If none can, stop the voters and run `fencepost cluster recover --drop-corrupt-records` on its directory",
                 host.identity.id.node
             ))
         }

@@ -202,7 +202,7 @@ fn recover(args: &ClusterRecover, json: bool) -> Result<Exit, Failure> {
         // The term and the producer IDs come from the clock's second, which no earlier recovery may share.
         std::thread::sleep(Duration::from_secs(1));
         identity = fencepost_cluster::recover(&disk, voters, SystemTime::now()).map_err(usage)?;
-        text += "It is now the only voter, and fences all transactional producers. Stop all clients before you start it with `fencepost serve`, and add the other nodes on empty directories.";
+        text += "The node is now the only voter, and fences every producer that its transaction log has. Stop all clients before you start it with `fencepost serve`, and add the other nodes on empty directories.";
     } else {
         let corrupt = (args.verify && exit == Exit::AsExpected)
             .then(|| corruption::find(&unchanged, &contents, |_| true));

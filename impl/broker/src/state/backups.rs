@@ -117,7 +117,7 @@ impl Round {
             }
             Ok(chunk) => Response::Chunk(chunk, export.remaining_bytes()),
             Err(error) => Response::Failed(format!(
-                "the leader cannot read {error}. In a cluster, run `fencepost cluster transfer-leader`, repeat this command, and replace the former leader"
+                "the leader cannot read {error}. If there is another voter, run `fencepost cluster transfer-leader`, repeat this command, and replace the former leader"
             )),
         }
     }
