@@ -118,7 +118,7 @@ fn a_failed_induction_shows_the_step_and_a_reachable_violation() {
         "log before  Ongoing A/32766",
         "log after   Prepare A/32767",
         "In scenario exhaustion",
-        "(S14), although",
+        "violates S14",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
