@@ -111,7 +111,7 @@ fn about(model: Target, property: Option<Id>, trace: Option<(&str, Trace)>) -> M
             @if let Some((name, trace)) = trace {
                 (trace.description) " " a href={ "/trace/" (address::encode(name)) } { (name) }
             } @else if let Some(id) = property {
-                b { (fencepost_model::output::violation_title(id)) ". " } (model.description())
+                b { (fencepost_model::output::property_names([id.name()])) ". " } (model.description())
             } @else {
                 (model.description())
             }
