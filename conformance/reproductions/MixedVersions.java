@@ -23,6 +23,7 @@ public final class MixedVersions {
         var expired = successor.send(0, "aborted");
         verification.await();
         String send = Harness.attempt(expired::get);
+        successor.awaitError();
         successor.call("abortTransaction");
         kafka.awaitMarkers();
         verification.resume();

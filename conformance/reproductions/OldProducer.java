@@ -37,6 +37,15 @@ final class OldProducer {
         producer.getClass().getMethod(method).invoke(producer);
     }
 
+    /** The sender fails a batch's future before it records the error. An abort between the two would not bump the epoch. */
+    void awaitError() throws Exception {
+        var field = producer.getClass().getDeclaredField("transactionManager");
+        field.setAccessible(true);
+        var hasError = field.getType().getDeclaredMethod("hasError");
+        hasError.setAccessible(true);
+        Harness.await("an abortable error", () -> (boolean) hasError.invoke(field.get(producer)));
+    }
+
     Future<?> send(int partition, String value) throws Exception {
         var type = loader.loadClass("org.apache.kafka.clients.producer.ProducerRecord");
         var constructor = type.getConstructor(String.class, Integer.class, Object.class, Object.class);
