@@ -214,7 +214,7 @@ test('the filter matches common terms, and reports an empty result', async () =>
     assert.ok((await shown()).includes('zombie'));
     assert.ok(await page.locator('.tour').isVisible());
     await page.fill('#filter', 'lost commit');
-    assert.ok((await shown()).includes('S1 no lost commit'));
+    assert.ok((await shown()).includes('no lost commit (S1)'));
     assert.ok(!await page.locator('#none').isVisible());
     await page.fill('#filter', 'no such words');
     assert.deepEqual(await shown(), []);

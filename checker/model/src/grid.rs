@@ -138,10 +138,10 @@ fn violations(squares: &[Square<Id>]) -> String {
                 let ids = news.breaks.iter();
                 let ids = ids.filter(|id| reason(id).is_some_and(|(cause, _)| cause == why));
                 let ids: Vec<_> = ids.map(|id| id.name()).collect();
-                by_reason
-                    .entry(why)
-                    .or_default()
-                    .push(format!("{run} {}", ids.join(" ")));
+                by_reason.entry(why).or_default().push(format!(
+                    "{run} violates {}",
+                    crate::output::property_names(ids)
+                ));
             }
         }
     }

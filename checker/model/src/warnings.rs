@@ -17,10 +17,11 @@ pub fn of_scenarios(targets: impl IntoIterator<Item = Target>) -> Vec<String> {
         warnings.extend(contradictions.map(|it| format!("in {}, {it}", entry.name)));
         let changed = Target::from((entry, rules)).changed_rules().into_iter();
         let exemptions = changed.clone().filter(|rule| rule.starts_with(S7_RULE));
-        warnings.extend(
-            exemptions
-                .map(|rule| format!("{rule} changes which errors S7 allows, not the protocol")),
-        );
+        warnings.extend(exemptions.map(|rule| {
+            format!(
+                "{rule} changes which errors count as accurate responses (S7), not the protocol"
+            )
+        }));
         untested.extend(changed.filter(|it| it.starts_with("fetch.")));
         has_reader |= !entry.scenario(rules).readers.is_empty();
     }

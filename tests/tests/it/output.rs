@@ -77,7 +77,7 @@ fn no_verdict_covers_a_property_that_a_recovery_waives() {
     };
     let text = run(&["check"], 0);
     assert!(
-        text.contains("Not checked: S1, ") && text.contains("PARTIAL"),
+        text.contains("Not checked: no lost commit (S1), ") && text.contains("PARTIAL"),
         "{text}"
     );
     assert!(!run(&["find", "S1 is violated"], 1).contains("Never"));
@@ -204,7 +204,7 @@ fn listings_filter_by_name() {
         assert!(run(&["scenarios", name], 0).contains(name));
     }
     let property = run(&["properties", "s2"], 0);
-    assert!(property.starts_with("S2 no aborted read"), "{property}");
+    assert!(property.starts_with("no aborted read (S2)"), "{property}");
     assert_eq!(property.matches("Witness:").count(), 1, "{property}");
     let rules = run(&["rules", "verification"], 0);
     assert!(rules.contains("\nverification=on"), "{rules}");
@@ -214,7 +214,7 @@ fn listings_filter_by_name() {
     let rules = run(&["rules", "kip-890"], 0);
     assert!(rules.contains("end_txn.bump_epoch_at_prepare"), "{rules}");
     let property = run(&["properties", "fencing"], 0);
-    assert!(property.starts_with("S5 fencing"), "{property}");
+    assert!(property.starts_with("fencing (S5)"), "{property}");
 }
 
 /// No actor in the scenario awaits the response, so no later step shows it.

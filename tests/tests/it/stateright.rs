@@ -92,8 +92,8 @@ fn what_stateright_cannot_do_is_a_usage_error() {
         ("check kill --engine stateright", "only the protocol model"),
         (explore, "needs a scenario"),
         (&format!("{explore} kill"), "only the protocol model"),
-        (&format!("{explore} smoke --at L1"), "L1 is not violated"),
-        (&format!("{explore} smoke --at S1"), "S1 is not violated"),
+        (&format!("{explore} smoke --at L1"), "(L1) is not violated"),
+        (&format!("{explore} smoke --at S1"), "(S1) is not violated"),
     ] {
         let output = run(line);
         assert_eq!(code(&output), 2, "{line}");

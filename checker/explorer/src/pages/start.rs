@@ -151,7 +151,7 @@ fn property_row(row: &Row) -> Markup {
         runs.filter(|(entry, _, broken)| broken.contains(&row.id) && !CROWDS.contains(&entry.name));
     html! {
         tr {
-            th scope="row" { (row.id.name()) " " (row.name) }
+            th scope="row" { (row.name) " (" (row.id.name()) ")" }
             td { (row.says) }
             td { @for (entry, set, _) in broken {
                 @let model = Target::new(*entry, set);

@@ -191,8 +191,8 @@ fn text(property: &Property) -> String {
         ids => ids.join(", "),
     };
     format!(
-        "{} ({})\n  {}\n  Source: {}\n  Witness: {witness}\n  Mutants: {mutants}\n\n",
-        bold(&format!("{} {}", property.id, property.name)),
+        "{}: {}\n  {}\n  Source: {}\n  Witness: {witness}\n  Mutants: {mutants}\n\n",
+        bold(&crate::output::property_names([property.id])),
         property.kind,
         property.says,
         property.source

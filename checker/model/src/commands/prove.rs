@@ -203,7 +203,9 @@ fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
     }
     let verdict = match report.verdict {
         Verdict::Proved => {
-            "PROVED: S1, S2, S3, S4, S5, S8, S14 and exactly-once offsets (EO). That an owed marker is eventually written is only checked within bounds"
+            "PROVED: no lost commit (S1), no aborted read (S2), atomicity (S3), a marker ends its own transaction (S4), fencing (S5), \
+             unique producer epochs (S8), the last epoch is reserved (S14) and exactly-once offsets (EO). \
+             That an owed marker is eventually written is only checked within bounds"
         }
         Verdict::NotInductive => "NOT PROVED: the invariant is not inductive",
         Verdict::NotRefined if !report.production.is_empty() => {

@@ -2,9 +2,10 @@
 
 use crate::builtin_traces;
 use crate::exit::{Exit, Failure};
-use crate::output::{bold, print_json, print_report, print_text};
+use crate::output::{bold, print_json, print_report, print_text, property_names};
 use crate::plan::properties::omitted;
 use crate::traces::{NotEnabled, Trace, replay, text};
+use fencepost_spec::extended::Expect;
 use serde::Serialize;
 use std::path::Path;
 
@@ -22,6 +23,21 @@ struct Report<'a> {
     not_enabled: Option<&'a NotEnabled>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     skipped: Vec<&'static str>,
+}
+
+fn expectation(expect: &Expect) -> String {
+    match expect {
+        Expect::Holds => "holds".to_owned(),
+        Expect::Violates(ids) => format!(
+            "violates {}",
+            property_names(ids.iter().map(|id| id.name()))
+        ),
+        Expect::Witness(id) => format!("a witness of {}", property_names([id.name()])),
+        Expect::Lasso(id, step) => format!(
+            "violates {} in a cycle after step {step}",
+            property_names([id.name()])
+        ),
+    }
 }
 
 pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
@@ -56,9 +72,9 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
             text::full(&run.execution, trace.loop_start()),
             match report.violations.as_slice() {
                 [] => "nothing".to_owned(),
-                ids => crate::output::property_names(ids),
+                ids => property_names(ids),
             },
-            report.expected,
+            expectation(&trace.expect),
             if ok { "as expected" } else { "NOT AS EXPECTED" },
             omitted(trace.target, None).map_or(String::new(), |omitted| format!(
                 "\n  Not checked: {omitted}."

@@ -57,7 +57,12 @@ fn line(tried: &Trial) -> String {
                 crate::output::property_names([it.property])
             )
         }
-        (Some(it), Some(_)) => format!("VIOLATES {} in {} {}", it.property, it.scenario, it.rules),
+        (Some(it), Some(_)) => format!(
+            "VIOLATES {} in {} {}",
+            crate::output::property_names([it.property]),
+            it.scenario,
+            it.rules
+        ),
         (None, why) => {
             let what = if tried.changes {
                 "no violation"

@@ -32,7 +32,7 @@ impl Model for ConsumerGroup {
 
     fn assumptions(&self) -> Vec<&'static str> {
         vec![
-            "A transaction ends in one step, and only S6 and S7 are checked. The scenario `rebalance` lifts this for a classic group.",
+            "A transaction ends in one step, and only exactly once and in order (S6) and accurate responses (S7) are checked. The scenario `rebalance` lifts this for a classic group.",
             "`group committed offset` is the sum over both partitions.",
         ]
     }

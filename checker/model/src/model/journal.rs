@@ -70,7 +70,7 @@ impl Model for Node {
             false => "A request completes in one step with its verification, log appends and markers, as in Fencepost's \
                       `Router::run`; conditions see no state in between, such as PrepareCommit. The scenario `power-cut` lifts this.",
         });
-        all.push("Conditions on a log see records before they are durable; consumers do not. A crash that loses them violates S10 only if a consumer of the scenario \
+        all.push("Conditions on a log see records before they are durable; consumers do not. A crash that loses them violates monotonic last stable offset (S10) only if a consumer of the scenario \
                   has read them, S1 only if they were acknowledged, and never S12.");
         all
     }

@@ -50,7 +50,10 @@ impl Model for Shards {
     }
 
     fn omitted_properties(&self) -> Option<(u32, &'static str)> {
-        let omitted = "S1, S3 to S7 (except that no group skips a record), S10, S12, S13, L4 and under TV1 S2 after a recovery, which may lose and split transactions";
+        let omitted = "no lost commit (S1), atomicity (S3), a marker ends its own transaction (S4), fencing (S5), \
+            exactly once and in order (S6, except that no group skips a record), accurate responses (S7), \
+            monotonic last stable offset (S10), a decision is durable (S12), two-phase transactions are not timed out (S13), \
+            a live producer makes progress (L4) and under TV1 no aborted read (S2) after a recovery, which may lose and split transactions";
         Some((self.waived()?, omitted))
     }
 

@@ -185,8 +185,12 @@ pub(crate) fn check(
             }
             let is_vacuous =
                 row.status == Status::Killed && target.known_violations().contains(&id);
-            let vacuous =
-                is_vacuous.then(|| format!("{} is violated without the mutant too", id.name()));
+            let vacuous = is_vacuous.then(|| {
+                format!(
+                    "{} is violated without the mutant too",
+                    crate::output::property_names([id.name()])
+                )
+            });
             (vacuous.or_else(|| not_violated(target, &found, id)), found)
         }
         Expected::Equivalent(id, guard) => {
@@ -223,10 +227,12 @@ pub(crate) fn check(
 /// What a search found instead of a violation of `id`.
 fn not_violated(target: Target, found: &Searched, id: Id) -> Option<String> {
     let instead = not_equivalent(target, found).unwrap_or("no other new violation".to_owned());
-    found
-        .trace(id)
-        .is_none()
-        .then(|| format!("no violation of {}; {instead}", id.name()))
+    found.trace(id).is_none().then(|| {
+        format!(
+            "no violation of {}; {instead}",
+            crate::output::property_names([id.name()])
+        )
+    })
 }
 
 /// Why a search does not show that the mutant is harmless.
@@ -241,6 +247,9 @@ fn not_equivalent(target: Target, found: &Searched) -> Option<String> {
             "inconclusive ({})",
             found.stats.incomplete.as_ref()?
         )),
-        new => Some(format!("it violates {}", new.join(", "))),
+        new => Some(format!(
+            "it violates {}",
+            crate::output::property_names(new)
+        )),
     }
 }

@@ -15,7 +15,7 @@ pub(super) fn agree(subject: &Subject, explorer: &Explorer) {
     mutants_finds_what_check_finds(subject);
     let headline = subject.ask(explorer, "");
     let ids = headline.strip_prefix("Violated: ").into_iter();
-    let ids = BTreeSet::from_iter(ids.flat_map(|ids| ids.split(", ")));
+    let ids = BTreeSet::from_iter(ids.flat_map(|ids| ids.split(['(', ')']).skip(1).step_by(2)));
     assert_eq!(ids, violated(&subject.report), "{headline}");
     let holds = ids.is_empty() && !subject.is_partial();
     assert_eq!(headline.starts_with("Holds"), holds, "{headline}");

@@ -121,7 +121,7 @@ fn invalid_arguments_are_rejected_before_serving() {
     for (arguments, expected) in [
         (["nosuch", "--rules", "tv1"], "no scenario `nosuch`"),
         (["smoke", "--mutant", "M00"], "no mutant `M00`"),
-        (["smoke", "--at", "S1"], "S1 is not violated"),
+        (["smoke", "--at", "S1"], "(S1) is not violated"),
         (
             ["P: send p0;faults: rebalance 1", "--at", "S1"],
             "fault rebalance",

@@ -336,7 +336,9 @@ impl RunReport {
                 .chain(self.violations.iter().filter(|it| !it.known).map(|it| {
                     format!(
                         "{} in {} steps: {}\n",
-                        it.property, it.path.steps, it.explore
+                        crate::output::property_names([it.property]),
+                        it.path.steps,
+                        it.explore
                     )
                 }))
                 .collect(),

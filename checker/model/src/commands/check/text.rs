@@ -28,7 +28,9 @@ pub(super) fn of_run(run: &RunReport, named: bool) -> Result<String, Failure> {
             true => counterexample(it, &run.comparison, true)?,
             false => format!(
                 "  {}: known violation in {} steps. Open it: {}\n",
-                it.property, it.path.steps, it.explore
+                crate::output::property_names([it.property]),
+                it.path.steps,
+                it.explore
             ),
         };
     }
