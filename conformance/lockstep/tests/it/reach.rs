@@ -97,10 +97,11 @@ fn no_step_is_excluded_with_the_protocol_fixes() {
 #[test]
 #[ignore = "nightly"]
 fn no_step_of_a_long_walk_is_excluded() {
-    built_in().for_each(|entry| walk(entry, 3_000));
+    let scale = std::env::var("FENCEPOST_SCALE").map_or(100, |it| it.parse().expect("a number"));
+    built_in().for_each(|entry| walk(entry, 30 * scale));
     COMBINED
         .into_iter()
-        .for_each(|text| walk(scenario(text), 100_000));
+        .for_each(|text| walk(scenario(text), 1_000 * scale));
 }
 
 /// Each has a step that production takes in another form, which the report must name.
