@@ -4,6 +4,7 @@ mod cause;
 mod rules;
 mod work;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use fencepost_conformance::recording::RecordedRequest;
@@ -234,7 +235,7 @@ fn explain<'a>(damage: &Damage<'a>, has_wrong_values: bool, rules: &Rules<'a>) -
     };
     let mut origins = candidates.iter().copied().filter(is_in_progress);
     let direct = match damage.origin.filter(|_| !has_stages) {
-        // Another input topic may have the same record.
+        // Another input topic may have the same record. A join writes its result with the one that it processes last.
         Some(origin) => input
             .iter()
             .filter(|it| {
@@ -242,6 +243,7 @@ fn explain<'a>(damage: &Damage<'a>, has_wrong_values: bool, rules: &Rules<'a>) -
                     || it.content.topic != origin.content.topic
                         && it.content.value == origin.content.value
             })
+            .sorted_by_key(|it| work.commit_past(it).map(Reverse))
             .find_map(|it| examine(it, damage.writes.clone())),
         None => origins.find_map(|it| examine(it, damage.writes.clone())),
     };

@@ -177,8 +177,11 @@ impl Rules<'_> {
         {
             return Some(IgnoresFailedSend);
         }
-        let is_interrupted = work.any(commit..usize::MAX, |it| {
-            it.instance == instance && matches!(it.fact, Fact::Ended(_))
+        // Unfinished work ends with its process, or when its partition is reassigned.
+        let is_interrupted = work.any(commit..usize::MAX, |it| match &it.fact {
+            Fact::Ended(_) => it.instance == instance,
+            Fact::Assigned(all) => all.contains(&input.partition),
+            _ => false,
         });
         let Some(committing) = work.transaction(commit) else {
             let is_terminating = work.any(0..commit, |it| {
