@@ -33,7 +33,12 @@ pub(crate) struct Facts {
 
 impl Facts {
     pub(crate) fn start(config: &KafkaConfig) -> Result<Self, StartError> {
-        let server = KafkaServer::start(config)?;
+        // Our batches have timestamp 0, so Kafka's next retention check would delete them.
+        let mut config = config.clone();
+        config
+            .properties
+            .push(("log.retention.ms".into(), "-1".into()));
+        let server = KafkaServer::start(&config)?;
         let wire = Connection::open(server.bootstrap(), TIMEOUT).expect("a connection to Kafka");
         let mut facts = Self {
             server,
