@@ -249,7 +249,7 @@ fn find_says_what_it_cannot_see() {
     for (condition, scenario, expected) in [
         ("id 0 PrepareCommit", "power-cut-timer", "Inconclusive"),
         ("P AbortableError", "late", "aborts in the step"),
-        ("S10 is violated", "fsync-never-power-cut", "S10 only if"),
+        ("S10 is violated", "fsync-never-power-cut", "(S10) only if"),
     ] {
         let text = stdout(&fencepost(&["find", condition, scenario, "--rules", "tv2"]));
         assert!(text.contains(expected), "{text}");
