@@ -40,8 +40,8 @@ use seed::Seed;
 pub enum Granularity {
     /// Every one.
     E0,
-    /// Producer responses and marker acknowledgements are delivered immediately. Only the response to a request's latest attempt
-    /// counts.
+    /// Markers are sent immediately, and producer responses and marker acknowledgements are delivered immediately. Only the
+    /// response to a request's latest attempt counts.
     E2,
 }
 

@@ -8,6 +8,7 @@ use crate::group::{Group, GroupState};
 use crate::message::Message;
 use crate::partition::Partition;
 use crate::types::*;
+use itertools::Itertools;
 
 impl World {
     /// Every candidate action in `state`, in a fixed order.
@@ -38,6 +39,14 @@ impl World {
         if state.manager.prepared.is_some() && state.manager.decision.is_none() {
             actions.push(Action::ManagerDecides(TransactionResult::Abort));
             actions.push(Action::ManagerDecides(TransactionResult::Commit));
+        }
+        // Last, because Explorer addresses number the enabled steps.
+        if state.budgets.left(Fault::LoseMarker) == 0 {
+            let unsent = state.network.iter().filter_map(|message| match message {
+                Message::WriteTxnMarkers(it) if self.may_be_unsent(state, it) => Some(*it),
+                _ => None,
+            });
+            actions.extend(unsent.dedup().map(Action::LoseMarker));
         }
     }
 

@@ -4,7 +4,8 @@
 use super::{State, World};
 use crate::coordinator::{Coordinator, Stage};
 use crate::error_code::ErrorCode;
-use crate::message::Message;
+use crate::message::{Message, WriteTxnMarkers};
+use crate::partition::{Record, RecordKind, decided};
 use crate::scenario::Granularity;
 use crate::step::{Out, Step};
 use crate::types::*;
@@ -50,6 +51,28 @@ impl World {
             }
         }
         false
+    }
+
+    /// Whether a marker can be lost without a budget. E2 sends markers at once, but a coordinator that resigns or abandons a
+    /// completion discards those that it has not sent, so liveness must not depend on them.
+    ///
+    /// That makes a difference only once the current coordinator has left the marker's records undecided too. Waiting for that
+    /// adds no states to a correct protocol.
+    pub(super) fn may_be_unsent(&self, state: &State, marker: &WriteTxnMarkers) -> bool {
+        let has_stopped = |leader: &Coordinator| {
+            let slot = &leader.slots[usize::from(marker.transactional_id.0)];
+            slot.pending.is_none_or(|it| it.stage == Stage::Abandoned)
+                && slot
+                    .metadata
+                    .is_some_and(|it| it.state.prepared().is_some())
+        };
+        let log = &state.partitions[usize::from(marker.partition.0)].log;
+        let is_undecided = |it: &Record| {
+            it.kind == RecordKind::Data && it.ghost == marker.ghost && decided(log, it).is_none()
+        };
+        self.scenario.granularity == Granularity::E2
+            && state.leader().is_some_and(has_stopped)
+            && log.iter().any(is_undecided)
     }
 }
 

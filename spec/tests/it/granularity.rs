@@ -3,6 +3,7 @@
 
 use super::search::{broken, checks, search};
 use fencepost_search::{Observer, Options, run_bfs_observed};
+use fencepost_spec::mutants::MUTANTS;
 use fencepost_spec::scenario::{CATALOGUE, Granularity, RuleSet, Scenario};
 use fencepost_spec::world::{State, World};
 use std::collections::BTreeSet;
@@ -71,6 +72,23 @@ fn eager_delivery_keeps_verdicts_and_terminal_states() {
             let (e0, e2) = (at(Granularity::E0), at(Granularity::E2));
             assert_eq!(e0.0, e2.0, "{name} under {}", set.name());
             assert_eq!(e0.1.len(), e2.1.len(), "{name} under {}", set.name());
+        }
+    }
+}
+
+/// In a correct protocol, a new coordinator repeats whatever its predecessor has left undone, which would hide a difference.
+#[test]
+fn eager_delivery_keeps_the_verdicts_of_mutants_across_a_failover() {
+    let entry = fencepost_spec::scenario::find("offsets-election").expect("a scenario");
+    for mutant in MUTANTS {
+        for (set, _) in entry.runs {
+            let [e0, e2] = [Granularity::E0, Granularity::E2].map(|granularity| {
+                let (mut scenario, mut rules) = (entry.scenario(*set), entry.rules(*set));
+                scenario.granularity = granularity;
+                (mutant.edit)(&mut rules);
+                BTreeSet::from_iter(broken(&search(&World::new(scenario, rules))))
+            });
+            assert_eq!(e0, e2, "{} under {}", mutant.id, set.name());
         }
     }
 }

@@ -27,13 +27,13 @@ impl World {
     /// A marker is lost with its connection.
     pub(super) fn lose_marker(&self, state: &mut State, marker: &WriteTxnMarkers) -> Step {
         let ctx = self.context(state.version);
-        spending(state, Fault::LoseMarker, |state| {
-            if !take_message(state, &Message::WriteTxnMarkers(*marker)) {
-                return Step::NotEnabled;
-            }
-            state.coordinators[usize::from(marker.broker.0)].marker_lost(&ctx, marker);
-            Step::Handled
-        })
+        let is_allowed =
+            state.budgets.spend(Fault::LoseMarker) || self.may_be_unsent(state, marker);
+        if !is_allowed || !take_message(state, &Message::WriteTxnMarkers(*marker)) {
+            return Step::NotEnabled;
+        }
+        state.coordinators[usize::from(marker.broker.0)].marker_lost(&ctx, marker);
+        Step::Handled
     }
 
     /// A coordinator finds no leader for a partition that needs a marker.
