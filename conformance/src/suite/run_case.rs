@@ -1,10 +1,11 @@
 //! Runs one case on its own thread, with a time limit.
 
 use std::sync::mpsc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::case::{Case, Level};
 use super::context::{Exchange, RunConfig, Stop, TestContext};
+use super::steps::coordinator::DEFAULT_TIMEOUT_MS;
 use super::steps::{cleanup, observe, setup};
 
 /// The result of running a case.
@@ -39,15 +40,27 @@ impl CaseRun {
     }
 }
 
+/// The model's transactions time out only when a case asks for it, but a real one can do so while its broker restarts.
+fn allowing_for_timeout(stop: Stop, elapsed: Duration) -> Stop {
+    let timeout = Duration::from_millis(DEFAULT_TIMEOUT_MS.unsigned_abs().into());
+    match stop {
+        Stop::Wrong(found) if elapsed >= timeout => Stop::Unclear(format!(
+            "the case took {} s, so a transaction may have timed out: {found}",
+            elapsed.as_secs()
+        )),
+        stop => stop,
+    }
+}
+
 /// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
 pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseRun {
-    let timeout = match case.level {
+    let (timeout, may_restart_slowly) = match case.level {
         // 32,766 sequential epoch bumps, each with an fsync.
-        Level::Slow => 20,
-        Level::Fault if case.area() == "epoch" => 20,
+        Level::Slow => (20, false),
+        Level::Fault if case.area() == "epoch" => (20, false),
         // A restart can take half a minute on a loaded machine.
-        Level::Fault if setting.judge.is_some() => 4,
-        Level::Core | Level::Full | Level::Admin | Level::Fault | Level::TwoPhase => 1,
+        Level::Fault if setting.judge.is_some() => (4, true),
+        Level::Core | Level::Full | Level::Admin | Level::Fault | Level::TwoPhase => (1, false),
     };
     let case_limit = (setting.case_limit * timeout).min(time);
     let config = RunConfig {
@@ -65,8 +78,12 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
         .name(case.id.to_owned())
         .spawn(move || {
             let mut s = TestContext::new(&config, case.id);
+            let started = Instant::now();
             let outcome = setup::create_topic(&mut s).and_then(|()| case.body.execute(&mut s));
             let (exchanges, mut stop) = s.finish(outcome);
+            if may_restart_slowly {
+                stop = stop.map(|it| allowing_for_timeout(it, started.elapsed()));
+            }
             if let Some(verdicts) = &config.verdicts {
                 let overdue =
                     observe::outcome(&mut s, verdicts, visibility).unwrap_or_else(|why| {
@@ -100,5 +117,18 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
             let why = "internal error: the case's thread ended without a verdict";
             CaseRun::lost(setting, &case, why.to_owned())
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_difference_after_the_transaction_timeout_is_inconclusive() {
+        let wrong = Stop::Wrong("(P,2)".to_owned());
+        let after = |seconds| allowing_for_timeout(wrong.clone(), Duration::from_secs(seconds));
+        assert_eq!(after(59), wrong);
+        assert!(matches!(after(60), Stop::Unclear(reason) if reason.ends_with("(P,2)")));
     }
 }

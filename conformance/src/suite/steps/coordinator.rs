@@ -13,7 +13,7 @@ use crate::suite::context::format::pair;
 use crate::suite::context::{Observed, Outcome, Stop, TestContext};
 
 const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: ErrorCode = ErrorCode(53);
-const DEFAULT_TIMEOUT_MS: i32 = wire::InitProducerId::plain("").timeout_ms;
+pub(crate) const DEFAULT_TIMEOUT_MS: i32 = wire::InitProducerId::plain("").timeout_ms;
 
 /// InitProducerId without an expected epoch, in the highest plain version.
 pub(crate) fn init(s: &mut TestContext) -> Result<Option<Identity>, Stop> {
