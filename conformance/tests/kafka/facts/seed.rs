@@ -39,6 +39,9 @@ impl Seed {
     }
 }
 
+/// A transaction timeout that outlasts the restarts: the default of `transaction.max.timeout.ms`.
+pub(super) const LONG_TIMEOUT_MS: i32 = 900_000;
+
 /// A record for a new id, with the real producer id that the broker gives it.
 pub(super) fn seed(
     facts: &mut Facts,
@@ -67,7 +70,7 @@ pub(super) fn older_open(facts: &mut Facts) -> Seed {
         producer: seq.producer.at(3),
         start: "Ongoing (P,3) loaded; the partition has (P,1) open".to_owned(),
     };
-    write(facts, &seed, ONGOING, 60_000, &[(2, 2)]);
+    write(facts, &seed, ONGOING, LONG_TIMEOUT_MS, &[(2, 2)]);
     seed
 }
 

@@ -8,8 +8,8 @@ use super::harness::{Facts, TIMEOUT};
 use super::init;
 use super::produce;
 use super::seed::{
-    COMPLETE_ABORT, COMPLETE_COMMIT, EMPTY, ONGOING, PREPARE_ABORT, PREPARE_COMMIT, Seed,
-    older_open, seed,
+    COMPLETE_ABORT, COMPLETE_COMMIT, EMPTY, LONG_TIMEOUT_MS, ONGOING, PREPARE_ABORT,
+    PREPARE_COMMIT, Seed, older_open, seed,
 };
 use super::sequence::{Abort, Commit, RequestSequence};
 
@@ -29,28 +29,33 @@ fn read_log(seq: &mut RequestSequence<'_>, promised: &str) {
 pub(super) fn all(facts: &mut Facts) {
     let tv2 = facts.transaction_version == 2;
     let client = if tv2 { 2 } else { 0 };
-    let minute = 60_000;
     let empties: Vec<Seed> = (0..8)
-        .map(|_| seed(facts, EMPTY, EXH, minute, &[]))
+        .map(|_| seed(facts, EMPTY, EXH, LONG_TIMEOUT_MS, &[]))
         .collect();
-    let below = seed(facts, EMPTY, EXH - 1, minute, &[]);
+    let below = seed(facts, EMPTY, EXH - 1, LONG_TIMEOUT_MS, &[]);
     let at_max: Vec<Seed> = [EMPTY, COMPLETE_COMMIT, COMPLETE_ABORT]
         .iter()
         .flat_map(|status| (0..4).map(|_| *status))
-        .map(|status| seed(facts, status, MAX, minute, &[]))
+        .map(|status| seed(facts, status, MAX, LONG_TIMEOUT_MS, &[]))
         .collect();
     let ongoing: Vec<Seed> = (0..6)
-        .map(|_| seed(facts, ONGOING, EXH, minute, &[(2, client)]))
+        .map(|_| seed(facts, ONGOING, EXH, LONG_TIMEOUT_MS, &[(2, client)]))
         .collect();
     let expiring = seed(facts, ONGOING, EXH, 100, &[(2, client)]);
     let ongoing_at_max: Vec<Seed> = (0..3)
-        .map(|_| seed(facts, ONGOING, MAX, minute, &[(2, client)]))
+        .map(|_| seed(facts, ONGOING, MAX, LONG_TIMEOUT_MS, &[(2, client)]))
         .collect();
     let prepared: Vec<Seed> = [(PREPARE_COMMIT, 2), (PREPARE_ABORT, 2), (PREPARE_COMMIT, 0)]
         .iter()
-        .map(|(status, version)| seed(facts, *status, 5, minute, &[(2, *version)]))
+        .map(|(status, version)| seed(facts, *status, 5, LONG_TIMEOUT_MS, &[(2, *version)]))
         .collect();
-    let rotating = seed(facts, PREPARE_COMMIT, MAX, minute, &[(1, 888_888), (2, 2)]);
+    let rotating = seed(
+        facts,
+        PREPARE_COMMIT,
+        MAX,
+        LONG_TIMEOUT_MS,
+        &[(1, 888_888), (2, 2)],
+    );
     let older_open = older_open(facts);
     let held = held(facts);
     let retries = init::before_restart(facts);

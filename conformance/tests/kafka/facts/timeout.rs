@@ -46,12 +46,12 @@ fn ending(facts: &mut Facts, version: i16, verb: TransactionResult) {
     seq.end(version, producer, verb, promised);
 }
 
-/// Begun with (P,0) and a timeout of 300 ms, and aborted by the timeout check.
+/// Begun with (P,0) and a timeout of 2 s, and aborted by the timeout check.
 fn timed_out(facts: &mut Facts) -> RequestSequence<'_> {
     let mut seq = facts.sequence("timeout");
     let id = seq.id.clone();
     let request = InitProducerId {
-        timeout_ms: 300,
+        timeout_ms: 2000,
         ..InitProducerId::plain(&id)
     };
     let answer = seq.wire().init_producer_id(5, request).expect("Init");
