@@ -71,7 +71,7 @@ impl Model for Node {
                       `Router::run`; conditions see no state in between, such as PrepareCommit. The scenario `power-cut` lifts this.",
         });
         all.push("Conditions on a log see records before they are durable; consumers do not. A crash that loses them violates monotonic last stable offset (S10) only if a consumer of the scenario \
-                  has read them, S1 only if they were acknowledged, and never S12.");
+                  has read them, no lost commit (S1) only if they were acknowledged, and never the durability of a decision (S12).");
         all
     }
 

@@ -42,7 +42,7 @@ impl Model for Shards {
         ];
         if self.waived().is_some() {
             assumptions.extend([
-                "A recovery may lose what its backup lacks, so S1, S3 to S7, S10, S12, S13 and L4 are not checked afterwards, except that no group skips a record (S6). Nor is S2 under TV1, whose markers do not identify their transaction (KIP-890).",
+                "A recovery may lose what its backup lacks, so durability, atomicity, fencing and what depends on them (S1, S3 to S7, S10, S12, S13, L4) are not checked afterwards, except that no group skips a record (S6). Nor is no aborted read (S2) under TV1, whose markers do not identify their transaction (KIP-890).",
                 "The controller is not recovered, the other shard learns of a recovery at once, and the consumer fetches only after it has ended. `simulate --shards 2` lifts this.",
             ]);
         }
