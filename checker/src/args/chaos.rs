@@ -116,7 +116,7 @@ pub(crate) struct Chaos {
         value_delimiter = ','
     )]
     pub skip: Vec<Selector>,
-    /// The number of seeded schedules, which combine several faults [default: 6, and up to 15 in
+    /// The number of seeded schedules, which combine several faults [default: 8, and up to 18 in
     /// the first 100 s; 0 if --fault selects other faults].
     #[arg(long, help_heading = "Faults", value_name = "N", value_parser = value_parser!(u16).range(..=10_000))]
     pub schedules: Option<u16>,

@@ -36,7 +36,7 @@ const FIRST_FAULTS: usize = 3;
 /// Fewer faults do not repay the check that concurrent runs are safe.
 const MANY_FAULTS: usize = 12;
 /// The default number of schedules.
-const SCHEDULES: usize = 15;
+const SCHEDULES: usize = 18;
 /// By default, only the first schedule of each theme starts after this time.
 const PROMPT: Duration = Duration::from_secs(100);
 const DECIDED: &str = "an earlier run failed; pass --keep-going";

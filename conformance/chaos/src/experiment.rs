@@ -47,7 +47,7 @@ pub struct Experiment {
     pub only: Vec<Selector>,
     /// The faults to leave out.
     pub skip: Vec<Selector>,
-    /// The number of seeded schedules. By default 6, and up to 15 in the first 100 s, or
+    /// The number of seeded schedules. By default 8, and up to 18 in the first 100 s, or
     /// none if [`Self::only`] selects other faults.
     pub schedules: Option<usize>,
     /// Whether schedules also delete what the application has added to `{dir}`.

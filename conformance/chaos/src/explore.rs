@@ -56,22 +56,30 @@ pub(crate) enum Theme {
     Anything,
     /// A new process reads its own topic while the last commit to it has no marker.
     EarlyRestore,
+    /// The same in another member of the group, whose InitProducerId does not wait for that marker.
+    EarlyHandover,
+    /// One round trip with most of the input, so that the second instance's share of it fills a batch.
+    LongRoundTrip,
 }
 
-pub(crate) const THEMES: [Theme; 6] = [
+pub(crate) const THEMES: [Theme; 8] = [
     Theme::RoundTrips,
     Theme::Crashes,
     Theme::Errors,
     Theme::Handovers,
     Theme::Anything,
     Theme::EarlyRestore,
+    Theme::EarlyHandover,
+    Theme::LongRoundTrip,
 ];
 
 impl Theme {
     fn includes(self, kind: Kind) -> bool {
         use Kind::*;
         match self {
-            Self::RoundTrips | Self::EarlyRestore => false,
+            Self::RoundTrips | Self::EarlyRestore | Self::EarlyHandover | Self::LongRoundTrip => {
+                false
+            }
             Self::Crashes => matches!(kind, Kill | DelayedKill),
             Self::Errors => matches!(
                 kind,
@@ -88,13 +96,13 @@ impl Ingredients {
     pub(crate) fn schedules(&self, seed: u64, count: usize) -> Vec<Schedule> {
         use Theme::*;
         let mut rng = Rng::with_seed(seed);
+        let restores =
+            !self.state_topics.is_empty() && self.has(Kind::DelayedMarker) && self.has(Kind::Kill);
         let applies = |theme: &Theme| match theme {
             RoundTrips => self.has(Kind::Rebalance),
-            EarlyRestore => {
-                !self.state_topics.is_empty()
-                    && self.has(Kind::DelayedMarker)
-                    && self.has(Kind::Kill)
-            }
+            LongRoundTrip => self.has(Kind::Rebalance) && self.records > 0,
+            EarlyRestore => restores,
+            EarlyHandover => restores && self.has(Kind::Rebalance),
             Crashes | Anything if self.loses_dir => true,
             _ => self.faults.iter().any(|it| theme.includes(it.kind)),
         };
@@ -107,7 +115,8 @@ impl Ingredients {
             .cycle()
             .take(count)
             .map(|theme| match theme {
-                EarlyRestore => self.early_restore(&mut rng),
+                LongRoundTrip => self.long_round_trip(),
+                EarlyRestore | EarlyHandover => self.early_restore(theme, &mut rng),
                 _ => self.schedule(theme, &mut rng),
             });
         schedules
@@ -120,11 +129,37 @@ impl Ingredients {
         self.faults.iter().any(|it| it.kind == kind)
     }
 
-    fn early_restore(&self, rng: &mut Rng) -> Schedule {
-        let input = (self.records > 0).then(|| Action::Input(self.records.div_ceil(ROUNDS), None));
+    fn long_round_trip(&self) -> Schedule {
+        Schedule(vec![
+            Action::Input(self.records.div_ceil(ROUNDS), None),
+            Action::Wait,
+            Action::Join,
+            Action::Input((self.records * 2 / 3).max(1), None),
+            Action::Wait,
+            Action::Leave {
+                is_older: false,
+                is_graceful: self.has(Kind::Sigterm) && !self.has(Kind::Kill),
+            },
+        ])
+    }
+
+    fn early_restore(&self, theme: Theme, rng: &mut Rng) -> Schedule {
+        let input = |count| (count > 0).then_some(Action::Input(count, None));
+        let first = self.records.div_ceil(3);
         let write = Fault::new(Kind::DelayedMarker, Some(Step::Produce));
         let delay = Action::Fault(write.on(rng.choice(&self.state_topics).cloned()), 0);
-        Schedule(input.into_iter().chain([delay, Action::Restart]).collect())
+        let mut actions = input(first).into_iter().chain([delay]).collect_vec();
+        if theme == Theme::EarlyHandover {
+            let kill = Action::Leave {
+                is_older: true,
+                is_graceful: false,
+            };
+            actions.extend([Action::Join, kill]);
+            actions.extend(input(self.records - first));
+        } else {
+            actions.push(Action::Restart);
+        }
+        Schedule(actions)
     }
 
     fn schedule(&self, theme: Theme, rng: &mut Rng) -> Schedule {
@@ -188,13 +223,22 @@ impl Ingredients {
             }
             let regroups = match theme {
                 Theme::RoundTrips | Theme::Handovers => true,
-                Theme::Crashes | Theme::Errors | Theme::EarlyRestore => false,
+                Theme::Crashes
+                | Theme::Errors
+                | Theme::EarlyRestore
+                | Theme::EarlyHandover
+                | Theme::LongRoundTrip => false,
                 Theme::Anything => rng.f32() < REGROUP,
             };
             let loses_dir = match theme {
                 Theme::Crashes => round == ROUNDS / 2,
                 Theme::Anything => rng.f32() < LOSE_DIR,
-                Theme::RoundTrips | Theme::Errors | Theme::Handovers | Theme::EarlyRestore => false,
+                Theme::RoundTrips
+                | Theme::Errors
+                | Theme::Handovers
+                | Theme::EarlyRestore
+                | Theme::EarlyHandover
+                | Theme::LongRoundTrip => false,
             };
             if loses_dir && self.loses_dir {
                 actions.extend([Action::Wait, Action::LoseDir]);
@@ -294,7 +338,7 @@ mod tests {
                 producers: rng.usize(..3),
                 loses_dir: rng.bool(),
             };
-            let schedules = ingredients.schedules(seed, 6);
+            let schedules = ingredients.schedules(seed, THEMES.len());
             let has = |action| schedules.iter().any(|it| it.0.contains(action));
             assert_eq!(has(&Action::LoseDir), ingredients.loses_dir);
             assert_eq!(has(&Action::Join), kinds.contains(&Kind::Rebalance));
