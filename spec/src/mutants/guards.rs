@@ -120,9 +120,7 @@ guards! {
     "markers.completion_clears_partitions" ["M09b"] ["M09b"]
     "log.failure_clears_pending" ["M13b"] ["M13a"]
     "log.completion_stays_pending" ["M13b"] ["M13b"]
-    "log.resume_prepared"
-        [cannot "M85" Tv1 "offsets-election" "the outcome of a transaction that is not resumed does not change"]
-        ["M85"]
+    "log.resume_prepared" ["M85"] ["M85"]
     "log.load_replaces_cache" ["M57"] ["M57"]
     "log.serve_only_after_load" ["M70"] ["M70"]
     "log.tolerate_clock_back" ["M60"] ["M60"]

@@ -76,7 +76,11 @@ pub(super) const M85: Mutant = Mutant {
     bug: "B85",
     says: "A new coordinator does not resume transactions in PrepareCommit or PrepareAbort.",
     edit: |r| r.log.resume_prepared = false,
-    plans: &[killed(Tv1, "election", L2), killed(Tv2, "election", L2)],
+    plans: &[
+        killed(Tv1, "election", L2),
+        killed(Tv2, "election", L2),
+        killed(Tv1, "offsets-election", S1),
+    ],
 };
 
 pub(super) const X13: Mutant = Mutant {
