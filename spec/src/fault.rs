@@ -116,6 +116,10 @@ impl ExtendedBudgets {
         self.0[fault as usize] > 0
     }
 
+    pub(crate) fn left(&self, fault: ExtendedFault) -> u8 {
+        self.0[fault as usize]
+    }
+
     pub(crate) fn set(&mut self, fault: ExtendedFault, count: u8) {
         self.0[fault as usize] = count;
     }

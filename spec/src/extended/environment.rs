@@ -7,7 +7,7 @@ use super::ExtendedWorld;
 use super::action::{Action, LoadError, Pause, Variation};
 use super::state::{State, Work};
 use super::tail::has_tail;
-use crate::fault::Fault;
+use crate::fault::{ExtendedFault, Fault};
 use crate::message::Message;
 use crate::step::{Out, Step};
 use crate::types::{BrokerId, CoordinatorEpoch, PartitionIndex};
@@ -79,6 +79,12 @@ impl ExtendedWorld {
             }
             Base::LearnElected(_) => state.has_stale_cache,
             Base::Materialise => self.marker_awaits_replication(state),
+            // A late callback stops a completion without discarding its queue, so it leaves no marker unsent.
+            Base::LoseMarker(_) => {
+                let fault = ExtendedFault::LateCallback;
+                state.world.budgets.left(Fault::LoseMarker) == 0
+                    && state.budgets.left(fault) < self.faults.left(fault)
+            }
             Base::LoseMarkerAnswer(marker) => {
                 self.is_lost(state, &Message::WriteTxnMarkers(marker))
             }
