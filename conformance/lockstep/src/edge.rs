@@ -14,6 +14,7 @@ use crate::actors::{
 use crate::map::without_ghost;
 use fencepost_spec::coordinator::Stage;
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{Granularity, Scenario};
 use fencepost_spec::types::TransactionalId;
@@ -247,7 +248,12 @@ impl Lockstep {
             Err(difference) => return Err(rejected(difference)),
             Ok(StepOutput::Core(out)) => out,
         };
-        let Some(then) = snapshots::take(&self.single, before, action) else {
+        // Only E2 loses an unsent marker without a budget. No delivery follows that, so it is a single step there too.
+        let world = match action {
+            Action::LoseMarker(_) if before.budgets.left(Fault::LoseMarker) == 0 => &self.world,
+            _ => &self.single,
+        };
+        let Some(then) = snapshots::take(world, before, action) else {
             return Err(Mismatch::Refused(
                 "the model's single step is not enabled".to_owned(),
             ));
