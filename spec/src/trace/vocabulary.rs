@@ -355,12 +355,7 @@ pub const VERBS: &[Verb] = &[
         &[BROKER],
     ),
     verb(Cluster, "upgrade", "finalizes transaction.version 2", &[]),
-    verb(
-        Network,
-        "lose_marker",
-        "loses a marker in a disconnect",
-        MARKER,
-    ),
+    verb(Network, "lose_marker", "loses a marker", MARKER),
     verb(
         Network,
         "find_no_leader",
