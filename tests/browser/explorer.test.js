@@ -138,7 +138,7 @@ test('the start page leads to a mutant’s counterexample at its last step', asy
     assert.ok(shown > 0 && shown < await count('#mutants tbody tr'));
     assert.equal(await count('#scenarios:visible'), 0);
     await picture('filter');
-    await page.click('a.broken[href="/at/late/tv1/M08/S1"]');
+    await page.click('a.broken[href="/at/late/tv1/M08/S1"]:text-is("no lost commit (S1)")');
     await drawn();
     const [, at, last] = (await step()).match(/^Step (\d+) of (\d+)$/);
     assert.equal(at, last);

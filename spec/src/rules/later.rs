@@ -32,7 +32,7 @@ pub(super) const LATER: &[Rule] = &[Rule {
 pub(super) const TRUNK: &[Rule] = &[
     Rule {
         key: "later.late_commit_must_be_fenced",
-        description: "S7 does not excuse INVALID_TXN_STATE for a commit that follows a timeout.",
+        description: "The check of accurate responses (S7) does not excuse INVALID_TXN_STATE for a commit that follows a timeout.",
         source: "KAFKA-20785",
         field: |rules| Box::new(&mut rules.repairs.late_commit_must_be_fenced),
     },

@@ -1,11 +1,10 @@
 'use strict';
 
-// Hides the rows that do not contain every word of the filter. Aliases of a row and of its badges also match.
+// Hides the rows that do not contain every word of the filter. A row's aliases also match.
 const filter = document.getElementById('filter');
 
 function textOf(row) {
-    const also = [row, ...row.querySelectorAll('[data-also]')].map((part) => part.dataset.also || '');
-    return [row.textContent, ...also].join(' ').toLowerCase();
+    return `${row.textContent} ${row.dataset.also ?? ''}`.toLowerCase();
 }
 
 function apply() {

@@ -57,14 +57,17 @@ fn rules(set: RuleSet) -> &'static str {
     }
 }
 
+fn label(id: Id) -> String {
+    fencepost_model::output::property_names([id.name()])
+}
+
 /// A violated property, with a link to its shortest counterexample if a search can find one.
 fn property(model: Target, id: Id) -> Markup {
-    let row = id.row();
     html! {
         @if CROWDS.contains(&model.scenario.name) {
-            span.broken data-also=(row.name) title={ (row.name) ": too large to search for a counterexample" } { (id.name()) }
+            span.broken title="Too large to search for a counterexample" { (label(id)) }
         } @else {
-            a.broken href=(address::counterexample(model, id)) data-also=(row.name) title={ (row.name) ": " (row.says) } { (id.name()) }
+            a.broken href=(address::counterexample(model, id)) title=(id.row().says) { (label(id)) }
         }
     }
 }

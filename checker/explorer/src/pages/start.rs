@@ -1,6 +1,6 @@
 //! The start page: the scenarios, the mutant catalogue and the saved traces.
 
-use super::{page, property, rules};
+use super::{label, page, property, rules};
 use crate::saved::Listed;
 use crate::tour::STOPS;
 use axum::response::Html;
@@ -151,7 +151,7 @@ fn property_row(row: &Row) -> Markup {
         runs.filter(|(entry, _, broken)| broken.contains(&row.id) && !CROWDS.contains(&entry.name));
     html! {
         tr {
-            th scope="row" { (row.name) " (" (row.id.name()) ")" }
+            th scope="row" { (label(row.id)) }
             td { (row.says) }
             td { @for (entry, set, _) in broken {
                 @let model = Target::new(*entry, set);
@@ -255,11 +255,11 @@ fn shows(expect: &Expect) -> Markup {
         @match expect {
             Expect::Holds => span.dim { "holds" },
             Expect::Violates(ids) => @for id in ids {
-                span.broken data-also=(id.row().name) title=(id.row().says) { (id.name()) }
+                span.broken title=(id.row().says) { (label(*id)) }
             },
-            Expect::Witness(id) => span.dim { "reaches " (id.name()) },
+            Expect::Witness(id) => span.dim { "witness of " (label(*id)) },
             Expect::Lasso(id, _) => {
-                span.broken data-also=(id.row().name) title=(id.row().says) { (id.name()) }
+                span.broken title=(id.row().says) { (label(*id)) }
                 span.dim { " forever" }
             }
         }
