@@ -4,12 +4,16 @@ use fencepost_tests::cpu;
 
 use crate::passing_report;
 
+const SMALL_SCENARIOS: &str =
+    "smoke timer late offsets-election rebalance rotation upgrade pipeline compaction";
+
+/// The complete suite checks all default scenarios.
 #[test]
-fn check_finds_exactly_the_known_violations() {
-    let _cores = cpu::reserve(2);
-    let report = passing_report("check");
+fn check_finds_exactly_the_known_violations_of_small_scenarios() {
+    let _cores = cpu::reserve(1);
+    let report = passing_report(&format!("check leaderless {SMALL_SCENARIOS}"));
     let runs = report["runs"].as_array().expect("runs");
-    assert!(runs.len() > 200, "{} runs", runs.len());
+    assert!(runs.len() >= 10, "{} runs", runs.len());
     // KAFKA-20734.
     assert!(runs.iter().any(|run| run["scenario"] == "leaderless"
         && run["rules"] == "tv2"
@@ -20,9 +24,7 @@ fn check_finds_exactly_the_known_violations() {
 #[test]
 fn the_state_machines_agree_with_the_model_in_every_state_of_small_scenarios() {
     let _cores = cpu::reserve(1);
-    let report = passing_report(
-        "conform smoke timer late offsets-election rebalance rotation upgrade pipeline compaction",
-    );
+    let report = passing_report(&format!("conform {SMALL_SCENARIOS}"));
     let runs = report["runs"].as_array().expect("runs");
     assert!(runs.len() >= 9, "{} runs", runs.len());
     for run in runs {

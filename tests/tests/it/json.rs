@@ -1,4 +1,4 @@
-//! The stable JSON output, on small runs.
+//! The stable JSON output.
 
 use fencepost_tests::cpu;
 
@@ -80,6 +80,16 @@ fn an_expected_violation_exits_with_0() {
     assert_eq!((code(&output), &report["ok"]), (0, &Value::Bool(true)));
     assert_eq!(report["runs"][0]["verdict"], "violated");
     assert_eq!(report["runs"][0]["expected"], "violated");
+}
+
+#[test]
+fn check_finds_exactly_the_known_violations() {
+    let _cores = cpu::reserve(1);
+    let output = fencepost(&["check", "--json"]);
+    assert_eq!(code(&output), 0, "run `fencepost check` to see why");
+    let report = json(&output);
+    let runs = report["runs"].as_array().expect("runs");
+    assert!(runs.len() > 200, "{} runs", runs.len());
 }
 
 #[test]
