@@ -39,7 +39,7 @@ need_runtimes() {
 }
 
 need_browser() {
-    if [ -n "${CHROMIUM-}" ] || has chromium || has google-chrome; then
+    if [ -n "${CHROMIUM-}" ] || has chromium-headless-shell || has chromium || has google-chrome; then
         return
     elif grep -qsx ID=ubuntu /etc/os-release; then
         # Ubuntu has Chromium as a snap only.
@@ -49,13 +49,8 @@ need_browser() {
         CHROMIUM=$(cd tests/browser && node -p 'require("playwright-core").chromium.executablePath()')
         export CHROMIUM
     else
-        apt_install chromium fonts-liberation
+        apt_install chromium-headless-shell fonts-liberation
     fi
-}
-
-# The tests fetch PyPI's z3 themselves. Debian's is years older, and the proof must hold with both.
-need_z3() {
-    has z3 || apt_install z3
 }
 
 # need_tool NAME VERSION: puts it on PATH, as conda-forge's binary if micromamba can fetch one, else built from source.

@@ -9,8 +9,9 @@ use std::env;
 use std::path::PathBuf;
 use std::process::Command;
 
-/// Where Chromium may be; `CHROMIUM` names another place.
-const BROWSERS: [&str; 4] = [
+/// The programs to try unless `CHROMIUM` names one. The headless shell needs half the CPU time of the complete browser.
+const BROWSERS: [&str; 5] = [
+    "chromium-headless-shell",
     "chromium",
     "chromium-browser",
     "google-chrome",

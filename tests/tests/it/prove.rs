@@ -78,32 +78,37 @@ fn each_assumption_has_an_execution_that_needs_no_solver() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_systems_solver_agrees() {
     let _cores = cpu::reserve(1);
     let Some(z3) = system_z3() else { return };
     let result = induct(&z3, None);
     assert!(result.holds(), "{result:#?}");
+    assert_mutants_break_the_induction(&z3);
 }
 
 #[test]
 fn mutants_break_the_induction_at_the_action_that_they_change() {
     let _cores = cpu::reserve(1);
-    for z3 in [pinned_z3(), system_z3()].into_iter().flatten() {
-        for (mutant, action, violated) in [
-            ("M01c", "retry_end_txn", "end_response"),
-            ("M07", "fence", "prepared"),
-            ("M19b", "fence", "issued_range"),
-            ("M19c", "end_txn", "end_response"),
-            ("M33", "append", "S5"),
-            ("M66b", "init_bump", "issued_range"),
-        ] {
-            let step = induct(&z3, Some(mutant)).counterexample.expect(mutant);
-            assert_eq!(
-                (&*step.action, step.violated.name),
-                (action, violated),
-                "{step:#?}"
-            );
-        }
+    let Some(z3) = pinned_z3() else { return };
+    assert_mutants_break_the_induction(&z3);
+}
+
+fn assert_mutants_break_the_induction(z3: &Path) {
+    for (mutant, action, violated) in [
+        ("M01c", "retry_end_txn", "end_response"),
+        ("M07", "fence", "prepared"),
+        ("M19b", "fence", "issued_range"),
+        ("M19c", "end_txn", "end_response"),
+        ("M33", "append", "S5"),
+        ("M66b", "init_bump", "issued_range"),
+    ] {
+        let step = induct(z3, Some(mutant)).counterexample.expect(mutant);
+        assert_eq!(
+            (&*step.action, step.violated.name),
+            (action, violated),
+            "{step:#?}"
+        );
     }
 }
 

@@ -215,6 +215,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "nightly"]
     fn the_first_seeds_reach_every_procedure() {
         let mut coverage = Coverage::default();
         coverage.expect(Category::Fault, &PROCEDURES.map(|(name, ..)| name));
