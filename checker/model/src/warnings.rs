@@ -1,4 +1,4 @@
-//! Warnings about a scenario's text, which every command that reads one reports.
+//! Warnings that several commands share: about a scenario's text, and about an unoptimized build.
 
 use crate::model::Target;
 use crate::progress;
@@ -46,4 +46,13 @@ pub fn print(targets: impl IntoIterator<Item = Target>) {
     text(&of_scenarios(targets))
         .lines()
         .for_each(progress::note);
+}
+
+/// Tells the user of plain `cargo run` that a search or a benchmark will be slow.
+pub fn print_if_unoptimized() {
+    if cfg!(debug_assertions) {
+        progress::note(
+            "Note: this is a slow development build. For full speed, build with --release.",
+        );
+    }
 }

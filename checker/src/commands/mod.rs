@@ -29,7 +29,7 @@ use crate::open_files;
 use fencepost_model::args::Command as ModelCommand;
 use fencepost_model::commands::prove;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::reports;
+use fencepost_model::{reports, warnings};
 
 /// Runs the command.
 pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -56,6 +56,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         }),
         Command::Txn(args) => txn::run(args, json),
         Command::Bench(args) => {
+            warnings::print_if_unoptimized();
             open_files::allow_many();
             fencepost_bench::run(args, json)
         }

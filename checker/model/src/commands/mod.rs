@@ -16,13 +16,14 @@ mod values;
 
 use crate::args::{Command, OutputOptions};
 use crate::exit::{Exit, Failure};
-use crate::reports;
+use crate::{reports, warnings};
 
 /// Runs the command.
 pub fn run(command: &Command, output: OutputOptions) -> Result<Exit, Failure> {
     let OutputOptions { json, progress } = output;
     match command {
         Command::Check(args) => reports::replacing("check", &args.junit, [], || {
+            warnings::print_if_unoptimized();
             check::run(args, json, progress)
         }),
         Command::Scenarios(args) => scenarios::run(args, json),
