@@ -149,6 +149,14 @@ impl Budgets {
         self.0[fault as usize]
     }
 
+    /// Whether the step `LoseMarker` is no fault, but a coordinator that discards a marker that it has not yet sent.
+    ///
+    /// While the fault has a budget, the step spends it and can lose any marker, which includes the unsent ones.
+    #[doc(hidden)]
+    pub fn loses_only_unsent_markers(&self) -> bool {
+        self.left(Fault::LoseMarker) == 0
+    }
+
     /// These budgets with that of `fault` set to `n`.
     pub fn with(mut self, fault: Fault, n: u8) -> Self {
         self.0[fault as usize] = n;

@@ -14,7 +14,6 @@ use crate::actors::{
 use crate::map::without_ghost;
 use fencepost_spec::coordinator::Stage;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{Granularity, Scenario};
 use fencepost_spec::types::TransactionalId;
@@ -250,7 +249,7 @@ impl Lockstep {
         };
         // Only E2 loses an unsent marker without a budget. No delivery follows that, so it is a single step there too.
         let world = match action {
-            Action::LoseMarker(_) if before.budgets.left(Fault::LoseMarker) == 0 => &self.world,
+            Action::LoseMarker(_) if before.budgets.loses_only_unsent_markers() => &self.world,
             _ => &self.single,
         };
         let Some(then) = snapshots::take(world, before, action) else {

@@ -82,7 +82,7 @@ impl ExtendedWorld {
             // A late callback stops a completion without discarding its queue, so it leaves no marker unsent.
             Base::LoseMarker(_) => {
                 let fault = ExtendedFault::LateCallback;
-                state.world.budgets.left(Fault::LoseMarker) == 0
+                state.world.budgets.loses_only_unsent_markers()
                     && state.budgets.left(fault) < self.faults.left(fault)
             }
             Base::LoseMarkerAnswer(marker) => {

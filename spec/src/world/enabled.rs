@@ -41,7 +41,7 @@ impl World {
             actions.push(Action::ManagerDecides(TransactionResult::Commit));
         }
         // Last, because Explorer addresses number the enabled steps.
-        if state.budgets.left(Fault::LoseMarker) == 0 {
+        if state.budgets.loses_only_unsent_markers() {
             let unsent = state.network.iter().filter_map(|message| match message {
                 Message::WriteTxnMarkers(it) if self.may_be_unsent(state, it) => Some(*it),
                 _ => None,

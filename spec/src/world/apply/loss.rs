@@ -27,8 +27,11 @@ impl World {
     /// A marker is lost with its connection.
     pub(super) fn lose_marker(&self, state: &mut State, marker: &WriteTxnMarkers) -> Step {
         let ctx = self.context(state.version);
-        let is_allowed =
-            state.budgets.spend(Fault::LoseMarker) || self.may_be_unsent(state, marker);
+        let is_allowed = if state.budgets.loses_only_unsent_markers() {
+            self.may_be_unsent(state, marker)
+        } else {
+            state.budgets.spend(Fault::LoseMarker)
+        };
         if !is_allowed || !take_message(state, &Message::WriteTxnMarkers(*marker)) {
             return Step::NotEnabled;
         }
