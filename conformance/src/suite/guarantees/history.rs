@@ -11,9 +11,6 @@ use super::verdict::Guarantee::{self, *};
 use super::verdict::Verdicts;
 use crate::oracle::OFFSETS;
 
-const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
-const UNSTABLE_OFFSET_COMMIT: ErrorCode = ErrorCode(88);
-
 /// One pass of a `read_committed` consumer over a partition, or a stable OffsetFetch.
 #[derive(Debug, Default)]
 pub(crate) struct Read {
@@ -109,7 +106,7 @@ impl History {
             Message::InitProducerId(init) => {
                 self.aborting
                     .retain(|id| Some(*id) != init.transactional_id);
-                let is_aborting = error == CONCURRENT_TRANSACTIONS;
+                let is_aborting = error == ErrorCode::CONCURRENT_TRANSACTIONS;
                 self.aborting
                     .extend(init.transactional_id.filter(|_| is_aborting));
                 None
@@ -179,7 +176,7 @@ impl History {
             let what = format!("OffsetFetch returned offset {offset}");
             exposed(Offsets, fate, &what, step).for_each(|violation| self.add(violation));
         }
-        if require_stable && (is_complete || error == UNSTABLE_OFFSET_COMMIT) {
+        if require_stable && (is_complete || error == ErrorCode::UNSTABLE_OFFSET_COMMIT) {
             let read = Read {
                 records: vec![(0, offset)],
                 position: 0,

@@ -12,9 +12,6 @@ const DELETE_TOPICS: i16 = 20;
 const DELETE_TOPICS_VERSION: i16 = 4;
 const DELETE_GROUPS: i16 = 42;
 const DELETE_GROUPS_VERSION: i16 = 1;
-const UNKNOWN_TOPIC: ErrorCode = ErrorCode(3);
-const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
-const GROUP_ID_NOT_FOUND: ErrorCode = ErrorCode(69);
 
 /// How long a broker may take to complete an abort. A broker that never completes it delays each case by this long.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -66,8 +63,8 @@ fn end_transaction(s: &mut TestContext, id: &str) -> Result<(), Stop> {
             s.router.reset();
         } else if !is_decided {
             let response = coordinator.init_producer_id(1, InitProducerId::plain(id))?;
-            let again =
-                response.error == CONCURRENT_TRANSACTIONS || TRANSIENT.contains(&response.error.0);
+            let again = response.error == ErrorCode::CONCURRENT_TRANSACTIONS
+                || TRANSIENT.contains(&response.error.0);
             if !can_describe && !again {
                 return Ok(());
             }
@@ -94,7 +91,7 @@ fn delete_group(s: &mut TestContext) -> Result<(), Stop> {
     loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
         let error = coordinator.delete_group(&group)?;
-        if error == ErrorCode::NONE || error == GROUP_ID_NOT_FOUND {
+        if error == ErrorCode::NONE || error == ErrorCode::GROUP_ID_NOT_FOUND {
             return Ok(());
         }
         if !TRANSIENT.contains(&error.0) || !s.router.pause(RETRY_DELAY) {
@@ -108,7 +105,7 @@ fn delete_topics(s: &mut TestContext) -> Result<(), Stop> {
         .require(DELETE_TOPICS, "DeleteTopics", DELETE_TOPICS_VERSION)?;
     for topic in s.topics.all() {
         match s.router.any()?.delete_topic(topic)? {
-            ErrorCode::NONE | UNKNOWN_TOPIC => {}
+            ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {}
             error => return Err(Stop::Unclear(error.to_string())),
         }
     }

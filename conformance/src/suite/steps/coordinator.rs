@@ -12,7 +12,6 @@ use crate::oracle::OFFSETS;
 use crate::suite::context::format::pair;
 use crate::suite::context::{Observed, Outcome, Stop, TestContext};
 
-const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: ErrorCode = ErrorCode(53);
 pub(crate) const DEFAULT_TIMEOUT_MS: i32 = wire::InitProducerId::plain("").timeout_ms;
 
 /// InitProducerId without an expected epoch, in the highest plain version.
@@ -200,7 +199,7 @@ pub(crate) fn init_rejected(
     let version = s.features.require(22, "InitProducerId", 4)?;
     let response = s.router.any()?.init_producer_id(version, request)?;
     if request.transactional_id == Some("")
-        && response.error == TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+        && response.error == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
     {
         return Err(Stop::Skip(
             "the principal may not use the empty transactional ID".to_owned(),
@@ -384,12 +383,11 @@ fn adopted(s: &mut TestContext, observed: &Observed) -> Option<Identity> {
 
 /// The skip reason for this response to enable2Pc. A broker that the suite started must support it.
 pub(crate) fn lacks_two_phase(error: ErrorCode, is_managed: bool) -> Option<&'static str> {
-    const UNSUPPORTED_VERSION: ErrorCode = ErrorCode(35);
     const NOT_ALLOWED: &str =
         "transaction.two.phase.commit.enable is off, or this client may not use two-phase commit";
     match error {
-        UNSUPPORTED_VERSION => Some("the broker lacks two-phase commit"),
-        TRANSACTIONAL_ID_AUTHORIZATION_FAILED if !is_managed => Some(NOT_ALLOWED),
+        ErrorCode::UNSUPPORTED_VERSION => Some("the broker lacks two-phase commit"),
+        ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED if !is_managed => Some(NOT_ALLOWED),
         _ => None,
     }
 }

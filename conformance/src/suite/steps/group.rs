@@ -11,8 +11,6 @@ use crate::suite::context::{Observed, Outcome, Stop, TRANSIENT, TestContext};
 
 /// The time allowed for the second member's JoinGroup to reach the broker.
 const SECOND_MEMBER: std::time::Duration = std::time::Duration::from_millis(300);
-const UNKNOWN_MEMBER_ID: ErrorCode = ErrorCode(25);
-const MEMBER_ID_REQUIRED: ErrorCode = ErrorCode(79);
 
 /// The case's client joins or rejoins the group as its only member; the generation it is given.
 pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
@@ -25,9 +23,9 @@ pub(crate) fn join(s: &mut TestContext) -> Result<u8, Stop> {
         if response.error == ErrorCode::NONE {
             break response.member;
         }
-        if response.error == MEMBER_ID_REQUIRED {
+        if response.error == ErrorCode::MEMBER_ID_REQUIRED {
             member_id = response.member.member_id;
-        } else if response.error == UNKNOWN_MEMBER_ID {
+        } else if response.error == ErrorCode::UNKNOWN_MEMBER_ID {
             member_id.clear();
         }
         if !s.router.pause(std::time::Duration::from_millis(10)) {
@@ -58,7 +56,7 @@ pub(crate) fn begin_rebalance(s: &mut TestContext) -> Outcome {
     let joining = s.router.coordinator(key)?.join_group(&group, "", None)?;
     s.group.set_joining(joining.member.clone());
     let mut router = s.router.fork(SECOND_MEMBER);
-    if joining.error == MEMBER_ID_REQUIRED {
+    if joining.error == ErrorCode::MEMBER_ID_REQUIRED {
         let coordinator = router.coordinator(key)?;
         let joined = coordinator.join_group(&group, &joining.member.member_id, None);
         if let Ok(response) = joined {

@@ -16,7 +16,6 @@ pub(super) const MAX_FETCHES: usize = 200;
 /// The value of a plain record behind all transactions. The cases' own values fit in a byte.
 const SENTINEL: i64 = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-const UNSTABLE_OFFSET_COMMIT: ErrorCode = ErrorCode(88);
 
 /// Aborts what the case left open, and reads until nothing is outstanding. Returns what still is after `timeout`.
 pub(crate) fn outcome(
@@ -88,7 +87,7 @@ fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
         let group = s.group.id();
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
         let response = coordinator.offset_fetch(&group, &s.topics.partition(), true)?;
-        if response.error != UNSTABLE_OFFSET_COMMIT {
+        if response.error != ErrorCode::UNSTABLE_OFFSET_COMMIT {
             succeeded(response.error)?;
         }
         s.history.offset_fetch(true, response);

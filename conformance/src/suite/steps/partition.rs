@@ -206,7 +206,7 @@ pub(crate) fn marker(
             let mut marker = marker.clone();
             let mut error = leader.write_txn_markers(version, &marker)?;
             // The model's epoch 0 stands for the real coordinator's, which is higher after a restart or an election.
-            if is_from_real_coordinator && error.to_string() == "TRANSACTION_COORDINATOR_FENCED" {
+            if is_from_real_coordinator && error == ErrorCode::TRANSACTION_COORDINATOR_FENCED {
                 let (_, producers) = leader.describe_producers(&marker.partition)?;
                 let epochs = producers.iter().map(|producer| producer.coordinator_epoch);
                 marker.coordinator_epoch = epochs.fold(0, i32::max);
@@ -228,7 +228,6 @@ pub(crate) fn hold_markers(s: &mut TestContext) -> Outcome {
 
 /// Deletes the case's topic and waits until no broker knows it any more.
 pub(crate) fn delete_topic(s: &mut TestContext) -> Outcome {
-    const UNKNOWN: ErrorCode = ErrorCode(3);
     let partition = s.topics.partition();
     s.history.waive();
     // Cache the leader, for later requests about the deleted topic.
@@ -243,7 +242,7 @@ pub(crate) fn delete_topic(s: &mut TestContext) -> Outcome {
     loop {
         let leader = s.router.leader(&partition)?;
         let (found, _) = leader.latest_offset(&partition, IsolationLevel::ReadUncommitted)?;
-        if found == UNKNOWN {
+        if found == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION {
             break;
         }
         if !s.router.pause(std::time::Duration::from_millis(5)) {

@@ -272,7 +272,9 @@ fn plain_producer_id(s: &mut TestContext) -> Result<i64, Stop> {
         if response.error == ErrorCode::NONE {
             return Ok(response.producer.id);
         }
-        if response.error != LOADING || !s.router.pause(std::time::Duration::from_millis(1)) {
+        if response.error != ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
+            || !s.router.pause(std::time::Duration::from_millis(1))
+        {
             return Err(Stop::Wrong(format!(
                 "InitProducerId v2: {}",
                 response.error
@@ -390,6 +392,3 @@ pub(crate) fn init_long(s: &mut TestContext, letters: usize, allowed: &str) -> O
         "the size limit of a record key",
     )
 }
-
-/// COORDINATOR_LOAD_IN_PROGRESS.
-const LOADING: ErrorCode = ErrorCode(14);

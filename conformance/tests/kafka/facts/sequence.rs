@@ -15,8 +15,6 @@ use super::harness::{FAR_EPOCH, Facts, NOT_YET, TIMEOUT};
 
 pub(super) use TransactionResult::{Abort, Commit};
 
-const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
-
 /// A request sequence for one transactional ID. Producer IDs are named P, Q and R in order of appearance.
 pub(crate) struct RequestSequence<'a> {
     pub facts: &'a mut Facts,
@@ -84,7 +82,7 @@ impl RequestSequence<'_> {
         wait_until("AddPartitionsToTxn", TIMEOUT, || {
             let error = self.add_raw(3, self.producer);
             assert!(
-                [ErrorCode::NONE, CONCURRENT_TRANSACTIONS].contains(&error),
+                [ErrorCode::NONE, ErrorCode::CONCURRENT_TRANSACTIONS].contains(&error),
                 "{error}"
             );
             error == ErrorCode::NONE

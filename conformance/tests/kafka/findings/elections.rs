@@ -121,7 +121,7 @@ pub(super) fn abort_during_completion(mut p: Client<'_>, fault: bool) -> String 
             .map(|response| response.error);
         let is_pending = response
             .as_ref()
-            .is_ok_and(|error| error.to_string() == "CONCURRENT_TRANSACTIONS");
+            .is_ok_and(|error| *error == ErrorCode::CONCURRENT_TRANSACTIONS);
         error = final_error(response);
         !is_pending
     });

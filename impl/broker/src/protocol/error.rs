@@ -15,6 +15,26 @@ pub struct ErrorCode(
 impl ErrorCode {
     /// Success.
     pub const NONE: Self = Self(0);
+    /// The broker does not know the topic or partition.
+    pub const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
+    /// The coordinator is still loading its log.
+    pub const COORDINATOR_LOAD_IN_PROGRESS: Self = Self(14);
+    /// The group has no such member.
+    pub const UNKNOWN_MEMBER_ID: Self = Self(25);
+    /// The broker does not support this version of the request.
+    pub const UNSUPPORTED_VERSION: Self = Self(35);
+    /// An earlier operation on the transactional ID has not finished.
+    pub const CONCURRENT_TRANSACTIONS: Self = Self(51);
+    /// The partition has seen a newer coordinator epoch.
+    pub const TRANSACTION_COORDINATOR_FENCED: Self = Self(52);
+    /// The principal may not use the transactional ID.
+    pub const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: Self = Self(53);
+    /// The group does not exist.
+    pub const GROUP_ID_NOT_FOUND: Self = Self(69);
+    /// The member must join again with the ID in the response.
+    pub const MEMBER_ID_REQUIRED: Self = Self(79);
+    /// An open transaction has a pending offset for the partition.
+    pub const UNSTABLE_OFFSET_COMMIT: Self = Self(88);
 
     /// Kafka's name of the code, for example `PRODUCER_FENCED`; a code that the protocol crate
     /// does not know is given as `CODE_n`.

@@ -13,7 +13,6 @@ use crate::evidence::tools::validate;
 const ID: &str = "copier";
 const GROUP: &str = "group";
 const INTERNAL: [&str; 2] = ["transaction_log", "partitions"];
-const CONCURRENT_TRANSACTIONS: ErrorCode = ErrorCode(51);
 
 struct Run<'a> {
     rng: &'a mut Rng,
@@ -69,7 +68,8 @@ impl Run<'_> {
             self.rng.bool().then_some(())?;
         }
         let mut responses = (0..3).map(|_| request(&mut self.connection).expect("a response"));
-        let (error, value) = responses.find(|(error, _)| *error != CONCURRENT_TRANSACTIONS)?;
+        let (error, value) =
+            responses.find(|(error, _)| *error != ErrorCode::CONCURRENT_TRANSACTIONS)?;
         (error == ErrorCode::NONE).then_some(value)
     }
 
