@@ -59,7 +59,8 @@ impl Workload {
     }
 
     /// Whether its records stand for input records, which S6 then compares across transactions.
-    pub(crate) fn processes_input(&self) -> bool {
+    #[doc(hidden)]
+    pub fn processes_input(&self) -> bool {
         self.inputs > 0 && self.transactional_id.is_some()
     }
 
@@ -75,7 +76,8 @@ impl Workload {
     }
 
     /// How many records a transaction sends to `partition`.
-    pub(crate) fn sends_to(&self, partition: PartitionIndex) -> usize {
+    #[doc(hidden)]
+    pub fn sends_to(&self, partition: PartitionIndex) -> usize {
         let sends = self.items.iter().filter(|it| **it == Item::Send(partition));
         sends.count()
     }

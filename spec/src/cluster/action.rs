@@ -75,23 +75,33 @@ impl Action {
             Self::Deposed(step) => {
                 format!("{}, on the deposed leader", Line::from(step).sentence())
             }
-            Self::Commit(records) => format!("raft: commits {records} journal record(s)"),
-            Self::Apply => "raft: a replica applies a committed record".to_owned(),
+            _ => format!("raft: {}", self.description()),
+        }
+    }
+
+    /// The sentence without its subject.
+    #[doc(hidden)]
+    pub fn description(&self) -> String {
+        match self {
+            Self::Leader(step) => step.description(),
+            Self::Deposed(step) => step.verb().says.to_owned(),
+            Self::Commit(records) => format!("commits {records} journal record(s)"),
+            Self::Apply => "a replica applies a committed record".to_owned(),
             Self::Reject(records) => {
-                format!("raft: rejects a proposal of {records} record(s) because the lease lapsed")
+                format!("rejects a proposal of {records} record(s) because the lease lapsed")
             }
-            Self::RenewLease => "raft: renews the leader's lease in the same term".to_owned(),
+            Self::RenewLease => "renews the leader's lease in the same term".to_owned(),
             Self::Elect(election, records) => {
                 let event = match election {
                     Election::Crash => "replaces the crashed leader",
                     Election::Partition => "deposes the partitioned leader",
                     Election::Rejoin => "re-elects the deposed leader",
                 };
-                format!("raft: {event}; {records} unapplied record(s) survive")
+                format!("{event}; {records} unapplied record(s) survive")
             }
-            Self::CommitTerm => "raft: commits the first entry of the new term".to_owned(),
-            Self::Load => "raft: the new leader loads its state and starts to serve".to_owned(),
-            Self::FallBehind => "raft: a replica falls behind and will need a snapshot".to_owned(),
+            Self::CommitTerm => "commits the first entry of the new term".to_owned(),
+            Self::Load => "the new leader loads its state and starts to serve".to_owned(),
+            Self::FallBehind => "a replica falls behind and will need a snapshot".to_owned(),
         }
     }
 }

@@ -45,8 +45,7 @@ impl Action {
         match self {
             Self::Step(base) => of(base),
             Self::Varied(base, variation) => {
-                let (_, value, effect) = variation.text();
-                format!("{}, but {}", of(base), effect.replace('#', &value))
+                format!("{}, but {}", of(base), variation.description())
             }
             Self::Resume(broker, 0) => {
                 format!("coordinator/{}: its paused thread resumes", broker.0)
@@ -59,6 +58,13 @@ impl Action {
 }
 
 impl Variation {
+    /// Its effect, as a clause that can follow "but".
+    #[doc(hidden)]
+    pub fn description(self) -> String {
+        let (_, value, effect) = self.text();
+        effect.replace('#', &value)
+    }
+
     /// The key and value of its field, and its effect with `#` for the value.
     fn text(self) -> (&'static str, String, &'static str) {
         let pause = |point, effect| ("pause", point, effect);

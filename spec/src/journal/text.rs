@@ -25,18 +25,25 @@ impl Action {
     pub fn sentence(&self) -> String {
         match self {
             Self::Step(step) => Line::from(step).sentence(),
-            Self::Fetch(reader) => format!("reader/{reader}: the broker handles its Fetch"),
-            Self::ReserveProducerIds => "node: records the next block of producer ids".to_owned(),
-            Self::Write(records) => {
-                format!("node: writes {records} journal record(s) to the page cache")
-            }
-            Self::Flush(records) => format!("node: fsyncs {records} journal record(s)"),
+            Self::Fetch(reader) => format!("reader/{reader}: {}", self.description()),
+            _ => format!("node: {}", self.description()),
+        }
+    }
+
+    /// The sentence without its subject.
+    #[doc(hidden)]
+    pub fn description(&self) -> String {
+        match self {
+            Self::Step(step) => step.verb().says.to_owned(),
+            Self::Fetch(_) => "the broker handles its Fetch".to_owned(),
+            Self::ReserveProducerIds => "records the next block of producer ids".to_owned(),
+            Self::Write(records) => format!("writes {records} journal record(s) to the page cache"),
+            Self::Flush(records) => format!("fsyncs {records} journal record(s)"),
             Self::CutPower => {
-                "node: loses power and restarts without the records that were not fsynced"
-                    .to_owned()
+                "loses power and restarts without the records that were not fsynced".to_owned()
             }
             Self::Kill(written) => format!(
-                "node: is killed and restarts; {written} unsynced record(s) had reached the page cache"
+                "is killed and restarts; {written} unsynced record(s) had reached the page cache"
             ),
         }
     }

@@ -12,6 +12,8 @@ pub mod witness;
 pub use crate::property_id::{Id, Kind, NAMES, PROPERTIES, Row};
 pub use crate::world::exemptions::excused;
 pub use evidence::{Place, blamed};
+#[doc(hidden)]
+pub use outcome::{commit_requested, outcome as known_outcome};
 
 use crate::world::{Action, State, World};
 use stateright::{Model, Property};

@@ -6,7 +6,7 @@ use crate::types::ProducerIndex;
 use crate::world::{State, World};
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
-pub(crate) fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
+pub fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> Outcome {
     let own = own_outcome(state, producer, txn);
     let takers = state.producers.iter();
     let takers = takers.filter(|it| taken_over(world, state, it) == Some((producer, txn)));
@@ -26,12 +26,7 @@ pub(crate) fn outcome(world: &World, state: &State, producer: ProducerIndex, txn
 }
 
 /// Whether an instance entitled to commit the transaction has requested it.
-pub(super) fn commit_requested(
-    world: &World,
-    state: &State,
-    producer: ProducerIndex,
-    txn: u8,
-) -> bool {
+pub fn commit_requested(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> bool {
     is_of_commit(own_outcome(state, producer, txn))
         || is_of_commit(outcome(world, state, producer, txn))
 }

@@ -100,16 +100,23 @@ impl Action {
         match *self {
             Self::Step(step) => Line::from(&step).sentence(),
             Self::Replica(topic, number, event) => {
-                let event = match event {
-                    Event::LeaveIsr => "goes offline and leaves the ISR",
-                    Event::Fetch => "fetches from the leader",
-                    Event::JoinIsr => "has caught up and joins the ISR",
-                    Event::Clean => "compacts its log",
-                    Event::Elect => "is elected leader from the ISR",
-                    Event::ElectUnclean => "is elected leader from outside the ISR",
-                };
-                format!("{}: {event}", topic.replica(number))
+                format!("{}: {}", topic.replica(number), event.description())
             }
+        }
+    }
+}
+
+impl Event {
+    /// What happens, as a sentence without its subject.
+    #[doc(hidden)]
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::LeaveIsr => "goes offline and leaves the ISR",
+            Self::Fetch => "fetches from the leader",
+            Self::JoinIsr => "has caught up and joins the ISR",
+            Self::Clean => "compacts its log",
+            Self::Elect => "is elected leader from the ISR",
+            Self::ElectUnclean => "is elected leader from outside the ISR",
         }
     }
 }

@@ -129,34 +129,38 @@ impl Action {
             Self::DeleteTopic => "controller: deletes the topic of p0".to_owned(),
             Self::RecreateTopic => "controller: recreates the topic of p0".to_owned(),
             Self::Shard(number, event) => {
-                let event = match event {
-                    Event::Commit => "commits its journal",
-                    Event::Elect => "elects a leader that has only the committed records",
-                    Event::ElectUpToDate => "elects a leader that also has the uncommitted records",
-                    Event::CopyMetadata => "copies the controller's metadata",
-                    Event::LoseMessage => "misses a message from the other shard",
-                    Event::MarkerTimeout(it) => {
-                        &format!("times out waiting for the marker of p{}", it.0)
-                    }
-                    Event::VerificationTimeout(_) => "times out waiting for a verification",
-                    Event::Hold => "notes its position for a backup, and stops committing",
-                    Event::Release => "is released by the backup",
-                    Event::ExpireHold => "resumes, because its hold has expired",
-                    Event::Restore => "is restored from the backup, as is the other shard",
-                    Event::AbortUndecided => "aborts a transaction that is undecided in the backup",
-                    Event::Restart => "restarts",
-                    Event::BackUp => "is backed up",
-                    Event::FenceProducers => "takes the next step in fencing all producers",
-                    Event::AbortOrphan => "aborts a transaction that no coordinator knows",
-                    Event::LowerOffset => {
-                        "compares the committed offset with the truncations of p0"
-                    }
-                    Event::Consume => "returns the next record of p0 to the group's member",
-                    Event::CommitPosition => "commits the position of the group's member",
-                    Event::Recover(backup) => &format!("is recovered from its backup {backup}"),
-                };
-                format!("shard/{number}: {event}")
+                format!("shard/{number}: {}", event.description())
             }
         }
+    }
+}
+
+impl Event {
+    /// What happens, as a sentence without its subject.
+    #[doc(hidden)]
+    pub fn description(self) -> String {
+        let text = match self {
+            Self::Commit => "commits its journal",
+            Self::Elect => "elects a leader that has only the committed records",
+            Self::ElectUpToDate => "elects a leader that also has the uncommitted records",
+            Self::CopyMetadata => "copies the controller's metadata",
+            Self::LoseMessage => "misses a message from the other shard",
+            Self::MarkerTimeout(it) => &format!("times out waiting for the marker of p{}", it.0),
+            Self::VerificationTimeout(_) => "times out waiting for a verification",
+            Self::Hold => "notes its position for a backup, and stops committing",
+            Self::Release => "is released by the backup",
+            Self::ExpireHold => "resumes, because its hold has expired",
+            Self::Restore => "is restored from the backup, as is the other shard",
+            Self::AbortUndecided => "aborts a transaction that is undecided in the backup",
+            Self::Restart => "restarts",
+            Self::BackUp => "is backed up",
+            Self::FenceProducers => "takes the next step in fencing all producers",
+            Self::AbortOrphan => "aborts a transaction that no coordinator knows",
+            Self::LowerOffset => "compares the committed offset with the truncations of p0",
+            Self::Consume => "returns the next record of p0 to the group's member",
+            Self::CommitPosition => "commits the position of the group's member",
+            Self::Recover(backup) => &format!("is recovered from its backup {backup}"),
+        };
+        text.to_owned()
     }
 }

@@ -74,12 +74,12 @@ impl Consumer {
         self.may_undo_aborts = true;
     }
 
-    /// S6: the group has consumed every visible record below its committed offset.
-    pub(super) fn skips_nothing(&self, log: &[Record]) -> bool {
+    /// S6: a visible record below the committed offset that the group has not consumed.
+    pub(super) fn skipped<'a>(&self, log: &'a [Record]) -> Option<&'a Record> {
         let passed = log.iter().take(self.committed.into());
         passed
             .filter(|record| is_visible(log, record))
-            .all(|record| self.ghost_consumed.contains(&record.identity.producer_id))
+            .find(|record| !self.ghost_consumed.contains(&record.identity.producer_id))
     }
 }
 

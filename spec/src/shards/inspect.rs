@@ -3,11 +3,34 @@
 use super::placement::Position;
 use super::{Shards, State};
 use crate::message::Message;
-use crate::partition::Partition;
+use crate::partition::{Partition, Record};
 use crate::types::PartitionIndex;
 
 #[doc(hidden)]
 impl State {
+    /// Whether the cluster is one that was restored from a backup of both shards.
+    #[doc(hidden)]
+    pub fn is_restored(&self) -> bool {
+        self.operator.online.is_restored()
+    }
+
+    /// The committed offset of the group that consumes partition 0 during recoveries, and the position of its member.
+    #[doc(hidden)]
+    pub fn consumer_offsets(&self) -> (u8, Option<u8>) {
+        (
+            self.operator.consumer.committed,
+            self.operator.consumer.position,
+        )
+    }
+
+    /// The first committed record that this group has passed without consuming it.
+    #[doc(hidden)]
+    pub fn skipped_record(&self) -> Option<&Record> {
+        self.operator
+            .consumer
+            .skipped(&self.world.partitions[0].log)
+    }
+
     /// The messages on their way to a shard, in order, and whether each responds to a verification of an earlier term.
     pub fn in_flight(&self, shard: usize) -> impl Iterator<Item = (Message, bool)> {
         let own = &self.shards[shard];

@@ -88,10 +88,7 @@ impl Shards {
                     operator.online.violated(&state.world)
                 };
         }
-        let skips = operator.is_settled()
-            && !operator
-                .consumer
-                .skips_nothing(&state.world.partitions[0].log);
+        let skips = operator.is_settled() && state.skipped_record().is_some();
         self.violated_by_protocol(state) & self.promised(state)
             | if skips { Id::S6.bit() } else { 0 }
     }
