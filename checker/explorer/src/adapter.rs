@@ -21,7 +21,7 @@ pub(crate) struct Adapter<M> {
     model: Arc<M>,
     title: String,
     drawn: Arc<AtomicBool>,
-    /// Whether it is shown on stateright's page, with short labels instead of sentences, and with the invariants.
+    /// Whether it is shown on stateright's page, which lists the invariants.
     is_standalone: bool,
 }
 
@@ -128,11 +128,18 @@ impl<M: Model> stateright::Model for Adapter<M> {
     }
 
     fn format_action(&self, action: &M::Action) -> String {
-        if !self.is_standalone {
-            return M::sentence(action, false);
+        let headline = self.model.headline(action);
+        // These tell apart the copies of a request, and the steps for different transactional IDs.
+        let fields = M::line(action).fields.into_iter();
+        let fields = fields.filter(|(key, value)| {
+            ["attempt", "at", "id", "keeps", "round", "thread"].contains(&key.as_str())
+                && value != "0"
+        });
+        let fields = Vec::from_iter(fields.map(|(key, value)| format!("{key} {value}")));
+        if fields.is_empty() {
+            return headline.to_string();
         }
-        let line = M::line(action);
-        format!("{}: {}", line.actor, line.label())
+        format!("{headline} ({})", fields.join(", "))
     }
 
     fn format_step(&self, from: &Facts<M>, action: M::Action) -> Option<String> {

@@ -2,6 +2,7 @@
 //!
 //! `model` puts the models behind one trait. `plan` decides what a request must search. `search`, `reachability` and `traces` run the
 //! models and return results that no longer depend on them. `commands` and `export` present those results.
+//! `notation` words the steps of a run, and `harm` what an application would observe after a violation.
 //!
 //! The first verdict waits for this crate's build, so it must not depend on the implementation or the conformance suite.
 
@@ -19,12 +20,14 @@ pub mod exit;
 pub mod export;
 pub mod file_kind;
 mod grid;
+pub mod harm;
 pub mod idle;
 pub mod input;
 mod memory;
 pub mod model;
 mod modes;
 mod mutation;
+pub mod notation;
 pub mod numbers;
 pub mod output;
 pub mod parallel;
@@ -40,3 +43,4 @@ pub mod select;
 pub mod tables;
 pub mod traces;
 pub mod warnings;
+pub mod wrap;

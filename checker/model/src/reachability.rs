@@ -296,6 +296,8 @@ fn annotated<M: Model>(
     if !replay.execution.violated.is_empty() {
         trace.expect = Expect::Violates(replay.execution.violated.clone());
     }
+    let mut violated = replay.execution.violated.iter().copied();
+    replay.execution.sought = violated.find(|id| condition.names_property(id.bit()));
     for turn in key_steps(model, condition, &path.actions) {
         let values = turn.part.values(model, &path.states[turn.step + 1]);
         let values = Vec::from_iter(values.iter().map(|(term, it)| format!("{term} is {it}")));

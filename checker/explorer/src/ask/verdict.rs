@@ -87,6 +87,7 @@ fn counterexample(found: &Counterexample, comparison: &Comparison) -> Result<Mar
         } }
         pre { (text::brief(&replay.execution, Some(id))) }
         @if let Some(ending) = text::ending(&found.trace, found.terminal) { p { (ending) } }
+        @if let Some(harm) = replay.execution.harm(id) { p.harm { "Harm: " (harm.text) } }
     })
 }
 

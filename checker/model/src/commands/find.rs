@@ -63,7 +63,10 @@ pub fn run(args: &Find, json: bool, progress: bool) -> Result<Exit, Failure> {
         }
         out += &warnings::text(&warnings);
         out.extend(saved.map(|path| format!("Saved:      {path}\n")));
-        print_text(&(out + found.as_ref().map_or("", |_| NAMES)))?;
+        let legend = found.as_ref().map(|_| {
+            format!("{NAMES}In a condition, P0 is P's first transaction, and P1 its second.\n")
+        });
+        print_text(&(out + &legend.unwrap_or_default()))?;
     }
     Ok(Exit::of_report(found.is_some()))
 }
@@ -211,6 +214,11 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         false => text::brief(run, None),
     };
     text.extend(found.ending().map(|it| format!("  {it}\n")));
+    text.extend(
+        run.sought
+            .or(trace.violates())
+            .map(|id| text::harm(run, id)),
+    );
     text.extend(Defect::found_in(trace).map(|it| format!("  {it}\n")));
     if !verbose {
         let (program, arguments) = (program::name(), &found.arguments);

@@ -4,9 +4,11 @@ use crate::builtin_traces;
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_json, print_report, print_text, property_names};
 use crate::plan::properties::omitted;
-use crate::traces::{NotEnabled, Trace, replay, text};
+use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
+use crate::wrap;
 use fencepost_spec::extended::Expect;
 use serde::Serialize;
+use std::io;
 use std::path::Path;
 
 #[derive(Serialize)]
@@ -64,29 +66,46 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
     }
     let body = match &replayed {
         Err(error) => format!(
-            "{error}\n  Enabled there:\n    {}",
+            "{error}\n  Enabled there:\n    {}\n",
             error.enabled.join("\n    ")
         ),
-        Ok(run) => format!(
-            "{}  Violated at the end: {}. Expected: {}: {}.{}",
-            text::full(&run.execution, trace.loop_start()),
-            match report.violations.as_slice() {
-                [] => "nothing".to_owned(),
-                ids => property_names(ids),
-            },
-            expectation(&trace.expect),
-            if ok { "as expected" } else { "NOT AS EXPECTED" },
-            omitted(trace.target, None).map_or(String::new(), |omitted| format!(
-                "\n  Not checked: {omitted}."
-            ))
-        ),
+        Ok(run) => text::all_steps(&run.execution, trace.loop_start()) + &conclusion(&trace, run),
     };
-    let (heading, title) = (bold(report.story), trace.target.title());
+    let (heading, title) = (bold(&wrap::lines(report.story)), trace.target.title());
     print_text(&format!(
-        "{heading}\n  {title}, {} steps\n{body}\n",
+        "{heading}\n  {title}, {} steps\n{body}",
         report.steps
     ))?;
     Ok(Exit::of_report(ok))
+}
+
+/// Whether the run is as its header claims, and the cause and harm of its violation.
+fn conclusion(trace: &Trace, replay: &Replay) -> String {
+    let run = &replay.execution;
+    let violated = match run.violated.as_slice() {
+        [] => "nothing".to_owned(),
+        ids => property_names(ids.iter().map(|id| id.name())),
+    };
+    let verdict = if replay.as_expected {
+        "as expected"
+    } else {
+        "NOT AS EXPECTED"
+    };
+    let mut text = wrap::after("  Violated at the end: ", &format!("{violated}."));
+    text += &wrap::for_stream(
+        &io::stdout(),
+        &format!("  Expected: {}: {verdict}.\n", expectation(&trace.expect)),
+    );
+    if let Some(omitted) = omitted(trace.target, None) {
+        text += &wrap::after("  Not checked: ", &format!("{omitted}."));
+    }
+    if let Some(id) = replay.violation(trace) {
+        if let Some(cause) = Cause::of(trace.target, id, run) {
+            text += &wrap::after("  Cause: ", &format!("{cause}."));
+        }
+        text += &text::harm(run, id);
+    }
+    text
 }
 
 #[derive(Serialize)]

@@ -1,8 +1,11 @@
 //! A run as a sequence chart: a lane per actor, an arrow per message, and notes on what each step changed.
 
-use crate::traces::{self, Execution, ProducerIds};
-use fencepost_spec::trace::Line;
-use fencepost_spec::trace::vocabulary::ActorKind;
+use crate::notation::{Actor, Meaning, Row};
+use crate::output::violation_title;
+use crate::traces::{self, Execution};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::Message;
+use std::collections::BTreeSet;
 
 pub struct Chart {
     /// The actors, from left to right.
@@ -15,42 +18,28 @@ pub struct Chart {
 pub struct Step {
     /// Its number in the whole run, from 1.
     pub number: usize,
-    pub lane: usize,
-    pub label: String,
-    /// The lane that sent the message received here.
+    /// At least one.
+    pub items: Vec<Item>,
+}
+
+/// An arrow to a lane, or a note on it.
+pub struct Item {
     pub sender: Option<usize>,
-    /// The number of the step that sent it.
-    pub sent_at: Option<usize>,
-    /// Responses sent here whose delivery is not a step of the chart.
-    pub responses: Vec<Response>,
-    pub notes: Vec<(Note, String)>,
-    pub is_marker: bool,
-    pub is_error: bool,
-}
-
-impl Step {
-    /// The label, and the step that sent the message unless that is the previous one.
-    pub(super) fn label_with_origin(&self) -> String {
-        match self.sent_at {
-            Some(number) if number + 1 < self.number => {
-                format!("{}, sent in step {number}", self.label)
-            }
-            _ => self.label.clone(),
-        }
-    }
-}
-
-pub struct Response {
     pub lane: usize,
-    pub label: String,
-    pub is_error: bool,
+    pub text: String,
+    pub style: Style,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Note {
-    Change,
+pub enum Style {
+    Plain,
+    Marker,
+    Response,
+    ErrorResponse,
+    /// A response for which the client no longer waits.
+    LostResponse,
     StableOffset,
-    /// An injected fault, or the effect of a mutant.
+    /// An injected fault, or the effect of a mutant or a defect.
     Fault,
     Violation,
 }
@@ -63,155 +52,79 @@ impl Chart {
 
     /// The steps with these indexes.
     pub fn excerpt(run: &Execution, shown: &[usize]) -> Self {
-        let sent: Vec<_> = (0..run.steps.len())
-            .map(|at| run.sending_step(at))
-            .collect();
-        let line = |at: usize| &run.steps[at].line;
-        let actor = |at: usize| match is_group_request(line(at)) {
-            true => GROUP,
-            false => line(at).actor.as_str(),
-        };
-        let sender = |at: usize| match is_group_request(line(at)) {
-            true => Some(line(at).actor.clone()),
-            false => {
-                sent[at].map(|from| named_sender(line(at)).unwrap_or(line(from).actor.clone()))
-            }
-        };
-        let responses = |at: usize| {
-            let is_drawn = |it: &Line| {
-                shown
-                    .iter()
-                    .any(|to| sent[*to] == Some(at) && line(*to) == it)
-            };
-            Vec::from_iter(run.steps[at].responses.iter().filter(|it| !is_drawn(it)))
-        };
-        let mut lanes = Vec::new();
-        for at in shown {
-            lanes.push(actor(*at).to_owned());
-            lanes.extend(sender(*at));
-            lanes.extend(responses(*at).iter().map(|it| it.actor.clone()));
-        }
-        if lanes.is_empty() {
-            lanes.extend(run.last_state().iter().map(|it| it.actor.clone()));
-        }
-        lanes.sort_by_key(|it| (ActorKind::of(it).unwrap_or(ActorKind::Network), it.clone()));
-        lanes.dedup();
-        let lane = |actor: &str| lanes.iter().position(|it| it == actor).unwrap_or(0);
-        let response = |it: &Line| Response {
-            lane: lane(&it.actor),
-            label: label(it),
-            is_error: is_error(it),
-        };
-        let history = ProducerIds::history(run);
-        let producer_ids = |at: usize| {
-            let entries = history.iter().filter(move |(number, _)| *number == at + 1);
-            entries.map(|(_, it)| (Note::Change, it.summary()))
-        };
+        let rows = shown.iter().flat_map(|at| run.steps[*at].rows());
+        let actors =
+            BTreeSet::from_iter(rows.flat_map(|row| row.sender.iter().chain([&row.actor])));
+        let lane = |actor: &Actor| actors.iter().take_while(|other| **other != actor).count();
         let steps = shown.iter().map(|&at| Step {
             number: at + 1,
-            lane: lane(actor(at)),
-            label: label(line(at)),
-            sender: sender(at).as_deref().map(lane),
-            sent_at: sent[at].map(|it| it + 1),
-            responses: (responses(at)
-                .into_iter()
-                .chain(&group_response(&run.steps[at])))
-            .map(response)
-            .collect(),
-            notes: producer_ids(at).chain(notes(&run.steps[at])).collect(),
-            is_marker: line(at).verb.contains("marker"),
-            is_error: is_error(line(at)),
+            items: items(&run.steps[at], &lane),
         });
         Self {
             steps: steps.collect(),
-            at_end: lanes.iter().map(|it| offsets(run, it)).collect(),
-            lanes,
+            at_end: actors.iter().map(|actor| offsets(run, actor)).collect(),
+            lanes: actors.iter().map(|actor| actor.title()).collect(),
         }
     }
 }
 
-const GROUP: &str = "group";
-
-/// In the group models, a member's request and the group coordinator's response are one step of the member.
-fn is_group_request(line: &Line) -> bool {
-    ActorKind::of(&line.actor) == Some(ActorKind::Producer)
-        && matches!(
-            line.verb.as_str(),
-            "heartbeat" | "txn_offset_commit" | "offset_fetch"
-        )
-}
-
-fn group_response(step: &traces::Step) -> Option<Line> {
-    let line = &step.line;
-    let mut values = step.changes.iter().filter_map(|it| it.after.as_ref());
-    let error = values.find_map(|it| Some(it.split_once(" rejected with ")?.1));
-    (is_group_request(line) && line.field("response") != Some("lost")).then(|| Line {
-        actor: line.actor.clone(),
-        verb: format!("{}_answer", line.verb),
-        fields: Vec::from_iter(error.map(|it| ("error".to_owned(), it.to_owned()))),
-    })
-}
-
-fn offsets(run: &Execution, lane: &str) -> Vec<String> {
-    let offset = |(name, field)| {
-        // A recovering partition has no last stable offset.
-        let offset: u8 = run.final_value(lane, field)?.parse().ok()?;
-        Some(format!("{name} {offset}"))
+fn items(step: &traces::Step, lane: &dyn Fn(&Actor) -> usize) -> Vec<Item> {
+    let mut items = Vec::from_iter(step.rows().into_iter().map(|row| Item {
+        sender: row.sender.as_ref().map(lane),
+        lane: lane(&row.actor),
+        text: row.text.clone(),
+        style: style(row),
+    }));
+    if step.is_fault {
+        items[0].text += " [fault]";
+        items[0].style = Style::Fault;
+    }
+    let lane = items[0].lane;
+    let note = |text, style| Item {
+        sender: None,
+        lane,
+        text,
+        style,
     };
-    let fields = [
-        ("last stable", "last_stable_offset"),
-        ("high watermark", "high_watermark"),
-    ];
-    fields.into_iter().filter_map(offset).collect()
+    items.extend(
+        step.remarks()
+            .into_iter()
+            .map(|text| note(text, Style::Fault)),
+    );
+    items.extend(
+        step.violates
+            .iter()
+            .map(|id| note(violation_title(*id), Style::Violation)),
+    );
+    items
 }
 
-fn is_error(line: &Line) -> bool {
-    line.field("error").is_some_and(|error| error != "NONE")
-}
-
-fn label(line: &Line) -> String {
-    line.label_with(&["error", "identity", "result", "partition", "state"])
-}
-
-/// The sender, if the line names it. It can differ from the actor of the sending step: a client whose response is
-/// delivered immediately sends its next request within that step.
-fn named_sender(line: &Line) -> Option<String> {
-    match line.verb.as_str() {
-        "write_txn_markers" | "append_txn_record" => {
-            Some(format!("coordinator/{}", line.field("broker")?))
+fn style(row: &Row) -> Style {
+    match row.meaning {
+        Meaning::Request(Message::WriteTxnMarkers(_)) => Style::Marker,
+        Meaning::Response(response) if !response.is_awaited => Style::LostResponse,
+        Meaning::Response(response) if response.error != ErrorCode::None => Style::ErrorResponse,
+        Meaning::OtherResponse { is_error: true } => Style::ErrorResponse,
+        Meaning::Response(_) | Meaning::OtherResponse { .. } | Meaning::Fetched(..) => {
+            Style::Response
         }
-        "verify_partition" | "add_partition_by_broker" => {
-            line.field("partition").map(str::to_owned)
-        }
-        _ => line.field("from").map(str::to_owned),
+        Meaning::Internal if row.sender.is_some() => Style::Response,
+        Meaning::StableOffset => Style::StableOffset,
+        _ => Style::Plain,
     }
 }
 
-fn notes(step: &traces::Step) -> Vec<(Note, String)> {
-    let event = step.summary.split_once(": ").map_or("", |(_, it)| it);
-    let event = event.split(['(', ';']).next().unwrap_or(event).trim_end();
-    // In an extended fault, the step itself is ordinary.
-    let variation = step.summary.split_once(", but ");
-    let fault = step.is_fault.then(|| match variation {
-        Some((_, effect)) => format!("Fault: {effect}"),
-        None if event.starts_with("is ") => format!("Fault: {} {event}", step.line.actor),
-        None => format!("Fault: {event}"),
-    });
-    let faults = fault.into_iter().chain(step.divergence.clone());
-    let changes = step.major_changes().map(|it| match it.field.as_str() {
-        "last_stable_offset" => (Note::StableOffset, it.to_string()),
-        _ => (Note::Change, traces::readable(it)),
-    });
-    let violations = step
-        .violates
-        .iter()
-        .map(|id| (Note::Violation, crate::output::violation_title(*id)));
-    faults
-        .map(|it| (Note::Fault, it))
-        .chain(changes)
-        .chain(step.causal_note().map(|it| (Note::Change, it)))
-        .chain(violations)
-        .collect()
+fn offsets(run: &Execution, actor: &Actor) -> Vec<String> {
+    let (Actor::Partition(index), Some(state)) = (actor, run.actors.last()) else {
+        return Vec::new();
+    };
+    let partition = &state.partitions[usize::from(index.0)];
+    let mut offsets = Vec::new();
+    if !partition.recovering {
+        offsets.push(format!("last stable {}", partition.last_stable_offset().0));
+    }
+    offsets.push(format!("high watermark {}", partition.high_watermark.0));
+    offsets
 }
 
 #[cfg(test)]
@@ -224,15 +137,15 @@ mod tests {
         let trace = Trace::read("S6_consumer_two_revocations_tv2.trace".as_ref());
         let run = replay(&trace.expect("a built-in trace")).expect("it replays");
         let chart = Chart::of(&run.execution);
-        let first = &chart.steps[0];
+        let first = &chart.steps[0].items;
         let lanes = [
-            first.sender.expect("a sender"),
-            first.lane,
-            first.responses[0].lane,
+            first[0].sender.expect("a sender"),
+            first[0].lane,
+            first[1].lane,
         ];
         assert_eq!(
             lanes.map(|it| chart.lanes[it].as_str()),
-            ["R", "group", "R"]
+            ["Producer R", "Group coordinator", "Producer R"]
         );
     }
 }

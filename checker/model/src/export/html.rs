@@ -7,15 +7,11 @@ use crate::traces::{Cause, Execution, ProducerIds, Replay, Trace, key_steps, rea
 use fencepost_spec::properties::Kind;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-/// As many steps as fit on a laptop screen below the explanation.
-const KEY_STEPS: usize = 7;
-
 /// The explanation of a counterexample and a chart of its key steps; `None` if the run is not a counterexample.
 pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
     let run = &replay.execution;
-    let claimed = trace.violates().filter(|_| replay.as_expected);
-    let id = claimed.or(run.violated.first().copied())?;
-    let (row, shown) = (id.row(), key_steps(run, Some(id), KEY_STEPS));
+    let id = replay.violation(trace)?;
+    let (row, shown) = (id.row(), key_steps(run, Some(id)));
     let of_defect = Defect::found_in(trace).and_then(|it| Some(Cause::new(it.explanation?, &[])));
     Some(html! {
         h3 { (crate::output::violation_title(id)) }
@@ -23,13 +19,14 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
             p { b { "Cause: " } (cause.text) "."
                 @for name in cause.references { " " (reference(name)) } }
         }
-        p { b { "Property: " } (row.says) }
+        @if let Some(harm) = run.harm(id) { p.harm { b { "Harm: " } (harm.text) } }
         p.hint {
             "Key steps: " (shown.len()) " of " (run.steps.len()) ". "
             @if let Some(ending) = text::ending(trace, row.kind == Kind::Liveness) { (ending) " " }
             (text::NAMES)
         }
         div.sequence { (PreEscaped(svg(&Chart::excerpt(run, &shown), "Key steps", "cause"))) }
+        p { b { "Property: " } (row.says) }
     })
 }
 
@@ -98,7 +95,7 @@ fn state(run: &Execution, at: usize) -> Markup {
         article {
             h2 { "Step " (at) " of " (run.steps.len()) }
             @if let Some(step) = run.steps[..at].last() {
-                p { (step.sentence) }
+                p { (step.event.headline) }
                 ul { @for effect in step.effects() { li { (effect) } } }
             }
             h2 { "State" }

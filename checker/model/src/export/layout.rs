@@ -3,7 +3,7 @@
 //! Every arrow is horizontal, at the step that receives its message, and every arrow and label has its own vertical space.
 //! An arrow therefore crosses no label, and lies below all that caused it.
 
-use super::chart::{Chart, Note, Step};
+use super::chart::{Chart, Step, Style};
 
 /// The lane spacing, the left margin and the minimum right margin.
 const LANE: usize = 136;
@@ -21,7 +21,7 @@ const PADDING: usize = 3;
 /// The gap between a lane and a label.
 const GAP: usize = 9;
 /// The width at which a note wraps. A page scales a wide chart down, and its text with it.
-const NOTE: usize = 420;
+const NOTE: usize = 320;
 
 pub(super) struct Layout {
     pub width: usize,
@@ -35,33 +35,24 @@ pub(super) struct Row {
     pub bottom: usize,
     /// The centre of the step's dot.
     pub dot: (usize, usize),
-    /// The step's label, then those of its responses and notes.
     pub labels: Vec<Label>,
-    /// The message that it receives, then its responses.
     pub arrows: Vec<Arrow>,
 }
 
 pub(super) struct Label {
     pub text: String,
-    pub kind: LabelKind,
+    pub style: Style,
     /// The x of its start, or of its end if it is right-aligned.
     pub x: usize,
     pub baseline: usize,
     pub is_right_aligned: bool,
 }
 
-#[derive(Clone, Copy)]
-pub(super) enum LabelKind {
-    Step,
-    Response { is_error: bool },
-    Note(Note),
-}
-
 pub(super) struct Arrow {
     pub from: usize,
     pub to: usize,
     pub y: usize,
-    pub kind: LabelKind,
+    pub style: Style,
 }
 
 pub(super) fn lane_x(lane: usize) -> usize {
@@ -91,55 +82,53 @@ impl Layout {
 
 impl Row {
     fn of(step: &Step, top: usize) -> Self {
-        let x = lane_x(step.lane);
         let mut row = Self {
             top,
             bottom: top + PADDING,
-            dot: (x, top + PADDING + LINE / 2),
+            dot: (lane_x(step.items[0].lane), top + PADDING + LINE / 2),
             labels: Vec::new(),
             arrows: Vec::new(),
         };
-        let label = step.label_with_origin();
-        // Text beside the lane goes to its left if all of it fits there, which keeps the chart narrow.
-        let fits = |text: &str| x > LEFT + GAP + text_width(text);
-        let sender = step.sender.filter(|it| *it != step.lane);
-        let lines = |(note, text): &(Note, String)| {
-            let note = *note;
-            wrap(text).into_iter().map(move |it| (note, it))
-        };
-        let notes = Vec::from_iter(step.notes.iter().flat_map(lines));
-        let left = notes.iter().all(|(_, it)| fits(it)) && (sender.is_some() || fits(&label));
-        let beside = if left { x - GAP } else { x + GAP };
-        match sender {
-            Some(sender) => row.dot.1 = row.add_arrow(lane_x(sender), x, label, LabelKind::Step),
-            None => row.add_label(label, LabelKind::Step, beside, left),
-        }
-        for it in &step.responses {
-            let kind = LabelKind::Response {
-                is_error: it.is_error,
-            };
-            row.add_arrow(x, lane_x(it.lane), it.label.clone(), kind);
-        }
-        for (note, text) in notes {
-            row.add_label(text, LabelKind::Note(note), beside, left);
+        for (at, item) in step.items.iter().enumerate() {
+            let x = lane_x(item.lane);
+            if let Some(sender) = item.sender {
+                let y = row.add_arrow(lane_x(sender), x, &item.text, item.style);
+                if at == 0 {
+                    row.dot.1 = y;
+                }
+                continue;
+            }
+            let lines = wrap(&item.text);
+            // Text beside the lane goes to its left if all of it fits there, which keeps the chart narrow.
+            let is_left = lines.iter().all(|line| x > LEFT + GAP + text_width(line));
+            for line in lines {
+                row.add_label(
+                    line,
+                    item.style,
+                    if is_left { x - GAP } else { x + GAP },
+                    is_left,
+                );
+            }
         }
         row.bottom += PADDING;
         row
     }
 
     /// Adds an arrow below its label, and returns its y.
-    fn add_arrow(&mut self, from: usize, to: usize, text: String, kind: LabelKind) -> usize {
-        self.add_label(text, kind, from.min(to) + GAP, false);
+    fn add_arrow(&mut self, from: usize, to: usize, text: &str, style: Style) -> usize {
+        for line in wrap(text) {
+            self.add_label(line, style, from.min(to) + GAP, false);
+        }
         let y = self.bottom + ARROW / 2;
-        self.arrows.push(Arrow { from, to, y, kind });
+        self.arrows.push(Arrow { from, to, y, style });
         self.bottom += ARROW;
         y
     }
 
-    fn add_label(&mut self, text: String, kind: LabelKind, x: usize, is_right_aligned: bool) {
+    fn add_label(&mut self, text: String, style: Style, x: usize, is_right_aligned: bool) {
         self.labels.push(Label {
             text,
-            kind,
+            style,
             x,
             baseline: self.bottom + ASCENT,
             is_right_aligned,
@@ -184,7 +173,7 @@ mod tests {
         for name in builtin_traces::names() {
             let trace = Trace::read(name.as_ref()).expect("a built-in trace");
             let run = replay(&trace).expect("it replays").execution;
-            let excerpt = Chart::excerpt(&run, &key_steps(&run, trace.violates(), 7));
+            let excerpt = Chart::excerpt(&run, &key_steps(&run, trace.violates()));
             for chart in [Chart::of(&run), excerpt] {
                 let Layout { rows, width, .. } = Layout::of(&chart);
                 let widest = lane_x(chart.lanes.len()) + NOTE;
@@ -204,7 +193,7 @@ mod tests {
                     let sending = chart
                         .steps
                         .iter()
-                        .position(|it| Some(it.number) == step.sent_at);
+                        .position(|it| Some(it.number - 1) == run.sending_step(step.number - 1));
                     // These include the response that gave a producer the epoch of its next request.
                     for cause in sending.iter().flat_map(|at| &rows[*at].arrows) {
                         assert!(

@@ -1,32 +1,44 @@
 //! A Mermaid sequence diagram.
 
-use super::Chart;
+use super::chart::{Chart, Style};
 use std::fmt::Write;
 
-/// The diagram.
+/// The characters in a line of a label. Mermaid moves the lanes apart until the longest line fits.
+const LABEL_WIDTH: usize = 34;
+
+/// The diagram. A description becomes a comment.
 pub fn mermaid(chart: &Chart, description: &str) -> String {
     let mut text = String::from("sequenceDiagram\n");
-    let _ = writeln!(text, "    %% {}", clean(description));
-    for (i, lane) in chart.lanes.iter().enumerate() {
-        let _ = writeln!(text, "    participant L{i} as {lane}");
+    if !description.is_empty() {
+        let _ = writeln!(text, "    %% {}", clean(description));
+    }
+    let id = |lane: usize| chart.lanes[lane].replace(' ', "_");
+    for (lane, name) in chart.lanes.iter().enumerate() {
+        let _ = writeln!(text, "    participant {} as {name}", id(lane));
     }
     for step in &chart.steps {
-        let (from, to) = (step.sender.unwrap_or(step.lane), step.lane);
-        let arrow = if step.is_marker { "-->>" } else { "->>" };
-        let _ = writeln!(
-            text,
-            "    L{from}{arrow}L{to}: {}. {}",
-            step.number,
-            clean(&step.label_with_origin())
-        );
-        for it in &step.responses {
-            let _ = writeln!(text, "    L{to}-->>L{}: {}", it.lane, clean(&it.label));
-        }
-        for (_, note) in &step.notes {
-            let _ = writeln!(text, "    Note over L{to}: {}", clean(note));
+        let mut number = format!("{}. ", step.number);
+        for item in &step.items {
+            let label = std::mem::take(&mut number) + &lines(&clean(&item.text));
+            let arrow = match item.style {
+                Style::Response | Style::ErrorResponse => "-->>",
+                Style::LostResponse => "--x",
+                _ => "->>",
+            };
+            let _ = match item.sender {
+                Some(sender) => {
+                    writeln!(text, "    {}{arrow}{}: {label}", id(sender), id(item.lane))
+                }
+                None => writeln!(text, "    Note over {}: {label}", id(item.lane)),
+            };
         }
     }
     text
+}
+
+fn lines(label: &str) -> String {
+    let options = textwrap::Options::new(LABEL_WIDTH).break_words(false);
+    textwrap::wrap(label, options).join("<br>")
 }
 
 /// Without the characters that end a Mermaid statement.

@@ -9,7 +9,7 @@ mod layout;
 mod mermaid;
 mod svg;
 
-pub use chart::{Chart, Note, Response, Step};
+pub use chart::{Chart, Item, Step, Style};
 pub use dot::dot;
 pub use itf::itf;
 pub use json::json;

@@ -2,8 +2,8 @@
 //!
 //! It stands alone; a page that shows it may give its classes other colours.
 
-use super::chart::{Chart, Note, Step};
-use super::layout::{LabelKind, Layout, Row, TOP, lane_x};
+use super::chart::{Chart, Step, Style};
+use super::layout::{Layout, Row, TOP, lane_x};
 use fencepost_junit::escape;
 use std::fmt::Write;
 
@@ -30,7 +30,7 @@ pub fn svg(chart: &Chart, description: &str, id: &str) -> String {
         escape(description)
     );
     for (step, row) in chart.steps.iter().zip(&rows) {
-        if step.notes.iter().any(|(note, _)| *note == Note::Fault) {
+        if step.items.iter().any(|item| item.style == Style::Fault) {
             let _ = writeln!(
                 text,
                 "<rect class=\"fault-band\" y=\"{}\" width=\"100%\" height=\"{}\" fill=\"#fff3cf\"/>",
@@ -50,8 +50,8 @@ pub fn svg(chart: &Chart, description: &str, id: &str) -> String {
         text,
         "<g marker-end=\"url(#{id}-head)\" stroke-opacity=\"0.7\">"
     );
-    for (step, row) in chart.steps.iter().zip(&rows) {
-        draw_arrows(&mut text, step, row);
+    for row in &rows {
+        draw_arrows(&mut text, row);
     }
     text.push_str("</g>\n");
     for (step, row) in chart.steps.iter().zip(&rows) {
@@ -87,22 +87,22 @@ fn draw_names(text: &mut String, chart: &Chart, width: usize) {
     text.push_str("</g>\n");
 }
 
-/// The class of a step, and its colour.
-fn look(step: &Step) -> (&'static str, &'static str) {
-    match (step.is_error, step.is_marker) {
-        (true, _) => (" error", RED),
-        (false, true) => (" marker", "#8a3ffc"),
-        (false, false) => ("", BLUE),
+/// The class of a dot or an arrow, and its colour.
+fn look(style: Style) -> (&'static str, &'static str) {
+    match style {
+        Style::ErrorResponse => (" error", RED),
+        Style::Marker => (" marker", "#8a3ffc"),
+        _ => ("", BLUE),
     }
 }
 
 /// Responses are dashed.
-fn draw_arrows(text: &mut String, step: &Step, row: &Row) {
+fn draw_arrows(text: &mut String, row: &Row) {
     for arrow in &row.arrows {
-        let ((class, colour), dashes) = match arrow.kind {
-            LabelKind::Response { is_error: true } => ((" error", RED), "4 3"),
-            LabelKind::Response { is_error: false } => (("", BLUE), "4 3"),
-            LabelKind::Step | LabelKind::Note(_) => (look(step), "none"),
+        let (class, colour) = look(arrow.style);
+        let dashes = match arrow.style {
+            Style::Response | Style::ErrorResponse | Style::LostResponse => "4 3",
+            _ => "none",
         };
         let (x1, x2, y) = (arrow.from, arrow.to, arrow.y);
         let _ = writeln!(
@@ -114,7 +114,7 @@ fn draw_arrows(text: &mut String, step: &Step, row: &Row) {
 }
 
 fn draw_step(text: &mut String, step: &Step, row: &Row) {
-    let ((x, y), (class, colour), number) = (row.dot, look(step), step.number);
+    let ((x, y), (class, colour), number) = (row.dot, look(step.items[0].style), step.number);
     let _ = writeln!(
         text,
         "<g class=\"step{class}\" data-step=\"{number}\">\n\
@@ -123,15 +123,13 @@ fn draw_step(text: &mut String, step: &Step, row: &Row) {
         y + 4
     );
     for label in &row.labels {
-        let (class, fill) = match label.kind {
-            LabelKind::Step => ("label", "#000"),
-            LabelKind::Response { is_error: false } => ("response", BLUE),
-            LabelKind::Response { is_error: true } | LabelKind::Note(Note::Violation) => {
-                ("broken", RED)
-            }
-            LabelKind::Note(Note::Change) => ("note", "#666"),
-            LabelKind::Note(Note::StableOffset) => ("stable", "#1b6e2c"),
-            LabelKind::Note(Note::Fault) => ("fault", "#7a4b00"),
+        let (class, fill) = match label.style {
+            Style::Plain | Style::Marker => ("label", "#000"),
+            Style::Response => ("response", BLUE),
+            Style::ErrorResponse | Style::Violation => ("broken", RED),
+            Style::LostResponse => ("note", "#666"),
+            Style::StableOffset => ("stable", "#1b6e2c"),
+            Style::Fault => ("fault", "#7a4b00"),
         };
         let anchor = if label.is_right_aligned {
             " text-anchor=\"end\""

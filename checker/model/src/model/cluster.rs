@@ -2,9 +2,12 @@
 
 use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
+use super::journal::journal_event;
 use super::target::Target;
 use crate::bounds::Bounds;
+use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
+use crate::notation::{self, Actor, Event, Meaning, Row};
 use fencepost_spec::cluster::{self, Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
@@ -13,6 +16,7 @@ use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::world;
 
 impl Model for Cluster {
     type Entry = Entry;
@@ -69,11 +73,45 @@ impl Model for Cluster {
         split_line(&action.to_string())
     }
 
-    fn sentence(action: &Action, brief: bool) -> String {
+    fn sentence(action: &Action) -> String {
+        action.sentence()
+    }
+
+    fn headline(&self, action: &Action) -> Row {
         match action {
-            Action::Leader(step) => Node::sentence(step, brief),
-            _ => action.sentence(),
+            Action::Leader(step) => self.leader.headline(step),
+            Action::Deposed(step) => {
+                notation::headline(&self.leader.world, step).qualified("on the deposed leader")
+            }
+            Action::Apply | Action::CommitTerm => {
+                Row::at(Actor::named("Raft"), action.description(), Meaning::Routine)
+            }
+            _ => Row::at(
+                Actor::named("Raft"),
+                action.description(),
+                Meaning::Landmark,
+            ),
         }
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
+        journal_event(
+            &self.leader.world,
+            self.headline(action),
+            [&before.leader, &after.leader],
+            "replicated",
+        )
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        harm::of_protocol(
+            property,
+            &run.evidence(&self.leader.world, |state| &state.leader.world),
+        )
+    }
+
+    fn actors(state: &State) -> Option<&world::State> {
+        Some(&state.leader.world)
     }
 
     fn facts(state: &State) -> Vec<Fact> {

@@ -4,11 +4,15 @@ use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
+use crate::harm::{Harm, History};
+use crate::notation::{self, Actor, Meaning, Row};
 use fencepost_spec::consumer_group::{
-    self, Action, CATALOGUE, ConsumerGroup, Entry, MUTANTS, State,
+    self, Action, CATALOGUE, ConsumerGroup, Entry, Event, MUTANTS, Partitions, State,
 };
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::types::ProducerIndex;
 
 impl Model for ConsumerGroup {
     type Entry = Entry;
@@ -54,8 +58,108 @@ impl Model for ConsumerGroup {
         split_line(&action.to_string())
     }
 
-    fn sentence(action: &Action, _: bool) -> String {
+    fn sentence(action: &Action) -> String {
         action.sentence()
+    }
+
+    fn headline(&self, action: &Action) -> Row {
+        let name = member(action.member);
+        let request = |text| Row::message(name.clone(), Actor::Group, text, Meaning::Landmark);
+        let text = match action.event {
+            Event::Heartbeat => return request("ConsumerGroupHeartbeat"),
+            Event::LoseHeartbeat => {
+                return request("ConsumerGroupHeartbeat, whose response is lost");
+            }
+            Event::CommitOffset => return request("TxnOffsetCommit"),
+            Event::Expire => {
+                return Row::at(
+                    Actor::Group,
+                    format!("expires the session of {name}"),
+                    Meaning::Landmark,
+                );
+            }
+            Event::Revoke => "gives up the partitions outside its assignment".to_owned(),
+            Event::Process(partition) => format!("polls p{partition}"),
+            Event::End(result) => format!("{result}s its transaction"),
+            _ => unreachable!("{action:?} has no headline"),
+        };
+        Row::at(name, text, Meaning::Landmark)
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> notation::Event {
+        let (mut headline, mut effects) = (self.headline(action), Vec::new());
+        let client = after.clients[action.member];
+        let mut response = None;
+        match (action.event, client.transaction) {
+            (Event::Heartbeat, _) => {
+                let mut scratch = *before;
+                let assignment = self.heartbeat(&mut scratch, action.member);
+                response = Some(assignment.map(|assigned| {
+                    format!(
+                        "OK, member epoch {}, assignment {}",
+                        assigned.epoch,
+                        list(assigned.partitions)
+                    )
+                }));
+            }
+            (Event::CommitOffset, Some(open)) => {
+                headline.text += &format!(" for p{}, member epoch {}", open.partition, open.epoch);
+                response = open.response.map(|result| result.map(|()| "OK".to_owned()));
+            }
+            (Event::Process(_), Some(open)) => {
+                headline.text += &format!(
+                    ", and processes record {} in a transaction",
+                    open.offset - 1
+                )
+            }
+            (Event::Revoke, _) => headline.text += &format!(", and keeps {}", list(client.owned)),
+            _ => {}
+        }
+        if let Some(response) = response {
+            let meaning = Meaning::OtherResponse {
+                is_error: response.is_err(),
+            };
+            let text = response.unwrap_or_else(|error| error.name().to_owned());
+            effects.push(Row::message(
+                Actor::Group,
+                member(action.member),
+                text,
+                meaning,
+            ));
+        }
+        for (partition, (old, new)) in before.committed.iter().zip(&after.committed).enumerate() {
+            if old != new {
+                effects.push(Row::at(
+                    Actor::Group,
+                    format!("committed offset {new} for p{partition}"),
+                    Meaning::Landmark,
+                ));
+            }
+        }
+        notation::Event { headline, effects }
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        let [before, after] = run.violating_step();
+        let index = (0..before.clients.len())
+            .find(|index| before.clients[*index] != after.clients[*index])?;
+        let (name, open) = (member(index), before.clients[index].transaction?);
+        let (partition, record) = (open.partition, open.offset - 1);
+        let text = match property {
+            Id::S6 if record > before.committed[partition] => format!(
+                "{name} commits past a record of p{partition} that no transaction has processed. No consumer will receive its output."
+            ),
+            Id::S6 => format!(
+                "{name} commits the output for record {record} of p{partition}, which an earlier transaction has already committed. A read_committed consumer receives it twice."
+            ),
+            _ => {
+                let error = after.clients[index].transaction?.response?.err()?.name();
+                format!(
+                    "{name}'s TxnOffsetCommit fails with {error}, although it has owned p{partition} throughout. The application must abort a valid transaction."
+                )
+            }
+        };
+        Some(Harm::new(text))
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -65,4 +169,17 @@ impl Model for ConsumerGroup {
     fn faults_left(state: &State) -> u32 {
         state.faults().map(|(_, budget)| u32::from(budget)).sum()
     }
+}
+
+/// A member is named after its producer.
+fn member(index: usize) -> Actor {
+    Actor::Producer(ProducerIndex(index as u8))
+}
+
+fn list(partitions: Partitions) -> String {
+    let included = (0..partitions.len()).filter(|index| partitions[*index]);
+    format!(
+        "[{}]",
+        Vec::from_iter(included.map(|index| format!("p{index}"))).join(", ")
+    )
 }

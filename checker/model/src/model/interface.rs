@@ -4,7 +4,9 @@ use super::catalogue::{Mutant, Source};
 use super::target::Target;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
+use crate::harm::{Harm, History};
 use crate::modes::{Checkpoint, Codec, How, Method, Observed};
+use crate::notation::{Event, Row};
 use fencepost_runs::Answer;
 use fencepost_search::{
     Checks, Fingerprint, Options, Outcome, SearchModel, run_bfs, run_bfs_within, run_dfs,
@@ -15,6 +17,7 @@ use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::properties::{NAMES, Place};
 use fencepost_spec::query::{Observable, Query, QueryModel};
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::world;
 use std::fmt::Debug;
 use std::hash::Hash;
 
@@ -91,8 +94,22 @@ pub trait Model:
     /// An action as a line of a trace file.
     fn line(action: &Self::Action) -> Line;
 
-    /// An action in prose; `brief` omits the minor fields.
-    fn sentence(action: &Self::Action, brief: bool) -> String;
+    /// An action in prose, with all its fields, for JSON reports.
+    fn sentence(action: &Self::Action) -> String;
+
+    /// An action in the notation of the charts, as far as that does not depend on the state.
+    fn headline(&self, action: &Self::Action) -> Row;
+
+    /// A step in that notation, given the states before and after it.
+    fn event(&self, action: &Self::Action, states: [&Self::State; 2]) -> Event;
+
+    /// What an application would observe after a run that violates this property.
+    fn harm(&self, property: Id, run: &History<'_, Self::State>) -> Option<Harm>;
+
+    /// The state of the protocol's actors, if the model has them.
+    fn actors(_: &Self::State) -> Option<&world::State> {
+        None
+    }
 
     fn facts(state: &Self::State) -> Vec<Fact>;
 
@@ -112,11 +129,6 @@ pub trait Model:
     /// The result of the request that an action handles, if it handles one.
     fn result(&self, _: &Self::State, _: &Self::Action) -> Option<ErrorCode> {
         None
-    }
-
-    /// The responses that an action sends, each as the line that delivers it.
-    fn responses(&self, _: &Self::State, _: &Self::Action) -> Vec<Line> {
-        Vec::new()
     }
 
     /// The records for which a violated property fails.

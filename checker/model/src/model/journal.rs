@@ -5,7 +5,9 @@ use super::interface::{Model, split_line};
 use super::target::Target;
 use super::world::Inner;
 use crate::bounds::Bounds;
+use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
+use crate::notation::{self, Actor, Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::journal::catalogue::{CATALOGUE, Entry};
@@ -14,7 +16,7 @@ use fencepost_spec::journal::{Action, Node, State, facts};
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec::world::World;
+use fencepost_spec::world::{self, World};
 
 impl Model for Node {
     type Entry = Entry;
@@ -104,11 +106,44 @@ impl Model for Node {
         split_line(&action.to_string())
     }
 
-    fn sentence(action: &Action, brief: bool) -> String {
+    fn sentence(action: &Action) -> String {
+        action.sentence()
+    }
+
+    fn headline(&self, action: &Action) -> Row {
         match action {
-            Action::Step(step) => World::sentence(step, brief),
-            _ => action.sentence(),
+            Action::Step(step) => notation::headline(&self.world, step),
+            Action::Fetch(consumer) => {
+                notation::headline(&self.world, &world::Action::TakeBound(*consumer))
+            }
+            Action::ReserveProducerIds | Action::Write(_) => Row::at(
+                Actor::named("broker"),
+                action.description(),
+                Meaning::Routine,
+            ),
+            Action::Flush(_) | Action::CutPower | Action::Kill(_) => Row::at(
+                Actor::named("broker"),
+                action.description(),
+                Meaning::Landmark,
+            ),
         }
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
+        journal_event(
+            &self.world,
+            self.headline(action),
+            [before, after],
+            "fsynced",
+        )
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        harm::of_protocol(property, &run.evidence(&self.world, |state| &state.world))
+    }
+
+    fn actors(state: &State) -> Option<&world::State> {
+        Some(&state.world)
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -129,4 +164,31 @@ impl Model for Node {
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
         self.world.blamed(&state.world, id)
     }
+}
+
+/// A step of a broker whose journal records become durable once they are `durable`, such as "fsynced".
+pub(super) fn journal_event(
+    world: &World,
+    headline: Row,
+    [before, after]: [&State; 2],
+    durable: &str,
+) -> Event {
+    // The broker holds responses back, so each is drawn in the step that delivers it.
+    let mut event = notation::event(world, headline, [&before.world, &after.world], &[]);
+    if after.journal.unflushed.len() > before.journal.unflushed.len() {
+        for row in &mut event.effects {
+            if matches!(row.meaning, Meaning::Appended(..) | Meaning::Logged(_)) {
+                row.text += &format!(", not yet {durable}");
+            }
+        }
+    }
+    if after.journal.waiting.len() > before.journal.waiting.len() {
+        let text = format!("holds the response until its journal is {durable}");
+        event.effects.push(Row::at(
+            event.headline.actor.clone(),
+            text,
+            Meaning::Internal,
+        ));
+    }
+    event
 }

@@ -4,10 +4,16 @@ use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
+use crate::harm::{Harm, History};
+use crate::notation::{Actor, Event, Meaning, Row};
+use fencepost_spec::extended::Id;
 use fencepost_spec::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::offsets::mutants::{self, MUTANTS};
 use fencepost_spec::offsets::{Action, Group, State, violated};
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::types::ProducerIndex;
+
+const MEMBER: Actor = Actor::Producer(ProducerIndex(0));
 
 impl Model for Group {
     type Entry = Entry;
@@ -54,8 +60,91 @@ impl Model for Group {
         split_line(&action.to_string())
     }
 
-    fn sentence(action: &Action, _: bool) -> String {
+    fn sentence(action: &Action) -> String {
         action.sentence()
+    }
+
+    fn headline(&self, action: &Action) -> Row {
+        let request = |from, text: &str| Row::message(from, Actor::Group, text, Meaning::Landmark);
+        let cluster = |text: String| Row::at(Actor::named("cluster"), text, Meaning::Landmark);
+        match *action {
+            Action::Read => request(MEMBER, "OffsetFetch"),
+            Action::Stage => request(MEMBER, "TxnOffsetCommit"),
+            Action::StageWithout(topic) => request(
+                MEMBER,
+                &format!("TxnOffsetCommit, which is rejected for topic {topic}"),
+            ),
+            Action::End(result) => Row::at(
+                MEMBER,
+                format!("{result}s its transaction"),
+                Meaning::Landmark,
+            ),
+            Action::CommitPlainly(topic, offset) => request(
+                Actor::named("other client"),
+                &format!("OffsetCommit {offset} for topic {topic}, without a transaction"),
+            ),
+            Action::Delete(topic) => cluster(format!("deletes topic {topic}")),
+            Action::Create(topic) => cluster(format!("creates topic {topic} again")),
+        }
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
+        let mut stored = Vec::new();
+        for pending in after
+            .offsets
+            .staged
+            .iter()
+            .filter(|pending| !before.offsets.staged.contains(pending))
+        {
+            let is_stale = pending.commit.ghost_id != after.topics[usize::from(pending.topic)].id;
+            let origin = if is_stale {
+                ", which P reached in the deleted topic"
+            } else {
+                ""
+            };
+            stored.push(format!(
+                "pending offset {} for topic {}{origin}",
+                pending.commit.offset, pending.topic
+            ));
+        }
+        for (topic, (old, new)) in before
+            .offsets
+            .committed
+            .iter()
+            .zip(&after.offsets.committed)
+            .enumerate()
+        {
+            match new {
+                _ if old == new => {}
+                Some(commit) => stored.push(format!(
+                    "committed offset {} for topic {topic}",
+                    commit.offset
+                )),
+                None => stored.push(format!("no committed offset for topic {topic}")),
+            }
+        }
+        let effects = stored
+            .into_iter()
+            .map(|text| Row::at(Actor::Group, text, Meaning::Landmark));
+        Event {
+            headline: self.headline(action),
+            effects: effects.collect(),
+        }
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        let [before, after] = run.violating_step();
+        let text = match property {
+  Id::S1 => "OffsetFetch now returns another offset than the one that was committed last. A member that starts from it repeats or skips input.".to_owned(),
+  Id::S6 if after.ghost_twice => {
+     let mut inputs = before.member.processed.iter();
+     let input = inputs.find(|input| before.ghost_processed.contains(&(input.topic, input.id, input.number)))?;
+     format!("Two committed transactions have processed record {} of topic {}. A read_committed consumer receives its output twice.", input.number, input.topic)
+  }
+  Id::S6 => skipped_input(after)?,
+  _ => "P's EndTxn is rejected, only because its transaction is empty. The application sees an error for a valid call.".to_owned(),
+};
+        Some(Harm::new(text))
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -111,4 +200,12 @@ impl Model for Group {
     fn faults_left(state: &State) -> u32 {
         u32::from(state.plain_commits + state.deletions + state.refusals)
     }
+}
+
+fn skipped_input(state: &State) -> Option<String> {
+    (0..).zip(&state.topics).find_map(|(index, topic): (u8, _)| {
+        let committed = state.offsets.committed[usize::from(index)]?.offset;
+        let input = (0..committed).find(|input| topic.exists && !state.ghost_processed.contains(&(index, topic.id, *input)))?;
+        Some(format!("The group's committed offset for topic {index} is {committed}, but no committed transaction has processed record {input} of that topic. Every member will skip it."))
+    })
 }

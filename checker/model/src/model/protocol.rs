@@ -5,19 +5,24 @@
 use super::catalogue::{Expected, Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, SearchResult};
 use super::target::Target;
-use super::world::{Inner, response_lines};
+use super::world::Inner;
 use crate::bounds::Bounds;
 use crate::exit::Failure;
+use crate::harm::{self, Harm, History};
 use crate::modes::{self, Method, Observed};
+use crate::notation::{self, Event, Meaning, Names, Row};
 use fencepost_runs::{QueryResult, protocol};
 use fencepost_search::Options;
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::{Action, Expect, ExtendedWorld, Id, MUTANT_PLANS, NAMES, State};
+use fencepost_spec::extended::{
+    Action, Expect, ExtendedWorld, Id, MUTANT_PLANS, NAMES, State, Variation,
+};
 use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
 use fencepost_spec::properties::{Place, witness};
 use fencepost_spec::query::{Query, QueryModel};
 use fencepost_spec::scenario::{self, Entry, RuleSet};
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::world;
 
 impl Model for ExtendedWorld {
     type Entry = Entry;
@@ -114,8 +119,43 @@ impl Model for ExtendedWorld {
         action.line()
     }
 
-    fn sentence(action: &Action, brief: bool) -> String {
-        action.sentence(brief)
+    fn sentence(action: &Action) -> String {
+        action.sentence(false)
+    }
+
+    fn headline(&self, action: &Action) -> Row {
+        match action {
+            // The event names the entries that the new leader keeps.
+            Action::Step(base) | Action::Varied(base, Variation::KeepsTail(_)) => {
+                notation::headline(&self.world, base)
+            }
+            Action::Varied(base, variation) => notation::headline(&self.world, base)
+                .qualified(&format!("but {}", variation.description())),
+            Action::Resume(broker, _) => Row::at(
+                self.world.coordinator(*broker),
+                "its paused thread resumes",
+                Meaning::Landmark,
+            ),
+            _ => unreachable!("{action:?} has no headline"),
+        }
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
+        let sent = self.output(before, action).messages;
+        notation::event(
+            &self.world,
+            self.headline(action),
+            [&before.world, &after.world],
+            &sent,
+        )
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        harm::of_protocol(property, &run.evidence(&self.world, |state| &state.world))
+    }
+
+    fn actors(state: &State) -> Option<&world::State> {
+        Some(&state.world)
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -132,10 +172,6 @@ impl Model for ExtendedWorld {
 
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode> {
         Some(self.output(state, action).cell?.answer)
-    }
-
-    fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
-        response_lines(self.output(state, action).messages)
     }
 
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {

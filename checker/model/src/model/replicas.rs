@@ -5,15 +5,19 @@ use super::interface::{Model, split_line};
 use super::target::Target;
 use super::world::Inner;
 use crate::bounds::Bounds;
+use crate::harm::{self, Harm, History};
+use crate::notation::{self, Actor, Meaning, Names, Row};
 use fencepost_search::Fingerprint;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
-use fencepost_spec::replicas::{self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State};
+use fencepost_spec::replicas::{
+    self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State, Topic,
+};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
-use fencepost_spec::world::World;
+use fencepost_spec::world::{self, World};
 
 impl Model for Replicas {
     type Entry = Entry;
@@ -78,11 +82,59 @@ impl Model for Replicas {
         split_line(&action.to_string())
     }
 
-    fn sentence(action: &Action, brief: bool) -> String {
-        match action {
-            Action::Step(step) => World::sentence(step, brief),
-            _ => action.sentence(),
+    fn sentence(action: &Action) -> String {
+        action.sentence()
+    }
+
+    fn headline(&self, action: &Action) -> Row {
+        match *action {
+            Action::Step(step) => notation::headline(&self.world, &step),
+            Action::Replica(topic, number, event) => {
+                let log = if topic == Topic::Data { "p0" } else { "log" };
+                Row::at(
+                    Actor::named(format!("replica {number} of {log}")),
+                    event.description(),
+                    Meaning::Landmark,
+                )
+            }
+            _ => unreachable!("{action:?} has no headline"),
         }
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> notation::Event {
+        let sent = match action {
+            Action::Step(step) => self.world.sent(&before.world, step),
+            _ => Vec::new(),
+        };
+        let mut event = notation::event(
+            &self.world,
+            self.headline(action),
+            [&before.world, &after.world],
+            &sent,
+        );
+        if let Action::Replica(_, number, Event::LeaveIsr | Event::Fetch | Event::Clean) = *action
+            && let Some(records) = replica_log(&self.world, after, number)
+        {
+            let text = if records.is_empty() {
+                "has no records".to_owned()
+            } else {
+                format!("has {}", records.join("; "))
+            };
+            event.effects.push(Row::at(
+                event.headline.actor.clone(),
+                text,
+                Meaning::Routine,
+            ));
+        }
+        event
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        harm::of_protocol(property, &run.evidence(&self.world, |state| &state.world))
+    }
+
+    fn actors(state: &State) -> Option<&world::State> {
+        Some(&state.world)
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -105,14 +157,40 @@ impl Model for Replicas {
         }
     }
 
-    fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
-        match action {
-            Action::Step(step) => self.world.responses(&state.world, step),
-            _ => Vec::new(),
-        }
-    }
-
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
         self.world.blamed(&state.world, id)
     }
+}
+
+/// The records of a replica, unless it leads the data partition, whose changes every event shows.
+fn replica_log(world: &World, state: &State, number: u8) -> Option<Vec<String>> {
+    if let Some(follower) = state
+        .data_followers()
+        .iter()
+        .find(|follower| follower.number == number)
+    {
+        let records = follower.log.log.iter();
+        return Some(
+            records
+                .map(|record| {
+                    format!(
+                        "offset {}: {}",
+                        record.offset.0,
+                        world.record(follower.log.index, record)
+                    )
+                })
+                .collect(),
+        );
+    }
+    let (leader, followers) = state.txn_logs();
+    if followers.is_empty() {
+        return None;
+    }
+    let follower = followers.iter().find(|follower| follower.number == number);
+    let entries = follower.map_or(leader, |follower| &follower.log).records();
+    Some(
+        entries
+            .map(|(_, _, entry)| world.entry(entry.as_ref()))
+            .collect(),
+    )
 }

@@ -5,6 +5,8 @@ use super::interface::{Model, split_line};
 use super::target::Target;
 use super::world::Inner;
 use crate::bounds::Bounds;
+use crate::harm::{self, Evidence, Harm, History};
+use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::properties::Place;
@@ -89,8 +91,97 @@ impl Model for Shards {
         split_line(&action.to_string())
     }
 
-    fn sentence(action: &Action, brief: bool) -> String {
-        action.sentence(|step| World::sentence(step, brief))
+    fn sentence(action: &Action) -> String {
+        action.sentence(|step| Line::from(step).sentence())
+    }
+
+    fn headline(&self, action: &Action) -> Row {
+        let delivery = |message| {
+            notation::headline(
+                &self.world,
+                &world::Action::Deliver {
+                    message,
+                    broker: None,
+                },
+            )
+        };
+        let controller = |text| Row::at(Actor::named("controller"), text, Meaning::Landmark);
+        match *action {
+            Action::Step(step) => notation::headline(&self.world, &step),
+            Action::ProduceToDeleted(message) => {
+                delivery(message).qualified("for the deleted topic")
+            }
+            Action::Receive(message, 0) => delivery(message),
+            Action::Receive(message, _) => delivery(message).qualified("out of order"),
+            Action::Shard(number, shards::Event::Commit) => Row::at(
+                shard(number),
+                "replicates what it has written",
+                Meaning::Landmark,
+            ),
+            Action::Shard(number, event) => {
+                Row::at(shard(number), event.description(), Meaning::Landmark)
+            }
+            Action::DeleteTopic => controller("deletes the topic of p0"),
+            Action::RecreateTopic => controller("recreates the topic of p0"),
+            _ => unreachable!("{action:?} has no headline"),
+        }
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
+        let mut responses = Vec::new();
+        self.take(before, action, &mut |_, step, _| {
+            if let world::Action::Deliver { message, .. } = step
+                && message.is_answer_to_producer()
+            {
+                responses.push(*message);
+            }
+        });
+        let mut event = notation::event(
+            &self.world,
+            self.headline(action),
+            [&before.world, &after.world],
+            &responses,
+        );
+        if before.consumer_offsets() != after.consumer_offsets() {
+            let (committed, position) = after.consumer_offsets();
+            let text = format!(
+                "position {}, committed offset {committed}",
+                position.unwrap_or(committed)
+            );
+            event
+                .effects
+                .push(Row::at(Actor::Consumer(None), text, Meaning::Landmark));
+        }
+        event
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        let evidence = run.evidence(&self.world, |state| &state.world);
+        let last = run.last();
+        if property == Id::S6
+            && let Some(record) = last.skipped_record()
+        {
+            return Some(Harm::new(format!(
+                "The group's committed offset is {}, but it never consumed the committed record that is now at offset {} of p0. No member will receive that record.",
+                last.consumer_offsets().0,
+                record.offset.0
+            )));
+        }
+        // This model has no stepwise consumer, so only a write to a deleted topic violates the property in a step.
+        if property == Id::S1 && last.world.ghost_broken & property.bit() != 0 {
+            return Some(Harm::new(
+                "A shard appends a record to a topic that was deleted before the shard started. The producer is told that it succeeded, but no consumer can receive it.",
+            ));
+        }
+        let harm = harm::of_protocol(property, &evidence);
+        if harm.is_none() && last.is_restored() {
+            return partly_restored(&self.world, &evidence);
+        }
+        harm
+    }
+
+    fn actors(state: &State) -> Option<&world::State> {
+        Some(&state.world)
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -110,17 +201,31 @@ impl Model for Shards {
         first?.filter(|_| !matches!(action, Action::Shard(..)))
     }
 
-    fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
-        let mut responses = Vec::new();
-        self.take(state, action, &mut |_, step, _| {
-            if matches!(step, world::Action::Deliver { message, .. } if message.is_answer_to_producer()) {
-                responses.push(Line::from(step));
-            }
-        });
-        responses
-    }
-
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
         self.world.blamed(&state.world, id)
     }
+}
+
+/// Shard 0 has the transaction coordinator.
+fn shard(number: u8) -> Actor {
+    Actor::named(format!("shard {number}"))
+}
+
+/// In the scenarios with a backup, each transaction writes to every partition.
+fn partly_restored(world: &World, run: &Evidence<'_>) -> Option<Harm> {
+    let committed = || run.writes().filter(|write| write.is_committed());
+    let write = committed().min_by_key(|write| {
+        committed()
+            .filter(|other| other.record.ghost == write.record.ghost)
+            .count()
+    })?;
+    let ghost = write.record.ghost;
+    Some(Harm::to(
+        &[ghost],
+        format!(
+            "The restored cluster has only part of {}: a read_committed consumer receives its {}, but not what it wrote on the other shard.",
+            world.transaction(ghost),
+            write.name()
+        ),
+    ))
 }

@@ -1,21 +1,17 @@
 //! The parts of [`Model`](super::Model) that the models around `World` share.
 
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::extended::{self, Id};
+use fencepost_spec::extended::Id;
 use fencepost_spec::fault::AllBudgets;
-use fencepost_spec::message::Message;
 use fencepost_spec::properties::{self, Place};
 use fencepost_spec::query::Query;
 use fencepost_spec::scenario::Granularity;
-use fencepost_spec::trace::Line;
 use fencepost_spec::world::{Action, State, World};
 
 pub(super) trait Inner {
     fn blind_spot(&self, condition: &Query) -> Option<&'static str>;
-    fn sentence(action: &Action, brief: bool) -> String;
     fn faults_left(state: &State) -> u32;
     fn result(&self, state: &State, action: &Action) -> Option<ErrorCode>;
-    fn responses(&self, state: &State, action: &Action) -> Vec<Line>;
     fn blamed(&self, state: &State, id: Id) -> Vec<Place>;
 }
 
@@ -32,10 +28,6 @@ impl Inner for World {
             .then_some("a producer receives a response in the step that sends it")
     }
 
-    fn sentence(action: &Action, brief: bool) -> String {
-        extended::Action::Step(*action).sentence(brief)
-    }
-
     fn faults_left(state: &State) -> u32 {
         AllBudgets::from(state.budgets).total()
     }
@@ -44,25 +36,8 @@ impl Inner for World {
         Some(self.cell(state, action, &mut state.clone())?.answer)
     }
 
-    fn responses(&self, state: &State, action: &Action) -> Vec<Line> {
-        response_lines(self.sent(state, action))
-    }
-
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
         id.released()
             .map_or_else(Vec::new, |id| properties::blamed(self, state, id))
     }
-}
-
-/// The responses among these messages, each as the line that delivers it.
-pub(super) fn response_lines(sent: impl IntoIterator<Item = Message>) -> Vec<Line> {
-    let lines = sent.into_iter().map(|message| {
-        Line::from(&Action::Deliver {
-            message,
-            broker: None,
-        })
-    });
-    lines
-        .filter(|line| line.verb.ends_with("_answer"))
-        .collect()
 }

@@ -2,7 +2,6 @@
 
 use super::execution::{Execution, notable_changes};
 use crate::model::Model;
-use std::collections::{HashMap, VecDeque};
 
 /// Fills in each step's `depends_on`, `is_overtaken` and `decides`.
 ///
@@ -65,54 +64,4 @@ fn deciding_step(run: &Execution, at: usize) -> Option<usize> {
         let rejecting = sender.filter(|it| run.steps[*it].rejection().is_some())?;
         deciding_step(run, rejecting)
     })
-}
-
-/// The direct causes of each step.
-pub(super) struct CausalGraph(Vec<Vec<usize>>);
-
-impl CausalGraph {
-    /// A step's causes are the sender of its message, the steps that determine its outcome, and the last step to change its
-    /// own actor or another that it changes.
-    pub(super) fn of(run: &Execution) -> Self {
-        let mut last_change = HashMap::new();
-        let causes = run.steps.iter().enumerate().map(|(at, step)| {
-            let mut causes = step.depends_on.clone();
-            causes.extend(run.sending_step(at));
-            causes.extend(last_change.get(&step.line.actor));
-            for change in step.changes.iter().filter(|it| !it.is_message()) {
-                causes.extend(last_change.insert(&change.actor, at).filter(|it| *it != at));
-            }
-            causes
-        });
-        Self(causes.collect())
-    }
-
-    /// For each step, the length of the shortest causal chain from it to one of `effects`, if there is one.
-    pub(super) fn distances_to(&self, effects: impl Iterator<Item = usize>) -> Vec<Option<usize>> {
-        distances(&self.0, effects)
-    }
-
-    /// The same for chains from one of `origins` to each step.
-    pub(super) fn distances_from(
-        &self,
-        origins: impl Iterator<Item = usize>,
-    ) -> Vec<Option<usize>> {
-        let mut effects = vec![Vec::new(); self.0.len()];
-        for (effect, causes) in self.0.iter().enumerate() {
-            causes.iter().for_each(|it| effects[*it].push(effect));
-        }
-        distances(&effects, origins)
-    }
-}
-
-fn distances(edges: &[Vec<usize>], starts: impl Iterator<Item = usize>) -> Vec<Option<usize>> {
-    let mut distances = vec![None; edges.len()];
-    let mut queue = VecDeque::from_iter(starts.map(|at| (at, 0)));
-    while let Some((at, distance)) = queue.pop_front() {
-        if distances[at].is_none() {
-            distances[at] = Some(distance);
-            queue.extend(edges[at].iter().map(|it| (*it, distance + 1)));
-        }
-    }
-    distances
 }

@@ -1,29 +1,36 @@
-//! A run of any model, described as facts and changes. All text and charts are rendered from it.
+//! A run of any model, described as events, facts and changes. All text and charts are rendered from it.
 
+use crate::harm::Harm;
 use crate::model::Model;
+use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::trace::{Change, Fact, Line, changes};
+use fencepost_spec::world;
 
 pub struct Execution {
     pub steps: Vec<Step>,
     /// The initial state, then the state after each step.
     pub states: Vec<Vec<Fact>>,
+    /// The same states of the protocol's actors. Empty if the model has none.
+    pub(crate) actors: Vec<world::State>,
     /// The properties that the last state violates.
     pub violated: Vec<Id>,
     /// The records for which those properties fail: property, partition name, offset.
     pub blamed: Vec<(Id, String, u8)>,
+    /// The harm of each violation, including that of a cycle. Only a replay computes them.
+    pub(super) harms: Vec<(Id, Harm)>,
+    /// The violated property that the condition of `find` names.
+    pub sought: Option<Id>,
 }
 
 pub struct Step {
     pub line: Line,
     pub sentence: String,
-    /// The sentence without the minor fields.
-    pub summary: String,
+    pub event: Event,
     pub changes: Vec<Change>,
     /// The result of the request that it handles, if it handles one.
     pub result: Option<ErrorCode>,
-    pub responses: Vec<Line>,
     pub is_fault: bool,
     /// The properties that hold before it and not after it.
     pub violates: Vec<Id>,
@@ -50,11 +57,10 @@ impl Execution {
         masks[actions.len()] = model.final_violations(last);
         let step = |(at, action): (usize, _)| Step {
             line: M::line(action),
-            sentence: M::sentence(action, false),
-            summary: M::sentence(action, true),
+            sentence: M::sentence(action),
+            event: model.event(action, [&states[at], &states[at + 1]]),
             changes: notable_changes(&facts[at], &facts[at + 1]),
             result: model.result(&states[at], action),
-            responses: model.responses(&states[at], action),
             is_fault: M::faults_left(&states[at + 1]) < M::faults_left(&states[at]),
             violates: Id::in_mask(masks[at + 1] & !masks[at]).collect(),
             divergence: None,
@@ -69,8 +75,13 @@ impl Execution {
             let records = model.blamed(last, *id).into_iter();
             records.map(|(partition, offset)| (*id, format!("p{}", partition.0), offset.0))
         });
+        let mut steps: Vec<_> = actions.iter().enumerate().map(step).collect();
+        draw_responses_once(&mut steps);
         Self {
-            steps: actions.iter().enumerate().map(step).collect(),
+            steps,
+            actors: states.iter().filter_map(M::actors).cloned().collect(),
+            harms: Vec::new(),
+            sought: None,
             blamed: blamed.collect(),
             states: facts,
             violated,
@@ -86,13 +97,10 @@ impl Execution {
         &self.states[self.steps.len()]
     }
 
-    /// The value of a fact in the last state.
-    pub fn final_value(&self, actor: &str, field: &str) -> Option<&str> {
-        let fact = self
-            .last_state()
-            .iter()
-            .find(|it| it.actor == actor && it.field == field);
-        fact.map(|it| it.value.as_str())
+    /// What an application would observe after the violation of this property.
+    pub fn harm(&self, property: Id) -> Option<&Harm> {
+        let (_, harm) = self.harms.iter().find(|(id, _)| *id == property)?;
+        Some(harm)
     }
 
     /// The step that sent the message which step `at` receives.
@@ -124,68 +132,79 @@ impl Step {
         result.map(result_text).into_iter().chain(changes).collect()
     }
 
-    /// Which step it decides, and by which change if none of its changes is major.
-    pub fn causal_note(&self) -> Option<String> {
-        let note = format!("determines the outcome of step {}", self.decides? + 1);
-        let of_actor = |it: &&Change| it.actor == self.line.actor;
-        let change = self.changes.iter().find(of_actor);
-        Some(
-            match change.filter(|_| self.major_changes().next().is_none()) {
-                Some(change) => format!("{}; this {note}", readable(change)),
-                None => note,
-            },
-        )
+    /// Whether a chart of the requests, responses and logs includes it.
+    pub fn is_visible(&self) -> bool {
+        self.is_fault || self.event.rows().any(|row| !row.is_internal())
     }
 
-    /// Whether a client can see it: in a partition's log, as an error, or as the outcome of a transaction.
-    pub(super) fn is_observable(&self) -> bool {
-        let mut errors = self.responses.iter().filter_map(|it| it.field("error"));
-        let is_visible = |it: &Change| {
-            let is_outcome = it.field.starts_with("transaction ")
-                && it.after.as_ref().is_some_and(|it| it.ends_with("Told"));
-            is_outcome || is_setback(it) || it.field.starts_with("offset ") || is_consumption(it)
+    /// What a chart shows of it. Bookkeeping appears only if the step has nothing else, or if that is where it goes wrong.
+    pub fn rows(&self) -> Vec<&Row> {
+        let Event { headline, effects } = &self.event;
+        let mut rows = Vec::from_iter(effects.iter().filter(|row| !row.is_internal()));
+        if rows.is_empty()
+            && (self.divergence.is_some() || self.decides.is_some() || !self.violates.is_empty())
+        {
+            rows.extend(
+                effects
+                    .iter()
+                    .filter(|row| row.meaning == Meaning::Internal),
+            );
+        }
+        if rows.is_empty() || self.is_fault || !headline.is_internal() {
+            rows.insert(0, headline);
+        }
+        rows
+    }
+
+    /// Why the step matters, if its rows do not show that.
+    pub fn remarks(&self) -> Vec<String> {
+        let mut remarks = Vec::from_iter(self.divergence.clone());
+        if self.needs_defect {
+            remarks.push("the defect takes effect here".to_owned());
+        }
+        if let Some(decided) = self.decides
+            && remarks.is_empty()
+            && !self.is_visible()
+        {
+            remarks.push(format!(
+                "this determines the outcome of step {}",
+                decided + 1
+            ));
+        }
+        remarks.extend(
+            self.satisfies
+                .iter()
+                .map(|part| format!("from here on: {part}")),
+        );
+        remarks
+    }
+}
+
+/// A response is drawn where it arrives, if that is a step of its own, and otherwise where it is sent.
+fn draw_responses_once(steps: &mut [Step]) {
+    for at in 0..steps.len() {
+        let arrival = steps[at].event.headline.clone();
+        let is_same = |sent: &Row| match (&sent.meaning, &arrival.meaning) {
+            (Meaning::Response(sent), Meaning::Response(arrived)) => {
+                sent.message == arrived.message
+            }
+            (Meaning::OtherResponse { .. }, _) => {
+                sent.actor == arrival.actor && sent.text == arrival.text
+            }
+            _ => false,
         };
-        self.rejection().is_some()
-            || errors.any(|error| error != "NONE")
-            || self.line.field("keep_prepared_txn").is_some()
-            || self.changes.iter().any(is_visible)
-    }
-
-    /// Its changes to logs, transaction states, and what applications know.
-    pub fn major_changes(&self) -> impl Iterator<Item = &Change> {
-        const FIELDS: [&str; 6] = [
-            "offset ",
-            "records",
-            "last_stable_offset",
-            "transaction ",
-            "state",
-            "position",
-        ];
-        self.changes.iter().filter(|change| {
-            let rolls_back_log =
-                self.is_fault && change.actor == "log" && change.field.starts_with("id ");
-            let is_major = rolls_back_log || FIELDS.iter().any(|it| change.field.contains(it));
-            // An elected follower keeps its records, as the partition's log.
-            let is_elected = change.field == "records"
-                && change.actor.contains("-replica/")
-                && change.after.is_none();
-            is_major && !change.is_message() && !is_elected || is_setback(change)
-        })
+        for earlier in (0..at).rev() {
+            let effects = &mut steps[earlier].event.effects;
+            if let Some(position) = effects.iter().position(is_same) {
+                // The message does not name the coordinator that sent it.
+                steps[at].event.headline.sender = effects.remove(position).sender;
+                break;
+            }
+        }
     }
 }
 
-/// Whether a member of a consumer group processes a record, or must revoke a partition.
-fn is_consumption(change: &Change) -> bool {
-    let becomes = |word| change.after.as_ref().is_some_and(|it| it.contains(word));
-    change.before.is_none() && becomes("has processed record") || becomes(", revoking {")
-}
-
-/// Whether a producer fails, or a batch loses its verification guard.
-fn is_setback(change: &Change) -> bool {
-    matches!(change.after.as_deref(), Some("Fatal" | "guard is gone"))
-}
-
-/// JSON and ITF exports keep the names and values of facts stable, so only text for people uses these replacements.
+/// JSON and ITF exports keep the names and values of facts stable, so the tables of a state translate them.
 const TERMS: [(&str, &str); 19] = [
     ("next identity", "NextProducerId/NextProducerEpoch"),
     ("id 0 identity", "id 0 ProducerId/ProducerEpoch"),

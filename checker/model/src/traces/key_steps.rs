@@ -1,114 +1,183 @@
-//! Selects the few steps that explain a violation or a condition, by their place in the run's [`CausalGraph`].
-//!
-//! They are the faults, the step that determines the violating step's outcome, late messages whose delay changed their outcome, the
-//! marker that decides an affected record, and the nearest causes that a client can see.
+//! Selects the steps that explain a violation or a condition: whatever is unusual, and the life of the damaged transactions.
 
-use super::causality::CausalGraph;
-use super::evidence::{
-    arrivals, commits_input, defective_steps, end_txn_before, first_attempt, marker_before,
-    outcome_of_blamed_record, ownership_before, rejoin_before, writes_blamed_record,
-};
-use super::execution::Execution;
+use super::execution::{Execution, Step};
+use crate::notation::{Meaning, Row};
+use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
+use fencepost_spec::message::{Message, RequestKind};
+use fencepost_spec::partition::{RecordKind, decided};
 use fencepost_spec::properties::Kind;
-use std::cmp::Reverse;
-
-/// How many overtaken messages are preferred to observable steps.
-const RACES: usize = 2;
+use fencepost_spec::types::{Ghost, PartitionIndex};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The steps of an ordinary round trip. A message that arrives sooner is not late.
 const ROUND_TRIP: usize = 5;
 
-/// How a step is related to the result, most important first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Relation {
-    /// The last step, one that satisfies part of the condition, or a commit that a duplicate repeats. Never omitted.
-    Result,
-    /// It introduces what the result comes from: a fault, a changed rule's first effect, or a record that the property blames.
-    Origin,
-    /// The last step to determine the outcome of the violating step.
-    Decides,
-    /// One of the overtaken messages that were in flight longest.
-    Race,
-    /// A cause that a client can see, or that a changed rule affects.
-    ObservableCause,
-    /// A cause that handles a request.
-    RequestCause,
-    InternalCause,
-    /// No causal chain leads from it to the result.
-    Unrelated,
+/// The indexes of those steps, in order.
+pub fn key_steps(run: &Execution, property: Option<Id>) -> Vec<usize> {
+    let harm = property.and_then(|id| run.harm(id));
+    let selection = Selection {
+        run,
+        property,
+        damaged: harm.map_or(&[], |harm| &harm.transactions),
+    };
+    let all = 0..run.steps.len();
+    let mut shown = BTreeSet::from_iter(
+        all.clone()
+            .filter(|at| selection.is_unusual(*at) || selection.is_milestone(*at)),
+    );
+    // Latest first, because a step that is added may need an earlier one in turn.
+    for at in all.rev() {
+        if shown.contains(&at) {
+            shown.extend(
+                run.steps[at]
+                    .event
+                    .rows()
+                    .filter_map(|row| selection.origin(at, row)),
+            );
+        }
+    }
+    Vec::from_iter(shown)
 }
 
-/// The indexes of the `count` most important steps, in order. Within a relation, steps nearer to the result or an origin come first.
-/// Origins may double the count, and the steps of `evidence` are added to it.
-pub fn key_steps(run: &Execution, property: Option<Id>, count: usize) -> Vec<usize> {
-    let steps = 0..run.steps.len();
-    let graph = CausalGraph::of(run);
-    let is_result = |at: usize| {
-        at + 1 == steps.end
-            || !run.steps[at].satisfies.is_empty()
-            || property == Some(Id::S6) && commits_input(run, at)
-    };
-    let to_result = graph.distances_to(steps.clone().filter(|at| is_result(*at)));
-    // A liveness property is violated by the whole last state, not by the step that happens to come last.
-    let is_liveness = property.is_some_and(|id| id.row().kind == Kind::Liveness);
-    let is_cause = |at: usize| is_liveness || to_result[at].is_some();
-    let first_divergence = run.steps.iter().position(|it| it.divergence.is_some());
-    let is_origin = |at: usize| {
-        first_divergence == Some(at)
-            || writes_blamed_record(run, at, property)
-            || run.steps[at].is_fault
-    };
-    let from_origin = graph.distances_from(steps.clone().filter(|at| is_origin(*at)));
-    let is_race = |at: &usize| run.steps[*at].is_overtaken && is_cause(*at) && !is_result(*at);
-    let mut races = Vec::from_iter(steps.clone().filter(is_race));
-    let delay = |at: &usize| run.sending_step(*at).map_or(0, |sent| at - sent);
-    races.retain(|at| delay(at) > ROUND_TRIP);
-    races.sort_by_key(|at| Reverse(delay(at)));
-    races.truncate(RACES);
-    let relation = |at: usize| {
-        let step = &run.steps[at];
-        let violates = |it: usize| property.is_none_or(|id| run.steps[it].violates.contains(&id));
-        let relations = [
-            (Relation::Result, is_result(at)),
-            (Relation::Origin, is_origin(at)),
-            (Relation::Decides, step.decides.is_some_and(violates)),
-            (Relation::Unrelated, !is_cause(at)),
-            (Relation::Race, races.contains(&at)),
-            (
-                Relation::ObservableCause,
-                step.is_observable() || step.divergence.is_some(),
-            ),
-            (Relation::RequestCause, step.result.is_some()),
-        ];
-        let found = relations.into_iter().find(|(_, applies)| *applies);
-        found.map_or(Relation::InternalCause, |(relation, _)| relation)
-    };
-    let distance = |at: usize| {
-        let both = [to_result[at].filter(|_| !is_liveness), from_origin[at]];
-        both.into_iter().flatten().min().unwrap_or(usize::MAX)
-    };
-    // Among equals, later steps are closer to the violation.
-    let mut ranked: Vec<_> = steps.clone().rev().map(|at| (relation(at), at)).collect();
-    ranked.sort_by_key(|(relation, at)| (*relation, distance(*at)));
-    let up_to = |relation| ranked.partition_point(|(it, _)| *it <= relation);
-    let count = up_to(Relation::Origin).clamp(count, 2 * count);
-    ranked.truncate(count.max(up_to(Relation::Result)));
-    let mut chosen: Vec<_> = ranked.into_iter().map(|(_, at)| at).collect();
-    let mut evidence = outcome_of_blamed_record(run, property);
-    evidence.extend(arrivals(run).filter(|at| is_cause(*at)));
-    chosen.extend(defective_steps(run));
-    for at in &chosen {
-        evidence.extend(first_attempt(run, *at));
-        evidence.extend(end_txn_before(run, *at).filter(|_| is_result(*at)));
-        evidence.extend(marker_before(run, *at));
-        evidence.extend(rejoin_before(run, *at));
-        evidence.extend(ownership_before(run, *at));
+struct Selection<'a> {
+    run: &'a Execution,
+    property: Option<Id>,
+    /// Empty to follow every transaction.
+    damaged: &'a [Ghost],
+}
+
+impl Selection<'_> {
+    fn follows(&self, transaction: Ghost) -> bool {
+        self.damaged.is_empty() || transaction == Ghost::NONE || self.damaged.contains(&transaction)
     }
-    chosen.extend(evidence);
-    chosen.sort_unstable();
-    chosen.dedup();
-    chosen
+
+    fn is_unusual(&self, at: usize) -> bool {
+        let steps = &self.run.steps;
+        let step = &steps[at];
+        let violates = |step: &Step| self.property.is_none_or(|id| step.violates.contains(&id));
+        // A liveness property is violated by the whole last state, not by the step that happens to come last.
+        let is_liveness = self
+            .property
+            .is_some_and(|id| id.row().kind == Kind::Liveness);
+        let is_last = at + 1 == steps.len() && (!is_liveness || step.is_visible());
+        let is_late = step.is_overtaken
+            && step.is_visible()
+            && self
+                .run
+                .sending_step(at)
+                .is_some_and(|sent| at - sent > ROUND_TRIP);
+        let diverges = |step: &Step| step.divergence.is_some();
+        is_last
+            || is_late
+            || step.is_fault
+            || step.needs_defect
+            || !step.satisfies.is_empty()
+            || step
+                .decides
+                .is_some_and(|decided| violates(&steps[decided]))
+            || [
+                steps.iter().position(diverges),
+                steps.iter().rposition(diverges),
+            ]
+            .contains(&Some(at))
+    }
+
+    fn is_milestone(&self, at: usize) -> bool {
+        let is_decision = |entry: &TransactionMetadata| {
+            entry.state.prepared().is_some() && self.follows(entry.ghost)
+        };
+        let later = || {
+            self.run.steps[at + 1..]
+                .iter()
+                .flat_map(|step| step.event.meanings())
+        };
+        self.run.steps[at].event.meanings().any(|meaning| match meaning {
+            Meaning::Landmark | Meaning::Fetched(..) => true,
+            Meaning::OtherResponse { is_error } => *is_error,
+            Meaning::Request(Message::EndTxn(request)) => self.follows(request.ghost),
+            Meaning::Request(Message::InitProducerId(request)) => request.expected.is_some() || self.has_rivals(),
+            Meaning::Response(response) => match response.request {
+                _ if response.error != ErrorCode::None => response.is_awaited,
+                Some(RequestKind::InitProducerId) => self.has_rivals() || self.damaged.is_empty(),
+                Some(RequestKind::OffsetFetch) => self.property == Some(Id::S6),
+                // Without transactions, this is the acknowledgement that matters.
+                None => self.run.actors.iter().any(|state| state.producers.iter().any(|producer| producer.acked != 0)),
+                Some(_) => false,
+            },
+            Meaning::Appended(partition, record) => self.follows(record.ghost) || record.kind != RecordKind::Data && self.awaits_marker(at, *partition),
+Meaning::Logged(entry) => is_decision(entry) || self.is_notable_completion(at, entry),
+            // These two stand in for a later milestone that the run does not reach.
+            Meaning::Proposed(entry) => is_decision(entry) && later().all(|later| *later != Meaning::Logged(*entry)),
+            Meaning::EndRequested(ghost) => {
+                self.follows(*ghost) && !later().any(|later| matches!(later, Meaning::Request(Message::EndTxn(request)) if request.ghost == *ghost))
+            }
+            Meaning::Outcome(ghost) => self.follows(*ghost),
+            Meaning::Request(_) | Meaning::StableOffset | Meaning::Routine | Meaning::Internal => false,
+        })
+    }
+
+    /// Whether two instances share a transactional ID, so that it matters who has which epoch.
+    fn has_rivals(&self) -> bool {
+        let mut instances = BTreeMap::new();
+        self.run.steps.iter().any(|step| {
+            let Meaning::Request(Message::InitProducerId(request)) = step.event.headline.meaning
+            else {
+                return false;
+            };
+            let producer = request.correlation.producer;
+            *instances
+                .entry(request.transactional_id)
+                .or_insert(producer)
+                != producer
+        })
+    }
+
+    /// Whether a partition has an undecided record of a damaged transaction before this step.
+    fn awaits_marker(&self, at: usize, partition: PartitionIndex) -> bool {
+        let log = &self.run.actors[at].partitions[usize::from(partition.0)].log;
+        log.iter().any(|record| {
+            record.kind == RecordKind::Data
+                && self.follows(record.ghost)
+                && decided(log, record).is_none()
+        })
+    }
+
+    /// Whether the coordinator is done with a transaction that a partition still has open, or moves to a new producer ID.
+    fn is_notable_completion(&self, at: usize, entry: &TransactionMetadata) -> bool {
+        let partitions = self.run.actors[at].partitions.iter();
+        let mut producers = partitions.flat_map(|partition| &partition.producers);
+        let is_open = producers
+            .any(|producer| producer.producer_id == entry.producer_id && producer.open.is_some());
+        entry.partitions.is_empty() && (is_open || entry.prev_producer_id != entry.producer_id)
+    }
+
+    /// The earlier step without which a row of step `at` would come from nowhere.
+    fn origin(&self, at: usize, row: &Row) -> Option<usize> {
+        let steps = &self.run.steps[..=at];
+        let last_request = |is_wanted: &dyn Fn(&Message) -> bool| {
+            steps.iter().rposition(|step| matches!(&step.event.headline.meaning, Meaning::Request(request) if is_wanted(request)))
+        };
+        match &row.meaning {
+            Meaning::Response(response) => last_request(&|request| response.responds_to(request)),
+Meaning::Request(Message::WriteTxnMarkers(marker)) => steps.iter().rposition(|step| step.event.meanings().any(|meaning| {
+    matches!(meaning, Meaning::Logged(entry) if entry.ghost == marker.ghost && entry.state.prepared() == Some(marker.result))
+})),
+Meaning::Logged(entry) => last_request(&|request| matches!(request, Message::EndTxn(end) if end.ghost == entry.ghost && entry.state.prepared() == Some(end.result))),
+            Meaning::Appended(partition, record) if record.kind == RecordKind::Data => {
+                last_request(&|request| match request {
+                    Message::Produce(batch) => {
+                        (batch.partition, batch.identity, batch.sequence)
+                            == (*partition, record.identity, record.sequence)
+                    }
+                    Message::TxnOffsetCommit(commit) => commit.ghost == record.ghost,
+                    _ => false,
+                })
+            }
+            _ => None,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -121,31 +190,28 @@ mod tests {
         let trace = Trace::read("S7_bump_retry_tv2.trace".as_ref()).expect("a built-in trace");
         let run = replay(&trace).expect("it replays").execution;
         // The two faults, the failed append's result, and the EndTxn.
-        assert_eq!(key_steps(&run, Some(Id::S7), 4), [17, 18, 20, 21]);
+        assert!(key_steps(&run, Some(Id::S7)).ends_with(&[17, 18, 20, 21]));
         let brief = text::brief(&run, Some(Id::S7));
-        let note = "pending: removed (was appending CompleteAbort); this determines the outcome of step 22";
-        assert!(brief.contains(note), "{brief}");
+        assert!(brief.contains("cancels its change of state"), "{brief}");
     }
 
-    fn key_lines(name: &str, property: Id, count: usize) -> Vec<String> {
+    fn key_lines(name: &str, property: Id) -> Vec<String> {
         let trace = Trace::read(name.as_ref()).expect("a built-in trace");
         let run = replay(&trace).expect("it replays").execution;
-        let steps = key_steps(&run, Some(property), count).into_iter();
+        let steps = key_steps(&run, Some(property)).into_iter();
         steps.map(|at| run.steps[at].line.to_string()).collect()
     }
 
     #[test]
     fn a_duplicate_in_a_consumer_group_shows_both_commits() {
-        for count in [5, 7] {
-            let lines = key_lines("S6_consumer_two_revocations_tv2.trace", Id::S6, count);
-            let commits = lines.iter().filter(|it| it.ends_with("end result=commit"));
-            assert_eq!(commits.count(), 2, "{lines:?}");
-        }
+        let lines = key_lines("S6_consumer_two_revocations_tv2.trace", Id::S6);
+        let commits = lines.iter().filter(|it| it.ends_with("end result=commit"));
+        assert_eq!(commits.count(), 2, "{lines:?}");
     }
 
     #[test]
     fn a_duplicate_in_a_consumer_group_shows_both_polls_and_the_move_of_the_partition() {
-        let lines = key_lines("S6_consumer_two_revocations_tv2.trace", Id::S6, 5);
+        let lines = key_lines("S6_consumer_two_revocations_tv2.trace", Id::S6);
         for line in [
             "R process partition=p0",
             "R revoke",
@@ -158,7 +224,7 @@ mod tests {
 
     #[test]
     fn a_lost_commit_shows_the_abort_and_the_request_that_caused_it() {
-        let lines = key_lines("S1_replicas_tombstone_tv2.trace", Id::S1, 5);
+        let lines = key_lines("S1_replicas_tombstone_tv2.trace", Id::S1);
         for part in ["init_producer_id from=Q", "write_txn_markers", "leave_isr"] {
             assert!(
                 lines.iter().any(|it| it.contains(part)),
@@ -201,7 +267,7 @@ mod tests {
                 1,
             ),
         ] {
-            let lines = key_lines(name, property, 5);
+            let lines = key_lines(name, property);
             let found = lines.iter().filter(|it| it.contains(part));
             assert_eq!(found.count(), times, "{name}: {lines:?}");
         }
@@ -236,7 +302,7 @@ mod tests {
                 trace.violates(),
             );
             if run.blamed.iter().any(|it| Some(it.0) == id) {
-                let mut changes = key_steps(&run, id, 5)
+                let mut changes = key_steps(&run, id)
                     .into_iter()
                     .flat_map(|at| &run.steps[at].changes);
                 let is_marker = |it: &String| it.contains(" marker ");
@@ -249,7 +315,7 @@ mod tests {
 
     #[test]
     fn an_elected_replica_is_seen_to_rejoin_the_isr() {
-        let lines = key_lines("S2_replicas_compaction_tv2.trace", Id::S2, 7);
+        let lines = key_lines("S2_replicas_compaction_tv2.trace", Id::S2);
         assert!(lines.iter().any(|it| it.ends_with("join_isr")), "{lines:?}");
     }
 
@@ -258,7 +324,7 @@ mod tests {
         let trace = Trace::read("S7_late_bump_tv1.trace".as_ref()).expect("a built-in trace");
         let run = replay(&trace).expect("it replays").execution;
         let is_bump = |at: &usize| run.steps[*at].line.field("expected").is_some();
-        let bump = key_steps(&run, Some(Id::S7), 4).into_iter().find(is_bump);
+        let bump = key_steps(&run, Some(Id::S7)).into_iter().find(is_bump);
         assert!(bump.is_some_and(|at| run.steps[at].is_overtaken));
     }
 }

@@ -4,8 +4,11 @@ use super::cause::Cause;
 use super::execution::{Execution, Step};
 use super::file::Trace;
 use super::replay::replay;
+use crate::notation::Meaning;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
+use fencepost_spec::message::Message;
+use fencepost_spec::partition::RecordKind;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::RuleSet;
 
@@ -54,15 +57,30 @@ pub fn known_defect(trace: &Trace, property: Id, run: &Execution) -> Option<Caus
 
 /// Whether a step rejects a first batch although the partition has accepted the second.
 fn is_overtaken(run: &Execution, step: &Step) -> bool {
-    let has = |sequence| {
-        let prefix = format!(
-            "data {} sequence {sequence} ",
-            step.line.field("identity").unwrap_or_default()
-        );
-        let mut facts = run.last_state().iter();
-        facts.any(|it| it.actor == step.line.actor && it.value.starts_with(&prefix))
-    };
-    step.rejection() == Some(ErrorCode::OutOfOrderSequenceNumber) && has(1) && !has(0)
+    step.event.meanings().any(|meaning| {
+        let Meaning::Response(response) = meaning else {
+            return false;
+        };
+        let Message::ProduceAnswer {
+            partition,
+            identity,
+            error,
+            ..
+        } = response.message
+        else {
+            return false;
+        };
+        let log = &run.actors[run.steps.len()].partitions[usize::from(partition.0)].log;
+        let has = |sequence| {
+            log.iter().any(|record| {
+                record.kind == RecordKind::Data
+                    && record.transactional
+                    && record.identity == identity
+                    && record.sequence.0 == sequence
+            })
+        };
+        error == ErrorCode::OutOfOrderSequenceNumber && has(1) && !has(0)
+    })
 }
 
 #[cfg(test)]

@@ -2,13 +2,15 @@
 
 mod causality;
 mod cause;
-mod evidence;
+mod divergence;
 mod execution;
 mod file;
 mod key_steps;
 mod known_defects;
 mod producer_ids;
 mod replay;
+#[cfg(test)]
+mod tests;
 pub mod text;
 
 pub use cause::Cause;

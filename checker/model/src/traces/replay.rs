@@ -1,9 +1,11 @@
 //! Runs a trace on its model.
 
 use super::causality::trace_dependencies;
-use super::execution::{Execution, notable_changes, readable, result_text};
+use super::divergence::divergence;
+use super::execution::Execution;
 use super::file::Trace;
 use crate::exit::Failure;
+use crate::harm::{Harm, History};
 use crate::model::{Model, Target, with_model};
 use fencepost_spec::extended::{Expect, Id, WITH_LASSOS};
 use serde::Serialize;
@@ -15,6 +17,14 @@ pub struct Replay {
     pub choices: Vec<usize>,
     /// Whether the run shows what the trace's header claims.
     pub as_expected: bool,
+}
+
+impl Replay {
+    /// The violation to explain: the one that the trace claims, or else the first.
+    pub fn violation(&self, trace: &Trace) -> Option<Id> {
+        let claimed = trace.violates().filter(|_| self.as_expected);
+        claimed.or(self.execution.violated.first().copied())
+    }
 }
 
 #[derive(Debug, Error, Serialize)]
@@ -69,9 +79,9 @@ fn replay_on<M: Model>(
                 model,
                 &unmodified,
                 actions[at],
-                (&states[at], &states[at + 1]),
+                [&states[at], &states[at + 1]],
             );
-            step.divergence = instead.map(|it| format!("without {modification}: {it}"));
+            step.divergence = instead.map(|it| format!("without {modification}, {it}"));
         }
     }
     if trace.target.modification().is_none() && !execution.violated.is_empty() {
@@ -91,6 +101,7 @@ fn replay_on<M: Model>(
         Expect::Violates(ids) => ids.iter().all(|id| execution.violated.contains(id)),
         Expect::Witness(_) | Expect::Lasso(..) => model.confirms(&trace.expect, &actions, &states),
     };
+    execution.harms = harms(model, trace, &states, &execution, as_expected);
     Ok(Replay {
         execution,
         choices,
@@ -106,25 +117,30 @@ fn position(enabled: &[String], text: &str) -> Option<usize> {
     exact.or_else(|| enabled.iter().position(|it| it.starts_with(&with_id)))
 }
 
-/// What the unmodified model does instead of a step, if that differs.
-fn divergence<M: Model>(
+fn harms<M: Model>(
     model: &M,
-    unmodified: &M,
-    action: M::Action,
-    (before, after): (&M::State, &M::State),
-) -> Option<String> {
-    let next = unmodified.next_state(before, action);
-    if next.as_ref() == Some(after) {
-        return None;
-    }
-    Some(match (unmodified.result(before, &action), next) {
-        (Some(result), _) if Some(result) != model.result(before, &action) => result_text(result),
-        (_, None) => "this step is not enabled".to_owned(),
-        (_, Some(next)) => match notable_changes(&M::facts(after), &M::facts(&next)).first() {
-            Some(change) => readable(change),
-            None => "the internal state differs".to_owned(),
-        },
-    })
+    trace: &Trace,
+    states: &[M::State],
+    run: &Execution,
+    as_expected: bool,
+) -> Vec<(Id, Harm)> {
+    let on_cycle = trace
+        .violates()
+        .filter(|id| as_expected && !run.violated.contains(id));
+    let properties = run.violated.iter().copied().chain(on_cycle);
+    let explain = |property| {
+        let violating = run
+            .steps
+            .iter()
+            .rposition(|step| step.violates.contains(&property));
+        let history = History {
+            states,
+            events: run.steps.iter().map(|step| &step.event).collect(),
+            since: violating.map_or(run.steps.len(), |at| at + 1),
+        };
+        Some((property, model.harm(property, &history)?))
+    };
+    properties.filter_map(explain).collect()
 }
 
 /// The trace that makes these choices, with a header that states what it violates, `preferred` first.

@@ -1,26 +1,44 @@
 //! A run as numbered steps, for the terminal.
 
-use super::execution::{Execution, Step, readable, result_text};
+use super::execution::{Execution, Step};
 use super::file::Trace;
 use super::key_steps::key_steps;
 use super::producer_ids::ProducerIds;
+use crate::wrap;
 use fencepost_spec::extended::Id;
 
 /// The legend for the names in a run.
-pub const NAMES: &str =
-    "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer ID 1 at epoch 0.\n";
+pub const NAMES: &str = "P is a producer, p0 a partition, and 1/0 is producer ID 1 at epoch 0.\n";
 
-const KEY_STEPS: usize = 5;
-const CHANGES_PER_KEY_STEP: usize = 2;
+/// The column in which the text of a step begins.
+const MARGIN: &str = "       ";
 
-/// Every step with all its effects. A lasso's cycle begins after step `loop_start`.
+/// Every step. A lasso's cycle begins after step `loop_start`.
+pub fn all_steps(run: &Execution, loop_start: Option<usize>) -> String {
+    listing(run, loop_start, |_| Vec::new())
+}
+
+/// The same, with every change to the state.
 pub fn full(run: &Execution, loop_start: Option<usize>) -> String {
+    listing(run, loop_start, Step::effects)
+}
+
+fn listing(
+    run: &Execution,
+    loop_start: Option<usize>,
+    details: fn(&Step) -> Vec<String>,
+) -> String {
     let mut text = String::new();
     for (at, step) in run.steps.iter().enumerate() {
         if loop_start == Some(at) {
             text += "  Then these steps repeat forever:\n";
         }
-        text += &numbered(at, &step.sentence, step, step.effects());
+        text += &numbered(at, step);
+        text.extend(
+            details(step)
+                .iter()
+                .map(|detail| wrap::after(&format!("{MARGIN}  - "), detail)),
+        );
     }
     text + &producer_ids(run)
 }
@@ -31,7 +49,7 @@ fn producer_ids(run: &Execution) -> String {
     if history.is_empty() {
         return String::new();
     }
-    let line = |step: &str, cells: [&str; 7]| {
+    let line = |step: &str, cells: [String; 5]| {
         let widths =
             ProducerIds::COLUMNS.map(|it| if it == "State" { "CompleteCommit" } else { it }.len());
         let cells = cells
@@ -45,44 +63,28 @@ fn producer_ids(run: &Execution) -> String {
         .map(|(step, it)| line(&step.to_string(), it.cells()));
     format!(
         "  Producer IDs in the transaction log:\n{}{}",
-        line("Step", ProducerIds::COLUMNS),
+        line("Step", ProducerIds::COLUMNS.map(str::to_owned)),
         String::from_iter(rows)
     )
 }
 
-/// The key steps with their major effects.
+/// The key steps.
 pub fn brief(run: &Execution, property: Option<Id>) -> String {
-    let is_in_condition = |id: &Id| {
-        run.steps.iter().any(|step| {
-            step.satisfies
-                .contains(&format!("{} is violated", id.name()))
-        })
-    };
-    let property = property.or_else(|| run.violated.iter().copied().find(is_in_condition));
-    let mut text = String::new();
-    for at in key_steps(run, property, KEY_STEPS) {
-        let step = &run.steps[at];
-        let mut notes = Vec::from_iter(step.rejection().map(result_text));
-        notes.extend(
-            step.major_changes()
-                .take(CHANGES_PER_KEY_STEP)
-                .map(readable),
-        );
-        notes.extend(step.divergence.clone());
-        notes.extend(step.causal_note());
-        text += &numbered(at, &step.summary, step, notes);
-    }
-    if let Some((_, partition, offset)) = run.blamed.iter().find(|it| Some(it.0) == property) {
-        text += &format!("  The affected record is at {partition} offset {offset}.\n");
-    }
-    text
+    let shown = key_steps(run, property.or(run.sought)).into_iter();
+    shown.map(|at| numbered(at, &run.steps[at])).collect()
+}
+
+/// The closing paragraph of a counterexample.
+pub fn harm(run: &Execution, property: Id) -> String {
+    let harm = run.harm(property);
+    harm.map_or_else(String::new, |harm| wrap::after("  Harm: ", &harm.text))
 }
 
 /// How a counterexample continues, if that is part of the violation.
 pub fn ending(trace: &Trace, terminal: bool) -> Option<String> {
     match trace.loop_start() {
         Some(from) => Some(cycle(from, trace.lines.len())),
-        None => terminal.then(|| "No further step is enabled.".to_owned()),
+        None => terminal.then(|| "Nothing more can happen.".to_owned()),
     }
 }
 
@@ -90,17 +92,24 @@ pub fn ending(trace: &Trace, terminal: bool) -> Option<String> {
 pub fn cycle(from: usize, steps: usize) -> String {
     match from < steps {
         true => format!("Steps {} to {steps} repeat forever.", from + 1),
-        false => "A fair run can stay in the last state forever.".to_owned(),
+        false => "The run can stay in this state forever.".to_owned(),
     }
 }
 
-fn numbered(at: usize, sentence: &str, step: &Step, mut notes: Vec<String>) -> String {
-    notes.extend(
-        step.satisfies
-            .iter()
-            .map(|it| format!("from here on: {it}")),
-    );
-    let notes: String = notes.iter().map(|it| format!("         {it}\n")).collect();
-    let fault = if step.is_fault { "  [fault]" } else { "" };
-    format!("  {:>3}. {sentence}{fault}\n{notes}", at + 1)
+/// The step with this index.
+pub fn numbered(at: usize, step: &Step) -> String {
+    let mut text = String::new();
+    for row in step.rows() {
+        let fault = if step.is_fault && text.is_empty() {
+            " [fault]"
+        } else {
+            ""
+        };
+        text += &wrap::lines(&format!("{MARGIN}{row}{fault}\n"));
+    }
+    text.replace_range(..MARGIN.len(), &format!("{:>5}. ", at + 1));
+    for remark in step.remarks() {
+        text += &wrap::after(&format!("{MARGIN}^ "), &remark);
+    }
+    text
 }

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use fencepost_chaos::{Event, Run};
 
-use fencepost_model::export::{self, Chart, Note, Response, Step};
+use fencepost_model::export::{self, Chart, Item, Step, Style};
 
 /// A longer chart ends with the trail.
 const CHART_EVENTS: usize = 400;
@@ -42,35 +42,45 @@ pub(super) fn svg(run: &Run, id: &str) -> String {
     let broker = events.clone().map(|(_, it)| it.instance).max().unwrap_or(0);
     let step = |(index, event): (usize, &Event)| {
         let lane = event.instance - 1;
-        let sender = event.response.as_ref().map(|_| lane);
-        let arrow = |label: String| Response {
+        let item = |sender, lane, text, style| Item {
+            sender,
             lane,
-            is_error: label != "ok",
-            label,
+            text,
+            style,
         };
-        let (label, notes) = match event.is_fault {
-            true => ("Fault".to_owned(), vec![(Note::Fault, event.text.clone())]),
-            false => (event.text.clone(), Vec::new()),
+        let (text, style) = match event.is_fault {
+            true => (format!("Fault: {}", event.text), Style::Fault),
+            false => (event.text.clone(), Style::Plain),
+        };
+        let items = match response(event) {
+            Some(response) => {
+                let outcome = if response == "ok" {
+                    Style::Response
+                } else {
+                    Style::ErrorResponse
+                };
+                vec![
+                    item(Some(lane), broker, text, style),
+                    item(Some(broker), lane, response, outcome),
+                ]
+            }
+            None => vec![item(None, lane, text, style)],
         };
         Step {
             number: index + 1,
-            lane: sender.map_or(lane, |_| broker),
-            label,
-            sender,
-            sent_at: None,
-            responses: response(event).into_iter().map(arrow).collect(),
-            notes,
-            is_marker: false,
-            is_error: false,
+            items,
         }
     };
     let mut steps: Vec<_> = events.map(step).collect();
     if let Some(last) = steps.last_mut() {
-        last.notes.extend(
-            run.violations
-                .iter()
-                .map(|it| (Note::Violation, it.message.clone())),
-        );
+        let lane = last.items[0].lane;
+        last.items
+            .extend(run.violations.iter().map(|violation| Item {
+                sender: None,
+                lane,
+                text: violation.message.clone(),
+                style: Style::Violation,
+            }));
     }
     let lanes = (1..=broker)
         .map(|it| format!("app {it}"))

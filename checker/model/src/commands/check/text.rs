@@ -6,9 +6,9 @@ use crate::defects::Defect;
 use crate::exit::Failure;
 use crate::modes::{Symmetry, Uncovered};
 use crate::output::bold;
-use crate::program;
 use crate::regression::Comparison;
 use crate::traces::{Trace, replay, text};
+use crate::{program, wrap};
 use fencepost_spec::extended::{Expect, ExtendedWorld};
 
 /// One run, for `--verbose`. A known violation takes one line unless its scenario was `named`.
@@ -114,17 +114,19 @@ pub(super) fn counterexample(
     let (trace, id) = (&violation.found.trace, violation.found.property);
     let (run, row, steps) = (replay(trace)?.execution, id.row(), violation.path.steps);
     let title = bold(&crate::output::violation_title(id));
-    let mut out = format!("{title}\n  Property: {}\n", row.says);
+    let mut out = format!("{title}\n{}", wrap::after("  Property: ", row.says));
     let waiver = trace
         .target
         .entry()
         .and_then(|(entry, rules)| entry.scenario(rules).waiver(id.released()?));
     let cause = comparison
         .cause(&violation.found, &run)
-        .map(|it| format!("  Cause: {it}.\n"));
-    out.extend(cause.or(waiver.map(|it| format!("  Expected in this scenario: {it}.\n"))));
+        .map(|it| wrap::after("  Cause: ", &format!("{it}.")));
+    out.extend(
+        cause.or(waiver.map(|it| wrap::after("  ", &format!("Expected in this scenario: {it}.")))),
+    );
     let defect = Defect::shown_by(trace.target, id).filter(|_| violation.known);
-    out.extend(defect.map(|defect| format!("  {defect}\n")));
+    out.extend(defect.map(|defect| wrap::after("  ", &defect.to_string())));
     out += &match full {
         true => format!(
             "  Source: {}\n{}",
@@ -137,6 +139,7 @@ pub(super) fn counterexample(
     if !violation.faults.is_empty() {
         out += &format!("  Faults needed: {}.\n", violation.faults.join(", "));
     }
+    out += &format!("\n{}", text::harm(&run, id));
     let (check, explore, url) = (&violation.check, &violation.explore, &violation.url);
     if !full {
         return Ok(format!(

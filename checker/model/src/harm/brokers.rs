@@ -1,0 +1,189 @@
+//! Violations inside a broker, and how they would reach an application.
+
+use super::history::{Evidence, Harm};
+use crate::notation::{Meaning, Names};
+use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::partition::Partition;
+use fencepost_spec::types::IsolationLevel;
+
+/// S9.
+pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
+    for (old, new) in run.before.partitions.iter().zip(&run.after.partitions) {
+        let replayed = Partition::replayed(&run.world.rules, new);
+        if old.recovering && !new.recovering && replayed.producers != new.producers {
+            let result = if replayed.last_stable_offset() == new.last_stable_offset() {
+                "It can now accept a duplicate or a zombie's batch, or reject a valid one."
+            } else {
+                "It is wrong about which transactions are open, so read_committed consumers stop at the wrong offset."
+            };
+            return Some(Harm::new(format!(
+                "After its recovery, what {} remembers about its producers differs from its log. {result}",
+                run.world.partition(new.index)
+            )));
+        }
+    }
+    let leader = run.last.leader()?;
+    let mut entries = leader.slots.iter().zip(&run.last.log.committed);
+    let (slot, logged) =
+        entries.find(|(slot, logged)| slot.pending.is_none() && slot.metadata != **logged)?;
+    let look_equal = run.world.entry(slot.metadata.as_ref()) == run.world.entry(logged.as_ref());
+    let describe = |entry: Option<TransactionMetadata>| match entry {
+        None => "nothing".to_owned(),
+        Some(entry) if look_equal => {
+            let last_epoch = entry.last_producer_epoch.map_or(-1, |epoch| epoch.0);
+            format!(
+                "{} ({}, previous epoch {last_epoch})",
+                run.world.entry(Some(&entry)),
+                entry.client_version
+            )
+        }
+        Some(entry) => run.world.entry(Some(&entry)),
+    };
+    Some(Harm::new(format!(
+        "The coordinator has {} in memory, but {} in its log. A successor would load the latter, so the response to a producer's next request depends on whether the coordinator has restarted.",
+        describe(slot.metadata),
+        describe(*logged)
+    )))
+}
+
+/// S10.
+pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
+    let rules = &run.world.rules;
+    for (old, new) in run.before.partitions.iter().zip(&run.after.partitions) {
+        let name = run.world.partition(new.index);
+        let mut recovered = Partition::clone(new);
+        recovered.recover(rules);
+        for consumer in run
+            .after
+            .readers
+            .iter()
+            .filter(|consumer| consumer.partition == new.index)
+        {
+            let bound = recovered.fetch_bound(&rules.fetch, consumer.isolation);
+            if bound.is_some_and(|bound| bound.upper < consumer.position) {
+                return Some(Harm::new(format!(
+                    "A consumer has read {name} up to offset {}, but the partition has now lost that record or its outcome. The consumer has acted on data that other consumers may never receive.",
+                    consumer.position.0 - 1
+                )));
+            }
+        }
+        let ends = |partition: &Partition| {
+            let bound = partition.fetch_bound(&rules.fetch, IsolationLevel::ReadCommitted);
+            [
+                bound.map(|_| partition.last_stable_offset()),
+                bound.map(|bound| bound.upper),
+            ]
+        };
+        let mut pairs = ends(old)
+            .into_iter()
+            .zip(ends(&recovered))
+            .chain(ends(old).into_iter().zip(ends(new)));
+        if let Some((Some(was), Some(is))) = pairs.find(|(was, is)| is.is_some() && is < was) {
+            return Some(Harm::new(format!(
+                "The last stable offset of {name} goes back from {} to {}. What read_committed consumers could already read is now missing or undecided, so two consumers can see different histories.",
+                was.0, is.0
+            )));
+        }
+    }
+    None
+}
+
+/// S11.
+pub(super) fn premature_stable_offset(run: &Evidence<'_>) -> Option<Harm> {
+    for write in run.writes() {
+        if write.partition.recovering || write.record.offset >= write.partition.last_stable_offset()
+        {
+            continue;
+        }
+        let reason = match write.marker() {
+            None if write.result.is_none() => "which no marker has committed or aborted",
+            Some(marker) if marker.offset >= write.partition.high_watermark => {
+                "whose marker is not yet replicated"
+            }
+            _ => continue,
+        };
+        return Some(Harm::to(
+            &[write.record.ghost],
+            format!(
+                "The last stable offset has passed the {}, {reason}. A read_committed consumer no longer waits for its outcome, and may deliver or drop it wrongly.",
+                write.name()
+            ),
+        ));
+    }
+    let partition = run.after.partitions.iter().find(|partition| {
+        let consumers = run
+            .after
+            .readers
+            .iter()
+            .filter(|consumer| consumer.partition == partition.index);
+        let mut ends = consumers
+            .map(|consumer| consumer.position)
+            .chain([partition.last_stable_offset()]);
+        ends.any(|end| end > partition.high_watermark)
+    })?;
+    Some(Harm::new(format!(
+        "A consumer can read offset {} of {}, which is not yet replicated. A new leader may not have it.",
+        partition.high_watermark.0,
+        run.world.partition(partition.index)
+    )))
+}
+
+/// S12.
+pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
+    let mut entries = run
+        .before
+        .log
+        .committed
+        .iter()
+        .zip(&run.after.log.committed);
+    let (old, new) = entries.find(|(old, new)| old != new)?;
+    let Some(previous) = old else {
+        return Some(Harm::new(format!(
+            "A transactional ID that had expired comes back as {}. The coordinator will end that old transaction again, and its markers can decide records that do not belong to it.",
+            run.world.entry(new.as_ref())
+        )));
+    };
+    let result = match (previous.state, new) {
+        (_, None) => {
+            "The coordinator has forgotten the transaction, so any partition without its marker blocks read_committed consumers."
+        }
+        (TransactionState::Ongoing, _) => {
+            "The open transaction gets no markers, so it blocks read_committed consumers."
+        }
+        (TransactionState::Empty, _) => {
+            "The coordinator acts on a transaction that the producer has not begun."
+        }
+        _ => {
+            "A transaction that was already decided is decided again, so the application and the partitions can get different outcomes."
+        }
+    };
+    Some(Harm::new(format!(
+        "The transaction log goes from {} to {}. {result}",
+        run.world.entry(old.as_ref()),
+        run.world.entry(new.as_ref())
+    )))
+}
+
+/// S13.
+pub(super) fn two_phase_timeout() -> Harm {
+    Harm::new(
+        "The coordinator aborts a two-phase transaction on its own. If the application's database commits, it will have a change whose records no read_committed consumer receives.",
+    )
+}
+
+/// S15.
+pub(super) fn exception(run: &Evidence<'_>) -> Option<Harm> {
+    let step = run.events.len();
+    let has_responded = run.events.last()?.meanings().any(|meaning| {
+        matches!(meaning, Meaning::Response(response) if response.error == ErrorCode::UnknownServerError)
+    });
+    let result = if has_responded {
+        "The producer is sent UNKNOWN_SERVER_ERROR for a valid request."
+    } else {
+        "Its work stays unfinished, so a producer or consumer that depends on it may wait until another coordinator takes over."
+    };
+    Some(Harm::new(format!(
+        "The coordinator throws an exception in step {step}. {result}"
+    )))
+}

@@ -1,0 +1,41 @@
+//! What an application would observe after a violation.
+//!
+//! The spec decides whether a property is violated. These functions only find the records and responses that show it, so each tests
+//! what its sentence claims.
+
+mod brokers;
+mod consumers;
+mod history;
+mod producers;
+mod progress;
+
+pub(crate) use history::Evidence;
+pub use history::{Harm, History};
+
+use fencepost_spec::extended::Id;
+
+/// The harm in the protocol model, or in one that wraps it.
+pub(crate) fn of_protocol(property: Id, run: &Evidence<'_>) -> Option<Harm> {
+    match property {
+        Id::S1 => consumers::lost_commit(run),
+        Id::S2 => consumers::aborted_read(run),
+        Id::S3 => consumers::split_transaction(run),
+        Id::S4 => consumers::foreign_marker(run),
+        Id::S5 => producers::zombie_write(run),
+        Id::S6 => consumers::duplicate(run).or_else(|| consumers::skipped_input(run)),
+        Id::S7 => producers::wrong_error(run),
+        Id::S8 => producers::reused_epoch(run),
+        Id::S9 => brokers::memory_differs(run),
+        Id::S10 => brokers::retracted_records(run),
+        Id::S11 => brokers::premature_stable_offset(run),
+        Id::S12 => brokers::changed_decision(run),
+        Id::S13 => Some(brokers::two_phase_timeout()),
+        Id::S14 => producers::reserved_epoch(run),
+        Id::S15 => brokers::exception(run),
+        Id::L1 => progress::hanging_transaction(run),
+        Id::L2 => progress::stuck_coordinator(run),
+        Id::L3 => progress::stuck_offset(run),
+        Id::L4 => progress::stuck_producer(run),
+        _ => None,
+    }
+}

@@ -1,0 +1,170 @@
+//! Harm to fencing, and wrong errors.
+
+use super::history::{Evidence, Harm};
+use crate::notation::{Actor, Meaning, Names, Response};
+use fencepost_spec::client::{Held, Outcome, Phase, Producer};
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::{Message, RequestKind};
+use fencepost_spec::partition::RecordKind;
+use fencepost_spec::properties::excused;
+use fencepost_spec::types::{Identity, ProducerEpoch, ProducerIndex, TransactionResult};
+
+/// S5.
+pub(super) fn zombie_write(run: &Evidence<'_>) -> Option<Harm> {
+    let meanings = Vec::from_iter(run.violation());
+    let (ghost, deed) = meanings
+        .into_iter()
+        .rev()
+        .find_map(|meaning| match meaning {
+            Meaning::Appended(partition, record) if record.kind == RecordKind::Data => Some((
+                record.ghost,
+                format!("write to {}", run.world.partition(*partition)),
+            )),
+            Meaning::Logged(entry) => Some((entry.ghost, "commit".to_owned())),
+            _ => None,
+        })?;
+    let (zombie, _) = run.owner(ghost)?;
+    let successor = run.before.ghost_newest[usize::from(run.workload(zombie).transactional_id?.0)]?;
+    Some(Harm::new(format!(
+        "{successor} has replaced {zombie}, and its initTransactions() has returned. Yet the zombie {zombie}'s {deed} is accepted, so two instances of the application are writing."
+    )))
+}
+
+/// The errors that producers have received, latest first.
+fn errors<'a>(run: &'a Evidence<'_>) -> impl Iterator<Item = (ProducerIndex, &'a Response)> {
+    let rows = run.events.iter().rev().flat_map(|event| event.rows());
+    rows.filter_map(|row| match (&row.actor, &row.meaning) {
+        (Actor::Producer(index), Meaning::Response(response))
+            if response.is_awaited && response.error != ErrorCode::None =>
+        {
+            Some((*index, response))
+        }
+        _ => None,
+    })
+}
+
+pub(super) fn request_name(request: Option<RequestKind>) -> String {
+    request.map_or("Produce".to_owned(), |request| format!("{request:?}"))
+}
+
+/// S7.
+pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
+    let mut writes = run.writes();
+    if let Some(write) = writes.find(|write| {
+        write.is_committed() && run.outcome(write.record.ghost) == Some(Outcome::ErrorTold)
+    }) {
+        let ghost = write.record.ghost;
+        return Some(Harm::to(
+            &[ghost],
+            format!(
+                "The application was told that {} failed, but its {} is committed. If it repeats the transaction, consumers receive it twice.",
+                run.world.transaction(ghost),
+                write.name()
+            ),
+        ));
+    }
+    let (producer, response) = errors(run).find_map(|(index, response)| {
+        let producer = run.after.producers.get(usize::from(index.0))?;
+        (producer.phase == Phase::Fatal || producer.ghost_refused != 0)
+            .then_some((producer, response))
+    })?;
+    let name = producer.index;
+    let is_transactional = run.workload(name).transactional_id.is_some();
+    let objection = if !is_transactional {
+        "although the batch is valid"
+    } else if excused(run.world, run.after, producer, producer.txn) {
+        "which is the wrong error for what has happened"
+    } else {
+        "although no other instance has replaced it and its transaction has not timed out"
+    };
+    let ghost = run.ghost(name, producer.txn);
+    let mut meanings = run.events.iter().flat_map(|event| event.meanings());
+    let is_committed = meanings.any(|meaning| {
+        matches!(meaning, Meaning::Logged(entry) if entry.ghost == ghost && entry.state.prepared() == Some(TransactionResult::Commit))
+    });
+    let result = match producer.phase {
+        Phase::Fatal if is_committed => {
+            "The application sees a fatal error for a transaction that has committed, and may write its records again."
+        }
+        Phase::Fatal => "The error is fatal: the application must close the producer.",
+        _ if is_transactional => "The application must abort the transaction.",
+        _ => "The application sees a failed send.",
+    };
+    Some(Harm::new(format!(
+        "{name}'s {} fails with {}, {objection}. {result}",
+        request_name(response.request),
+        response.error
+    )))
+}
+
+/// The epochs that an instance has held, or is about to receive.
+fn epochs(run: &Evidence<'_>, producer: &Producer) -> Vec<Held> {
+    let mut epochs = producer.ghost_former.to_vec();
+    epochs.extend(producer.ghost_held());
+    for message in &run.last.network {
+        if let Message::CoordinatorAnswer(response) = message
+            && response.correlation.producer == producer.index
+            && producer.awaits(message)
+            && let Some(Identity {
+                producer_id,
+                producer_epoch,
+            }) = response.identity
+        {
+            epochs.push(Held {
+                producer_id,
+                first: producer_epoch,
+                last: producer_epoch,
+            });
+        }
+    }
+    epochs
+}
+
+/// S8.
+pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
+    let producers = &run.last.producers;
+    let slots = run
+        .last
+        .coordinators
+        .iter()
+        .flat_map(|coordinator| &coordinator.slots);
+    let cached = slots.filter_map(|slot| Some(slot.metadata?.identity()));
+    let mut in_use = cached.chain(producers.iter().filter_map(|producer| producer.identity));
+    if let Some(wrapped) = in_use.find(|identity| identity.producer_epoch.0 < 0) {
+        return Some(Harm::new(format!(
+            "The epoch has overflowed to {wrapped}. It is now lower than every earlier one, so partitions reject its markers and writes as outdated."
+        )));
+    }
+    for (at, producer) in producers.iter().enumerate() {
+        for other in &producers[..at] {
+            for own in epochs(run, producer) {
+                if let Some(theirs) = epochs(run, other)
+                    .iter()
+                    .find(|theirs| own.overlaps(theirs))
+                {
+                    let shared = Identity::new(own.producer_id, own.first.max(theirs.first));
+                    return Some(Harm::new(format!(
+                        "{} and {} have both been given {shared}. Brokers cannot tell them apart, so neither is fenced, and one's records can be dropped as duplicates of the other's.",
+                        other.index, producer.index
+                    )));
+                }
+            }
+        }
+    }
+    let producer = producers.iter().find(|producer| producer.ghost_went_back)?;
+    Some(Harm::new(format!(
+        "{} has been set back to {}. Brokers can take its new requests for outdated ones, and its delayed requests for new ones.",
+        producer.index, producer.identity?
+    )))
+}
+
+/// S14.
+pub(super) fn reserved_epoch(run: &Evidence<'_>) -> Option<Harm> {
+    run.last.producers.iter().find_map(|producer| {
+        let identity = producer.identity.filter(|identity| identity.producer_epoch == ProducerEpoch::MAX)?;
+        Some(Harm::new(format!(
+            "{} now uses {identity}, the highest epoch. No marker can carry a higher one, so neither a timeout nor a new instance can fence it.",
+            producer.index
+        )))
+    })
+}

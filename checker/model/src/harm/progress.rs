@@ -1,0 +1,125 @@
+//! Harm that consists in waiting forever.
+
+use super::history::{Evidence, Harm, Write};
+use super::producers::request_name;
+use crate::notation::Names;
+use fencepost_spec::client::Phase;
+use fencepost_spec::coordinator::TransactionState;
+use fencepost_spec::message::RequestKind;
+
+const OFFSET_FETCH_BLOCKS: &str = "OffsetFetch keeps returning UNSTABLE_OFFSET_COMMIT, so the next owner of the input cannot start.";
+
+/// L1.
+pub(super) fn hanging_transaction(run: &Evidence<'_>) -> Option<Harm> {
+    let ongoing = || {
+        run.last
+            .log
+            .committed
+            .iter()
+            .flatten()
+            .filter(|entry| entry.state == TransactionState::Ongoing)
+    };
+    let has_coordinator = |write: &Write<'_>| {
+        ongoing().any(|entry| {
+            entry.producer_id == write.record.identity.producer_id
+                && entry.partitions.contains(write.partition.index)
+        })
+    };
+    let undecided = run.writes().filter(|write| write.result.is_none());
+    if let Some(write) = undecided.min_by_key(has_coordinator) {
+        let result = if write.is_consumer_offset() {
+            OFFSET_FETCH_BLOCKS
+        } else if write.partition.last_stable_offset() > write.record.offset {
+            "The leader no longer knows that it is open, so consumers get no reliable outcome for it."
+        } else {
+            "Every read_committed consumer of that partition stops there, and receives no later record."
+        };
+        let ghost = write.record.ghost;
+        return Some(Harm::to(
+            &[ghost],
+            format!(
+                "No marker ever follows the {}, so {} hangs. {result}",
+                write.name(),
+                run.world.transaction(ghost)
+            ),
+        ));
+    }
+    for partition in &run.last.partitions {
+        if let Some(first) = partition
+            .producers
+            .iter()
+            .find_map(|producer| producer.open)
+        {
+            return Some(Harm::new(format!(
+                "Partition {} believes that a transaction is open from offset {}, and no coordinator will end it. Every read_committed consumer stops there.",
+                run.world.partition(partition.index),
+                first.0
+            )));
+        }
+    }
+    let entry = ongoing().next()?;
+    Some(Harm::to(
+        &[entry.ghost],
+        format!(
+            "The transaction stays {} and never times out. Any record that it writes blocks read_committed consumers.",
+            run.world.entry(Some(entry))
+        ),
+    ))
+}
+
+/// L2.
+pub(super) fn stuck_coordinator(run: &Evidence<'_>) -> Option<Harm> {
+    let Some(leader) = run.last.leader() else {
+        return Some(Harm::new(
+            "No coordinator ever takes over. Producers can neither start nor end a transaction, and open ones block read_committed consumers.",
+        ));
+    };
+    let slot = leader.slots.iter().find(|slot| {
+        slot.pending.is_some()
+            || slot
+                .metadata
+                .is_some_and(|entry| entry.state.prepared().is_some())
+    })?;
+    let stage = match slot.metadata {
+        Some(entry) => format!("gets past {}", run.world.entry(Some(&entry))),
+        None => "finishes creating the transactional ID".to_owned(),
+    };
+    Some(Harm::new(format!(
+        "The coordinator never {stage}. Requests for this transactional ID keep getting CONCURRENT_TRANSACTIONS, so not even a restarted application can begin a transaction."
+    )))
+}
+
+/// L3.
+pub(super) fn stuck_offset(run: &Evidence<'_>) -> Option<Harm> {
+    let pending = run.last.group.as_ref()?.staged.first()?;
+    Some(Harm::to(
+        &[pending.ghost],
+        format!(
+            "The group's pending offset {} is never committed or discarded. {OFFSET_FETCH_BLOCKS}",
+            pending.offset.0
+        ),
+    ))
+}
+
+/// L4.
+pub(super) fn stuck_producer(run: &Evidence<'_>) -> Option<Harm> {
+    let producer = run.last.producers.iter().find(|producer| {
+        let has_no_input = producer.request == Some(RequestKind::OffsetFetch)
+            && run
+                .last
+                .group
+                .as_ref()
+                .is_some_and(|group| group.member != producer.index);
+        !producer.is_finished() && producer.phase != Phase::Unstarted && !has_no_input
+    })?;
+    let name = producer.index;
+    if producer.request.is_none() && producer.in_flight.is_empty() {
+        return Some(Harm::new(format!(
+            "{name} can neither continue nor end its transaction, so the application makes no progress."
+        )));
+    }
+    Some(Harm::new(format!(
+        "{name}'s {} never succeeds. The application's call blocks until it times out.",
+        request_name(producer.request)
+    )))
+}

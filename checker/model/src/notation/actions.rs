@@ -1,0 +1,256 @@
+//! The steps of the protocol model as events. The models that wrap it use these too.
+
+use super::effects::effects;
+use super::messages;
+use super::names::{Actor, Names};
+use super::row::Meaning::{self, Internal, Landmark, Routine};
+use super::row::{Event, Row};
+use fencepost_spec::message::{Message, WriteTxnMarkers};
+use fencepost_spec::types::{Ghost, IsolationLevel};
+use fencepost_spec::world::{Action, State, World};
+
+/// What an action is, as far as that does not depend on the state.
+pub(crate) fn headline(world: &World, action: &Action) -> Row {
+    let producer = Actor::Producer;
+    let coordinator = |broker| world.coordinator(broker);
+    let partition = |index| world.partition(index);
+    let of_marker = |marker: WriteTxnMarkers, fate: &str| {
+        let text = format!(
+            "its {} marker for {} {fate}",
+            marker.result,
+            partition(marker.partition)
+        );
+        Row::at(coordinator(marker.broker), text, Landmark)
+    };
+    let fetched = |consumer: u8| world.scenario.readers[usize::from(consumer)];
+    let verb = action.verb().says;
+    match *action {
+        Action::Deliver { message, broker } | Action::Stranger { message, broker } => {
+            messages::row(
+                world,
+                message,
+                broker.map_or(Actor::Coordinator(None), coordinator),
+            )
+        }
+        Action::Start(index) => Row::at(producer(index), "starts", Internal),
+        Action::End(index, result) => Row::at(
+            producer(index),
+            format!("calls {result}Transaction()"),
+            Internal,
+        ),
+        Action::ResendRequest(index) => Row::at(
+            producer(index),
+            "times out and resends its request",
+            Landmark,
+        ),
+        Action::ResendBatch(index, _) => {
+            Row::at(producer(index), "times out and resends a batch", Landmark)
+        }
+        Action::Prepare(index) | Action::GiveUp(index, _) | Action::CrashProducer(index) => {
+            Row::at(producer(index), verb, Landmark)
+        }
+        Action::Decided(index) => {
+            Row::at(producer(index), "learns the database's decision", Internal)
+        }
+        Action::ManagerDecides(result) => Row::at(
+            Actor::named("database"),
+            format!("decides to {result}"),
+            Routine,
+        ),
+
+        Action::CommitRecord => Row::at(
+            Actor::Coordinator(None),
+            "replicates its next log entry",
+            Internal,
+        ),
+        Action::FailAppend(append) => {
+            let text = format!("fails to log {}", world.entry(append.value.as_ref()));
+            Row::at(coordinator(append.broker), text, Landmark)
+        }
+        Action::SendMarker(broker, _, to) => Row::at(
+            coordinator(broker),
+            format!("sends the marker for {}", partition(to)),
+            Internal,
+        ),
+        Action::ResendMarker(broker, _, to) => Row::at(
+            coordinator(broker),
+            format!("times out and resends the marker for {}", partition(to)),
+            Landmark,
+        ),
+        Action::LoseMarker(marker) => of_marker(marker, "is lost"),
+        Action::LoseMarkerAnswer(marker) => of_marker(marker, "arrives, but the response is lost"),
+        Action::FindNoLeader(marker) => of_marker(marker, "finds no leader"),
+        Action::SkipTest(response) => Row::at(coordinator(response.broker), verb, Landmark),
+        Action::Elect(broker) => Row::at(coordinator(broker), "is elected", Landmark),
+        Action::LearnElected(broker) | Action::Resign(broker) | Action::Load(broker) => {
+            Row::at(coordinator(broker), verb, Internal)
+        }
+        Action::Timeout(broker, _)
+        | Action::ExpireId(broker, _)
+        | Action::CrashCoordinator(broker)
+        | Action::StepClockBack(broker) => Row::at(coordinator(broker), verb, Landmark),
+        Action::Upgrade => Row::at(
+            Actor::named("cluster"),
+            "upgrades from TV1 to TV2",
+            Landmark,
+        ),
+
+        Action::FailVerification(response) => {
+            let leader = messages::row(world, response, Actor::Coordinator(None)).actor;
+            Row::at(
+                leader,
+                "times out waiting for the coordinator to approve a batch",
+                Landmark,
+            )
+        }
+        Action::Replicate(index) | Action::ApplyRecord(index) => {
+            Row::at(partition(index), verb, Internal)
+        }
+        Action::FollowerFetch(index) => Row::at(
+            partition(index),
+            "a lagging replica fetches from it",
+            Landmark,
+        ),
+        Action::Promote(index) => Row::at(
+            partition(index),
+            "the replica that lagged becomes its leader",
+            Landmark,
+        ),
+        Action::Evict(index, id) => Row::at(
+            partition(index),
+            format!("expires its state for producer ID {}", id.0),
+            Landmark,
+        ),
+        Action::FailOver(index)
+        | Action::Restart(index)
+        | Action::Recover(index)
+        | Action::TakeSnapshot(index)
+        | Action::Compact(index)
+        | Action::DeleteTopic(index)
+        | Action::OperatorMarker(index) => Row::at(partition(index), verb, Landmark),
+
+        Action::Materialise => Row::at(Actor::Group, verb, Internal),
+        Action::CompleteRebalance(owner) => Row::at(
+            Actor::Group,
+            format!("assigns the input to {owner}"),
+            Landmark,
+        ),
+        Action::ReplaceStaticMember(owner) => Row::at(
+            Actor::Group,
+            format!("{owner} replaces the static member that owns the input"),
+            Landmark,
+        ),
+        Action::PrepareRebalance | Action::ExpireMember | Action::ExpireOffsets => {
+            Row::at(Actor::Group, verb, Landmark)
+        }
+
+        Action::TakeBound(consumer) => {
+            let (index, isolation) = fetched(consumer);
+            let text = match isolation {
+                IsolationLevel::ReadCommitted => "Fetch read_committed",
+                IsolationLevel::ReadUncommitted => "Fetch read_uncommitted",
+            };
+            Row::message(world.consumer(consumer), partition(index), text, Landmark)
+        }
+        Action::TakeData(consumer) => Row::at(
+            partition(fetched(consumer).0),
+            "reads the records for the Fetch",
+            Internal,
+        ),
+        Action::TakeAborted(consumer) => Row::at(
+            partition(fetched(consumer).0),
+            "completes the Fetch",
+            Internal,
+        ),
+    }
+}
+
+/// Completes a headline with what the states before and after its step show. `sent` are the messages that leave in the step.
+pub(crate) fn event(
+    world: &World,
+    mut headline: Row,
+    [before, after]: [&State; 2],
+    sent: &[Message],
+) -> Event {
+    let leader = world.coordinator(before.log.leader);
+    for actor in headline.sender.iter_mut().chain([&mut headline.actor]) {
+        if *actor == Actor::Coordinator(None) {
+            *actor = leader.clone();
+        }
+    }
+    if let Meaning::Request(request) = headline.meaning
+        && let Some(note) = delay(world, before, request)
+    {
+        headline.text += &format!(" ({note})");
+    }
+    let coordinator = match headline.actor {
+        Actor::Coordinator(_) => headline.actor.clone(),
+        _ => leader,
+    };
+    let sent = sent.iter().map(|message| {
+        let row = messages::row(world, *message, coordinator.clone());
+        match row.meaning {
+            Meaning::Response(_) | Meaning::OtherResponse { .. } => with_reception(row, before),
+            // A request is drawn where it arrives.
+            _ => match row.sender {
+                Some(sender) => Row::at(
+                    sender,
+                    format!("sends \"{}\" to {}", row.text, row.actor),
+                    Internal,
+                ),
+                None => Row {
+                    meaning: Internal,
+                    ..row
+                },
+            },
+        }
+    });
+    let effects = effects(world, [before, after], sent.collect());
+    Event {
+        headline: with_reception(headline, before),
+        effects,
+    }
+}
+
+/// Says so if the producer no longer waits for a response.
+fn with_reception(mut row: Row, state: &State) -> Row {
+    if let (Meaning::Response(response), Actor::Producer(index)) = (&mut row.meaning, &row.actor)
+        && let Some(producer) = state.producers.get(usize::from(index.0))
+        && !producer.awaits(&response.message)
+    {
+        response.is_awaited = false;
+        row.text += " (not received)";
+    }
+    row
+}
+
+/// A note for a request whose sender has moved on.
+fn delay(world: &World, state: &State, request: Message) -> Option<String> {
+    let (correlation, ghost) = match request {
+        Message::InitProducerId(request) => (request.correlation, Ghost::NONE),
+        Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {
+            (request.correlation, request.ghost)
+        }
+        Message::EndTxn(request) => (request.correlation, request.ghost),
+        Message::TxnOffsetCommit(request) => (request.correlation, request.ghost),
+        Message::Produce(request) => (request.correlation, request.ghost),
+        _ => return None,
+    };
+    let producer = state.producers.get(usize::from(correlation.producer.0))?;
+    let is_current = match request {
+        Message::Produce(batch) => producer.in_flight.iter().any(|sent| {
+            (sent.partition, sent.identity, sent.sequence)
+                == (batch.partition, batch.identity, batch.sequence)
+        }),
+        _ => producer.request.is_some() && producer.number == correlation.number,
+    };
+    if is_current {
+        return None;
+    }
+    Some(match ghost.ghost_reveal(world.scenario.ghost_key) {
+        Some((_, number)) if number < producer.txn => {
+            format!("delayed, from {}", world.transaction(ghost))
+        }
+        _ => "delayed".to_owned(),
+    })
+}

@@ -1,0 +1,358 @@
+//! The difference between two states of the protocol model, as rows.
+
+use super::names::{Actor, Names};
+use super::row::Meaning::{self, Internal, Landmark, Routine};
+use super::row::Row;
+use fencepost_spec::client::{Outcome, Phase, Producer, Reader, ReaderStage};
+use fencepost_spec::coordinator::{Coordinator, Role, Stage, TransactionLog};
+use fencepost_spec::group::Group;
+use fencepost_spec::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use fencepost_spec::types::{Ghost, IsolationLevel};
+use fencepost_spec::world::{State, World};
+
+/// What the brokers store, then the messages in `sent`, then what the applications learn.
+pub(super) fn effects(world: &World, [before, after]: [&State; 2], sent: Vec<Row>) -> Vec<Row> {
+    let mut effects = Effects {
+        world,
+        rows: Vec::new(),
+    };
+    effects.transaction_log(&before.log, &after.log);
+    for (old, new) in before.coordinators.iter().zip(&after.coordinators) {
+        effects.coordinator(old, new);
+    }
+    for (old, new) in before.partitions.iter().zip(&after.partitions) {
+        effects.records(old, new);
+        effects.partition_state(old, new);
+    }
+    if let (Some(old), Some(new)) = (&before.group, &after.group) {
+        effects.group(old, new);
+    }
+    effects.rows.extend(sent);
+    for (old, new) in before.producers.iter().zip(&after.producers) {
+        effects.application(old, new);
+    }
+    for (number, (old, new)) in (0..).zip(before.readers.iter().zip(&after.readers)) {
+        if new.stage != old.stage {
+            effects.fetch_progress(number, new);
+        }
+        if new.position > old.position {
+            effects.fetch(
+                number,
+                old,
+                new,
+                &after.partitions[usize::from(new.partition.0)],
+            );
+        }
+    }
+    effects.rows
+}
+
+struct Effects<'a> {
+    world: &'a World,
+    rows: Vec<Row>,
+}
+
+impl Effects<'_> {
+    fn add(&mut self, actor: &Actor, text: impl Into<String>, meaning: Meaning) {
+        self.rows.push(Row::at(actor.clone(), text, meaning));
+    }
+
+    fn transaction_log(&mut self, old: &TransactionLog, new: &TransactionLog) {
+        let leader = self.world.coordinator(new.leader);
+        let has_new_leader = new.epoch != old.epoch;
+        for (was, is) in old.committed.iter().zip(&new.committed) {
+            if was == is {
+                continue;
+            }
+            let entry = self.world.entry(is.as_ref());
+            match is {
+                Some(_) if has_new_leader => {
+                    self.add(&leader, format!("its log now ends with {entry}"), Landmark)
+                }
+                None if has_new_leader => self.add(
+                    &leader,
+                    "its log no longer has the transactional ID",
+                    Landmark,
+                ),
+                Some(logged) => {
+                    self.add(&leader, format!("logs {entry}"), Meaning::Logged(*logged))
+                }
+                None => self.add(
+                    &leader,
+                    "logs a tombstone, which deletes the transactional ID",
+                    Landmark,
+                ),
+            }
+        }
+        if !has_new_leader {
+            return;
+        }
+        for append in &old.appended {
+            let is_kept = new.appended.iter().any(|kept| kept.value == append.value);
+            let verb = if is_kept { "has" } else { "lacks" };
+            self.add(
+                &leader,
+                format!(
+                    "{verb} the unreplicated entry {}",
+                    self.world.entry(append.value.as_ref())
+                ),
+                Landmark,
+            );
+        }
+    }
+
+    fn coordinator(&mut self, old: &Coordinator, new: &Coordinator) {
+        let actor = self.world.coordinator(new.broker);
+        if new.role != Role::Leader {
+            if old.role == Role::Leader {
+                self.add(&actor, "clears its memory", Internal);
+            }
+            return;
+        }
+        let has_loaded = old.role != Role::Leader || old.epoch != new.epoch;
+        if has_loaded && new.slots.iter().all(|slot| slot.metadata.is_none()) {
+            self.add(
+                &actor,
+                "takes over, and knows no transactional ID",
+                Landmark,
+            );
+        }
+        for (was, is) in old.slots.iter().zip(&new.slots) {
+            let entry = self.world.entry(is.metadata.as_ref());
+            match is.metadata {
+                Some(_) if has_loaded => {
+                    self.add(&actor, format!("takes over with {entry}"), Landmark)
+                }
+                _ if has_loaded || was.metadata == is.metadata => {}
+                Some(_) => self.add(&actor, format!("has {entry} in memory"), Internal),
+                None => self.add(&actor, "drops the transactional ID from memory", Internal),
+            }
+            if was.pending == is.pending {
+                continue;
+            }
+            match is.pending.map(|pending| pending.stage) {
+                Some(Stage::WritingMarkers { queued, .. }) if !queued.is_empty() => {
+                    self.add(
+                        &actor,
+                        format!(
+                            "has yet to send markers to {}",
+                            self.world.partitions(queued)
+                        ),
+                        Internal,
+                    );
+                }
+                Some(Stage::WritingMarkers { awaiting, .. }) => self.add(
+                    &actor,
+                    format!(
+                        "waits for the markers of {}",
+                        self.world.partitions(awaiting)
+                    ),
+                    Internal,
+                ),
+                Some(Stage::Abandoned) => {
+                    self.add(&actor, "leaves its change of state unfinished", Routine)
+                }
+                None if was.metadata == is.metadata && !has_loaded => {
+                    self.add(&actor, "cancels its change of state", Routine)
+                }
+                Some(Stage::Appending(_)) | None => {}
+            }
+        }
+    }
+
+    fn records(&mut self, old: &Partition, new: &Partition) {
+        let (world, actor) = (self.world, self.world.partition(new.index));
+        // In the offsets partition, a record's own offset would be confused with the one that it commits.
+        let describe = |record: &Record| match actor {
+            Actor::Group => world.record(new.index, record),
+            _ => format!(
+                "offset {}: {}",
+                record.offset.0,
+                world.record(new.index, record)
+            ),
+        };
+        for record in old.log.iter().filter(|record| !new.log.contains(record)) {
+            self.add(
+                &actor,
+                format!("no longer has {}", describe(record)),
+                Landmark,
+            );
+        }
+        for record in new.log.iter().filter(|record| !old.log.contains(record)) {
+            let mut text = describe(record);
+            let ends_another = |open: &Record| {
+                open.kind == RecordKind::Data
+                    && open.identity.producer_id == record.identity.producer_id
+                    && open.ghost != record.ghost
+                    && decided(&old.log, open).is_none()
+            };
+            if matches!(record.kind, RecordKind::Marker(_)) && old.log.iter().any(ends_another) {
+                text += &format!(", meant for {}", world.transaction(record.ghost));
+            }
+            if record.offset >= new.high_watermark {
+                text += ", not yet replicated";
+            }
+            self.add(&actor, text, Meaning::Appended(new.index, *record));
+        }
+    }
+
+    fn partition_state(&mut self, old: &Partition, new: &Partition) {
+        let actor = self.world.partition(new.index);
+        let guards = |partition: &Partition| {
+            partition
+                .parked
+                .iter()
+                .filter(|batch| !batch.guard_stands)
+                .count()
+        };
+        if guards(new) > guards(old) {
+            self.add(
+                &actor,
+                "will reject the batch that awaits the coordinator's approval",
+                Landmark,
+            );
+        }
+        // A recovering leader has no last stable offset.
+        if actor == Actor::Group || new.recovering {
+            return;
+        }
+        if new.high_watermark > old.high_watermark && new.log_end == old.log_end {
+            self.add(
+                &actor,
+                format!("has replicated offset {}", new.high_watermark.0 - 1),
+                Routine,
+            );
+        }
+        let stable = new.last_stable_offset();
+        let has_marker = new.log_end > old.log_end
+            && new
+                .log
+                .last()
+                .is_some_and(|record| matches!(record.kind, RecordKind::Marker(_)));
+        if old.recovering || has_marker || stable != old.last_stable_offset() {
+            let is_expected = has_marker || stable == new.log_end && new.log_end > old.log_end;
+            let meaning = if is_expected && self.world.scenario.readers.is_empty() {
+                Internal
+            } else {
+                Meaning::StableOffset
+            };
+            self.add(&actor, format!("last stable offset {}", stable.0), meaning);
+        }
+    }
+
+    fn group(&mut self, old: &Group, new: &Group) {
+        if old.committed != new.committed {
+            self.add(
+                &Actor::Group,
+                format!("committed offset {}", new.committed.0),
+                Landmark,
+            );
+            return;
+        }
+        for pending in old.staged.iter().filter(|pending| !pending.is_tombstone()) {
+            let remains = new.staged.iter().any(|other| other.ghost == pending.ghost);
+            if !remains && !new.ghost_published.contains(&pending.ghost) {
+                self.add(
+                    &Actor::Group,
+                    format!("drops pending offset {} from memory", pending.offset.0),
+                    Routine,
+                );
+            }
+        }
+    }
+
+    fn application(&mut self, old: &Producer, new: &Producer) {
+        let actor = Actor::Producer(new.index);
+        if new.ghost_refused != old.ghost_refused {
+            self.add(&actor, "a write fails", Landmark);
+        }
+        if new.needs_bump && !old.needs_bump {
+            self.add(&actor, "must bump its epoch", Internal);
+        }
+        let key = self.world.scenario.ghost_key;
+        let own = (0..).zip(old.outcome.into_iter().zip(new.outcome));
+        let own = own.map(|(number, change)| (Ghost::of(new.index, number, key), change));
+        for (ghost, (was, is)) in own.chain([(Ghost::NONE, (old.takeover, new.takeover))]) {
+            let (text, meaning) = match is {
+                _ if was == is => continue,
+                Outcome::Open => continue,
+                Outcome::CommitAsked => ("calls commitTransaction()", Meaning::EndRequested(ghost)),
+                Outcome::AbortAsked => ("calls abortTransaction()", Meaning::EndRequested(ghost)),
+                Outcome::CommitTold => ("commitTransaction() returns", Meaning::Outcome(ghost)),
+                Outcome::AbortTold => ("abortTransaction() returns", Meaning::Outcome(ghost)),
+                Outcome::ErrorTold => ("commitTransaction() fails", Meaning::Outcome(ghost)),
+                Outcome::Unknown => (
+                    "does not know whether it has committed",
+                    Meaning::Outcome(ghost),
+                ),
+            };
+            self.add(&actor, text, meaning);
+        }
+        if new.phase == Phase::Fatal && old.phase != Phase::Fatal {
+            self.add(&actor, "stops with a fatal error", Landmark);
+        }
+    }
+
+    fn fetch_progress(&mut self, number: u8, consumer: &Reader) {
+        let end = match consumer.stage {
+            ReaderStage::Bounded { bound, .. } => bound.upper,
+            ReaderStage::HasData { upper, .. } => upper,
+            ReaderStage::Idle | ReaderStage::Parked => return,
+        };
+        let text = format!(
+            "will return the offsets below {} to {}",
+            end.0,
+            self.world.consumer(number)
+        );
+        self.add(&self.world.partition(consumer.partition), text, Internal);
+    }
+
+    fn fetch(&mut self, number: u8, old: &Reader, new: &Reader, partition: &Partition) {
+        let mut aborted = partition.aborted_in(old.position, new.position);
+        if new.isolation == IsolationLevel::ReadUncommitted {
+            aborted.clear();
+        }
+        // In the journal model, the consumer has no fetch in progress: the broker has held a complete response.
+        let delivered = old
+            .clone()
+            .take_aborted(partition, &self.world.rules.fetch)
+            .unwrap_or_else(|| {
+                let records = partition.log.iter();
+                read_committed_view(
+                    records.filter(|record| (old.position..new.position).contains(&record.offset)),
+                    &aborted,
+                )
+            });
+        let mut text = match (old.position.0, new.position.0 - 1) {
+            (first, last) if first == last => format!("offset {first}"),
+            (first, last) => format!("offsets {first} to {last}"),
+        };
+        for transaction in aborted {
+            // A mutant may omit it from the response.
+            if !delivered
+                .iter()
+                .any(|record| record.offset == transaction.first)
+            {
+                text += &format!(
+                    ", aborted: producer ID {} from offset {}",
+                    transaction.producer_id.0, transaction.first.0
+                );
+            }
+        }
+        let consumer = self.world.consumer(number);
+        let meaning = Meaning::Fetched(partition.index, delivered.to_vec());
+        self.rows.push(Row::message(
+            self.world.partition(partition.index),
+            consumer.clone(),
+            text,
+            meaning,
+        ));
+        for record in delivered {
+            self.add(
+                &consumer,
+                format!("delivers offset {}", record.offset.0),
+                Landmark,
+            );
+        }
+    }
+}

@@ -1,0 +1,16 @@
+//! The one notation for the steps of every model, as docs/how-transactions-work.md introduces it: requests, responses, and what the
+//! logs store. The terminal, the Explorers and the manual all draw from it.
+//!
+//! A step is an [`Event`], which consists of [`Row`]s. Each row has its text and its typed [`Meaning`]. Code that selects or explains
+//! steps reads only the meaning.
+
+mod actions;
+mod effects;
+mod messages;
+mod names;
+mod row;
+
+pub(crate) use actions::{event, headline};
+pub use names::Actor;
+pub(crate) use names::Names;
+pub use row::{Event, Meaning, Response, Row};

@@ -1,0 +1,156 @@
+//! A step as rows of a chart.
+
+use super::names::Actor;
+use fencepost_spec::coordinator::TransactionMetadata;
+use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::message::{Message, RequestKind};
+use fencepost_spec::partition::Record;
+use fencepost_spec::types::{Ghost, PartitionIndex};
+use std::{fmt, iter};
+
+/// One step.
+pub struct Event {
+    pub headline: Row,
+    /// What it stores and sends, and what applications learn, in that order.
+    pub effects: Vec<Row>,
+}
+
+impl Event {
+    pub fn rows(&self) -> impl Iterator<Item = &Row> {
+        iter::once(&self.headline).chain(&self.effects)
+    }
+
+    pub fn meanings(&self) -> impl Iterator<Item = &Meaning> {
+        self.rows().map(|row| &row.meaning)
+    }
+}
+
+/// A message to an actor, or something that happens at it.
+#[derive(Clone, PartialEq)]
+pub struct Row {
+    pub sender: Option<Actor>,
+    pub actor: Actor,
+    pub text: String,
+    pub meaning: Meaning,
+}
+
+#[derive(Clone, PartialEq)]
+pub enum Meaning {
+    /// A request of a client or a broker arrives.
+    Request(Message),
+    /// A response to a producer.
+    Response(Response),
+    /// A response that is not a message of the protocol model.
+    OtherResponse {
+        is_error: bool,
+    },
+    /// A consumer receives these records.
+    Fetched(PartitionIndex, Vec<Record>),
+    /// A partition appends a record or a marker.
+    Appended(PartitionIndex, Record),
+    /// An entry is in the transaction log's leader, but not yet replicated.
+    Proposed(TransactionMetadata),
+    /// An entry of the transaction log is replicated.
+    Logged(TransactionMetadata),
+    /// An application asks to commit or abort this transaction.
+    EndRequested(Ghost),
+    /// An application learns how this transaction has ended.
+    Outcome(Ghost),
+    StableOffset,
+    /// Something that no excerpt may omit, such as a new leader or a lost record.
+    Landmark,
+    /// Something ordinary that is worth seeing if its step is shown.
+    Routine,
+    /// A broker's or client's bookkeeping.
+    Internal,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub struct Response {
+    pub message: Message,
+    /// `None` for Produce.
+    pub request: Option<RequestKind>,
+    pub error: ErrorCode,
+    /// False if the producer has stopped waiting for it.
+    pub is_awaited: bool,
+}
+
+impl Response {
+    pub fn responds_to(&self, request: &Message) -> bool {
+        let asked = match *request {
+            Message::InitProducerId(request) => request.correlation,
+            Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {
+                request.correlation
+            }
+            Message::EndTxn(request) => request.correlation,
+            Message::TxnOffsetCommit(request) => request.correlation,
+            Message::OffsetFetch(correlation) => correlation,
+            Message::Produce(batch) => {
+                return self.message
+                    == Message::ProduceAnswer {
+                        correlation: batch.correlation,
+                        identity: batch.identity,
+                        partition: batch.partition,
+                        sequence: batch.sequence,
+                        error: self.error,
+                    };
+            }
+            _ => return false,
+        };
+        match self.message {
+            Message::CoordinatorAnswer(response) => response.correlation == asked,
+            Message::TxnOffsetCommitAnswer { correlation, .. }
+            | Message::OffsetFetchAnswer { correlation, .. } => correlation == asked,
+            _ => false,
+        }
+    }
+}
+
+impl Row {
+    pub(crate) fn at(actor: Actor, text: impl Into<String>, meaning: Meaning) -> Self {
+        Self {
+            sender: None,
+            actor,
+            text: text.into(),
+            meaning,
+        }
+    }
+
+    pub(crate) fn message(
+        sender: Actor,
+        recipient: Actor,
+        text: impl Into<String>,
+        meaning: Meaning,
+    ) -> Self {
+        Self {
+            sender: Some(sender),
+            ..Self::at(recipient, text, meaning)
+        }
+    }
+
+    /// Adds what is unusual about the step, which makes it a landmark unless it is a request.
+    pub(crate) fn qualified(mut self, clause: &str) -> Self {
+        self.text = format!("{}, {clause}", self.text);
+        if !matches!(self.meaning, Meaning::Request(_)) {
+            self.meaning = Meaning::Landmark;
+        }
+        self
+    }
+
+    /// Whether a chart omits it unless it has to explain this very step.
+    pub fn is_internal(&self) -> bool {
+        matches!(
+            self.meaning,
+            Meaning::Internal | Meaning::Proposed(_) | Meaning::EndRequested(_)
+        )
+    }
+}
+
+impl fmt::Display for Row {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(sender) = &self.sender {
+            write!(f, "{sender} -> ")?;
+        }
+        write!(f, "{}: {}", self.actor, self.text)
+    }
+}
