@@ -9,7 +9,8 @@ use fencepost_tests::cpu;
 use fencepost_tests::program::{program, root};
 use serde_json::Value;
 
-use crate::docs::page::{Page, check_pages};
+use crate::docs::page::{Page, UPDATE, check_pages};
+use crate::docs::transcript;
 
 /// These commands run until they are interrupted, so they are only parsed.
 const SERVERS: [&str; 3] = ["serve", "explore", "record"];
@@ -18,7 +19,17 @@ const SERVERS: [&str; 3] = ["serve", "explore", "record"];
 fn command_lines(page: &Page) -> impl Iterator<Item = Vec<String>> {
     let shell = page.blocks.iter().filter(|it| it.info.starts_with("sh"));
     let scripts = shell.map(|it| &it.text).chain(&page.inline_code);
-    let lines = scripts.flat_map(|it| logical_lines(it));
+    let consoles = page
+        .blocks
+        .iter()
+        .filter(|it| it.info.starts_with("console"));
+    let typed = consoles
+        .flat_map(|it| transcript::commands(&it.text))
+        .map(|(command, _)| command);
+    let lines = scripts
+        .cloned()
+        .chain(typed)
+        .flat_map(|it| logical_lines(&it));
     lines
         .filter(|line| line.starts_with("fencepost ") || line.starts_with("cargo "))
         .map(|line| words(&line))
@@ -36,21 +47,23 @@ fn words(line: &str) -> Vec<String> {
     shlex::split(line).unwrap_or_else(|| panic!("unbalanced quotes: {line}"))
 }
 
-/// Runs `fencepost`, and describes the failure if it exits with another code than `expected`.
-fn run(arguments: &[String], directory: &Path, expected: i32) -> Option<String> {
+/// Runs `fencepost` and returns its output, or describes the failure if it exits with another code than `expected`.
+fn run(arguments: &[String], directory: &Path, expected: i32) -> Result<String, String> {
     let output = Command::new(program())
         .args(arguments)
         .current_dir(directory)
         .output()
         .expect("the program runs");
-    (output.status.code() != Some(expected)).then(|| {
-        format!(
-            "{arguments:?}: {}, expected {expected}\n{}{}",
-            output.status,
-            String::from_utf8_lossy(&output.stdout),
-            String::from_utf8_lossy(&output.stderr),
-        )
-    })
+    let [stdout, stderr] =
+        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    if output.status.code() != Some(expected) {
+        return Err(format!(
+            "{arguments:?}: {}, expected {expected}\n{stdout}{stderr}",
+            output.status
+        ));
+    }
+    // Beside a result, stderr has only progress.
+    Ok(if stdout.is_empty() { stderr } else { stdout }.into_owned())
 }
 
 #[test]
@@ -64,7 +77,7 @@ fn fencepost_commands_and_options_exist() {
             // With a final --help, clap parses the arguments before it and runs nothing.
             let own = words[prefix.len()..].split(|it| it == "--").next()?;
             let arguments = [own, &["--help".to_owned()]].concat();
-            run(&arguments, &root(), 0)
+            run(&arguments, &root(), 0).err()
         });
         problems.collect()
     });
@@ -134,15 +147,50 @@ fn examples_exit_as_documented() {
                 problems.extend(
                     logical_lines(&script)
                         .iter()
-                        .filter_map(|line| run_example(line, directory.path())),
+                        .filter_map(|line| run_example(line, directory.path())?.err()),
                 );
+            } else if block.info == "console" {
+                problems.extend(check_transcript(
+                    page,
+                    &block.text,
+                    &broker.address().to_string(),
+                    directory.path(),
+                ));
             }
         }
         problems
     });
 }
 
-fn run_example(line: &str, directory: &Path) -> Option<String> {
+fn check_transcript(page: &Page, block: &str, broker: &str, directory: &Path) -> Vec<String> {
+    let mut problems = Vec::new();
+    for (command, shown) in transcript::commands(block) {
+        let line = command.replace("\\\n", " ").replace("HOST:PORT", broker);
+        let actual = match run_example(&line, directory) {
+            Some(Ok(output)) => output.replace(broker, "HOST:PORT"),
+            Some(Err(problem)) => {
+                problems.push(problem);
+                continue;
+            }
+            None => {
+                problems.push(format!(
+                    "`{command}` cannot run here; mark its block `console no_run`"
+                ));
+                continue;
+            }
+        };
+        let [old, new] = [&shown, &actual].map(|output| format!("$ {command}\n{output}"));
+        if !transcript::is_excerpt(&shown, &actual)
+            && !page.update(|text| text.replacen(&old, &new, 1))
+        {
+            problems.push(format!("out of date; {UPDATE}=1 would write:\n{new}"));
+        }
+    }
+    problems
+}
+
+/// `None` for a server or another program.
+fn run_example(line: &str, directory: &Path) -> Option<Result<String, String>> {
     let arguments = words(line.strip_prefix("fencepost ")?);
     if SERVERS.contains(&arguments[0].as_str()) {
         return None;
@@ -152,5 +200,6 @@ fn run_example(line: &str, directory: &Path) -> Option<String> {
         arguments[0] != "txn" || line.contains("--bootstrap"),
         "{line}"
     );
-    run(&arguments, directory, i32::from(line.ends_with("(exit 1)")))
+    let expected = (1..=3).find(|code| line.ends_with(&format!("(exit {code})")));
+    Some(run(&arguments, directory, expected.unwrap_or(0)))
 }

@@ -4,7 +4,6 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Command;
 use std::time::Duration;
-use std::{env, fs};
 
 use fencepost_broker::{Broker, Settings};
 use fencepost_conformance::suite::wire::{
@@ -18,21 +17,15 @@ use kafka_protocol::messages::ApiKey;
 use serde_json::Value;
 
 use crate::docs::diagrams;
-use crate::docs::page::{Page, check_pages};
+use crate::docs::page::{Page, UPDATE, check_pages};
 
 const START: &str = "<!-- generated: ";
 const END: &str = "<!-- end -->";
-const UPDATE: &str = "FENCEPOST_UPDATE_DOCS";
 
 #[test]
 fn generated_blocks_are_current() {
     check_pages(|page| {
-        let current = regenerate(page);
-        if current == page.text {
-            return Vec::new();
-        }
-        if env::var_os(UPDATE).is_some() {
-            fs::write(&page.path, current).expect("a writable page");
+        if regenerate(&page.text, page) == page.text || page.update(|text| regenerate(text, page)) {
             return Vec::new();
         }
         vec![format!("out of date; rerun this test with {UPDATE}=1")]
@@ -83,9 +76,9 @@ fn every_assumption_is_lifted_or_has_a_source() {
     }
 }
 
-fn regenerate(page: &Page) -> String {
+fn regenerate(text: &str, page: &Page) -> String {
     let mut result = String::new();
-    let mut lines = page.text.split_inclusive('\n');
+    let mut lines = text.split_inclusive('\n');
     while let Some(line) = lines.next() {
         result += line;
         if let Some(name) = line.strip_prefix(START) {
@@ -98,7 +91,7 @@ fn regenerate(page: &Page) -> String {
 
 fn generate(name: &str, page: &Page) -> String {
     if let Some((trace, first_step)) = name.split_once(" from step ") {
-        let trace = fs::read_to_string(root().join("tests/traces/tour").join(trace)).expect(name);
+        let trace = root().join("tests/traces/tour").join(trace);
         return fenced(
             "mermaid",
             &diagrams::sequence(&trace, first_step.parse().expect(name)),

@@ -9,3 +9,4 @@ mod example;
 mod generated;
 mod links;
 mod page;
+mod transcript;

@@ -1,11 +1,13 @@
 //! The repository's Markdown pages, parsed.
 
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Mutex};
+use std::{env, fs};
 
 use fencepost_tests::program::root;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
+
+pub(crate) const UPDATE: &str = "FENCEPOST_UPDATE_DOCS";
 
 /// Read once, so that no test sees a page while it is being regenerated.
 pub(crate) static PAGES: LazyLock<Vec<Page>> = LazyLock::new(|| {
@@ -47,6 +49,18 @@ pub(crate) struct CodeBlock {
 }
 
 impl Page {
+    /// Rewrites the file if [`UPDATE`] is set, and returns whether it did. Several tests may update one page.
+    pub(crate) fn update(&self, edit: impl FnOnce(&str) -> String) -> bool {
+        static WRITING: Mutex<()> = Mutex::new(());
+        if env::var_os(UPDATE).is_none() {
+            return false;
+        }
+        let _writing = WRITING.lock();
+        let text = fs::read_to_string(&self.path).expect("a UTF-8 page");
+        fs::write(&self.path, edit(&text)).expect("a writable page");
+        true
+    }
+
     fn read(path: &Path) -> Self {
         let mut page = Self {
             path: path.canonicalize().expect("the page exists"),
