@@ -24,6 +24,10 @@ fn command(defect: &Defect) -> Vec<&'static str> {
     words
 }
 
+fn unwrapped(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
 /// Runs the documented command, and returns the path of its trace.
 fn shown_by_the_model(defect: &Defect, folder: &Path) -> String {
     let folder_name = folder.to_str().expect("a UTF-8 path");
@@ -37,7 +41,7 @@ fn shown_by_the_model(defect: &Defect, folder: &Path) -> String {
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(code(&output), 0, "{defect:?}: {text}{}", stderr(&output));
     let is_step = |line: &&str| line.starts_with("   ");
-    let steps = String::from_iter(text.lines().filter(is_step));
+    let steps = unwrapped(&String::from_iter(text.lines().filter(is_step)));
     for phrases in [defect.result, defect.cause] {
         let rest = phrases
             .split(" … ")
@@ -48,7 +52,10 @@ fn shown_by_the_model(defect: &Defect, folder: &Path) -> String {
             defect.number
         );
     }
-    assert!(text.contains(&defect.to_string()), "{defect}: {text}");
+    assert!(
+        unwrapped(&text).contains(&defect.to_string()),
+        "{defect}: {text}"
+    );
     let mut saved = fs::read_dir(folder)
         .expect("a folder")
         .map(|file| file.expect("a file").path().display().to_string());

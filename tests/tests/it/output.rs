@@ -130,13 +130,13 @@ fn a_known_violation_that_a_complete_search_lacks_is_a_failure() {
 #[test]
 fn the_deciding_marker_is_among_the_relevant_steps() {
     let text = run(&["check", "hanging"], 0);
-    assert!(text.contains("p0: handles WriteTxnMarkers"), "{text}");
+    assert!(text.contains("p0: WriteTxnMarkers"), "{text}");
     let unfenced = "init.fence_bumps_epoch=off";
     let text = run(
         &["check", "zombie", "--rules", "tv1", "--rule", unfenced],
         1,
     );
-    assert!(text.contains("p0: handles WriteTxnMarkers"), "{text}");
+    assert!(text.contains("p0: WriteTxnMarkers"), "{text}");
 }
 
 #[test]
@@ -149,8 +149,7 @@ fn find_prefers_the_trace_with_the_fewest_faults() {
     assert!(text.contains(" start"), "{text}");
 }
 
-const NAMES: &str =
-    "P is a producer, P0 its first transaction, p0 a partition; 1/0 is producer ID 1 at epoch 0.";
+const NAMES: &str = "P is a producer, p0 a partition, and 1/0 is producer ID 1 at epoch 0.";
 
 #[test]
 fn find_marks_the_steps_that_make_a_condition_true() {
@@ -227,7 +226,7 @@ fn replay_shows_the_response_to_an_arbitrary_client() {
     std::fs::write(&path, trace).expect("the file is writable");
     let text = run(&["replay", path.to_str().expect("a UTF-8 path")], 0);
     assert!(
-        text.contains("rejected with TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
+        text.contains("coordinator -> S: TRANSACTIONAL_ID_AUTHORIZATION_FAILED"),
         "{text}"
     );
 }
@@ -235,7 +234,10 @@ fn replay_shows_the_response_to_an_arbitrary_client() {
 /// The producer state is empty until it is rebuilt, which is not the same as nothing open.
 #[test]
 fn the_last_stable_offset_is_shown_as_unknown_during_recovery() {
-    let text = run(&["replay", "S9_m35a_storage_tv2.trace"], 0);
+    let text = run(
+        &["export", "--format", "html", "S9_m35a_storage_tv2.trace"],
+        0,
+    );
     assert!(text.contains("last_stable_offset: "), "{text}");
     assert!(
         text.contains("-> not known before it has recovered"),

@@ -182,7 +182,7 @@ fn a_chart_draws_each_message_from_its_sender_and_names_the_violation() {
     let lane = |name: &str| {
         let line = chart
             .lines()
-            .find(|line| line.ends_with(&format!(" as {name}")));
+            .find(|line| line.ends_with(&format!(" as Producer {name}")));
         let line = line.and_then(|line| line.trim().strip_prefix("participant "));
         line.and_then(|line| line.split(' ').next())
             .unwrap_or_else(|| panic!("{name}: {chart}"))

@@ -11,6 +11,7 @@ use crate::plan::condition::{Plan, Scope};
 use crate::reachability::{Found, Match, Outcome, Report, find};
 use crate::select::{self, Run};
 use crate::traces::text::{self, NAMES};
+use crate::wrap;
 use crate::{idle, program, warnings};
 use fencepost_spec::query::{EXAMPLES, ParseError, Query};
 use fencepost_spec::scenario::{self, Profile};
@@ -219,7 +220,7 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
             .or(trace.violates())
             .map(|id| text::harm(run, id)),
     );
-    text.extend(Defect::found_in(trace).map(|it| format!("  {it}\n")));
+    text.extend(Defect::found_in(trace).map(|it| wrap::after("  ", &it.to_string())));
     if !verbose {
         let (program, arguments) = (program::name(), &found.arguments);
         let _ = writeln!(text, "\nAll steps:  {program} find {arguments} --verbose");

@@ -189,9 +189,6 @@ impl Effects<'_> {
             if matches!(record.kind, RecordKind::Marker(_)) && old.log.iter().any(ends_another) {
                 text += &format!(", meant for {}", world.transaction(record.ghost));
             }
-            if record.offset >= new.high_watermark {
-                text += ", not yet replicated";
-            }
             self.add(&actor, text, Meaning::Appended(new.index, *record));
         }
     }

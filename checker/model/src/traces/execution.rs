@@ -5,6 +5,7 @@ use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
+use fencepost_spec::message::Message;
 use fencepost_spec::trace::{Change, Fact, Line, changes};
 use fencepost_spec::world;
 
@@ -13,7 +14,7 @@ pub struct Execution {
     /// The initial state, then the state after each step.
     pub states: Vec<Vec<Fact>>,
     /// The same states of the protocol's actors. Empty if the model has none.
-    pub(crate) actors: Vec<world::State>,
+    pub actors: Vec<world::State>,
     /// The properties that the last state violates.
     pub violated: Vec<Id>,
     /// The records for which those properties fail: property, partition name, offset.
@@ -77,6 +78,9 @@ impl Execution {
         });
         let mut steps: Vec<_> = actions.iter().enumerate().map(step).collect();
         draw_responses_once(&mut steps);
+        if let Some(actors) = M::actors(last) {
+            mark_responses_in_flight(&mut steps, &actors.network);
+        }
         Self {
             steps,
             actors: states.iter().filter_map(M::actors).cloned().collect(),
@@ -200,6 +204,16 @@ fn draw_responses_once(steps: &mut [Step]) {
                 steps[at].event.headline.sender = effects.remove(position).sender;
                 break;
             }
+        }
+    }
+}
+
+/// Otherwise a producer would seem to ignore a response that has not reached it.
+fn mark_responses_in_flight(steps: &mut [Step], network: &[Message]) {
+    for row in steps.iter_mut().flat_map(|step| &mut step.event.effects) {
+        if matches!(row.meaning, Meaning::Response(response) if response.is_awaited && network.contains(&response.message))
+        {
+            row.text += " (still in flight)";
         }
     }
 }

@@ -42,22 +42,22 @@ fn each_known_tv2_violation_shows_its_cause() {
     let explorer = Explorer::start(&[]);
     for (scenario, property, evidence) in [
         ("leaderless", "S1", "browse/KAFKA-20734"),
-        ("operator", "S1", "abort marker 1/"),
-        ("two-phase", "S7", "Produce response INVALID_TXN_STATE"),
-        ("bump-retry", "S7", "EndTxn response PRODUCER_FENCED"),
-        ("stale-coordinator", "S7", "Fault: elects"),
-        ("fsync-never-power-cut", "S1", "Fault: loses power"),
-        ("group-deleted-topic-by-name", "S6", "Fault: deletes topic"),
-        ("compaction-replica", "S2", "Fault: p0 is compacted"),
+        ("operator", "S1", "abort marker"),
+        ("two-phase", "S7", "Produce fails with INVALID_TXN_STATE"),
+        ("bump-retry", "S7", "EndTxn fails with PRODUCER_FENCED"),
+        ("stale-coordinator", "S7", "is elected [fault]"),
+        ("fsync-never-power-cut", "S1", "loses power"),
+        ("group-deleted-topic-by-name", "S6", "deletes topic"),
+        ("compaction-replica", "S2", "is compacted [fault]"),
         ("replicas-unclean", "L1", "from outside the ISR"),
-        ("replicas-compaction", "S2", "Fault: compacts its log"),
+        ("replicas-compaction", "S2", "compacts its log"),
     ] {
         let cause = view(
             &explorer,
             &format!("/at/{scenario}/tv2/none/{property}"),
             "cause",
         );
-        for expected in ["Cause: ", "fault-band", evidence] {
+        for expected in ["Cause: ", "Harm: ", "fault-band", evidence] {
             assert!(
                 cause.contains(expected),
                 "{scenario} lacks {expected}: {cause}"
@@ -73,7 +73,7 @@ fn a_mutant_of_the_shards_shows_the_election_that_loses_its_decision() {
         "/at/shards-elections/tv2/H01/S3",
         "cause",
     );
-    assert!(cause.contains("Fault: elects a leader"), "{cause}");
+    assert!(cause.contains("elects a leader"), "{cause}");
 }
 
 #[test]
