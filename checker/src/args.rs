@@ -23,12 +23,13 @@ use clap_complete::Shell;
 use fencepost_bench::Bench;
 use fencepost_incident::Explain;
 use fencepost_model::args::{OutputOptions, help};
+use fencepost_model::wrap;
 use std::path::PathBuf;
 
 /// A bounded model checker, conformance suite and broker for Kafka transactions.
 #[derive(Debug, Parser)]
 #[command(name = "fencepost", version, arg_required_else_help = true)]
-#[command(help_template = help::template::<Command>())]
+#[command(help_template = help::template::<Command>(), max_term_width = wrap::COLUMNS)]
 #[command(
     after_help = "Exit codes: 0 everything as expected, 1 a finding, 2 usage or unreadable input, \
                   3 no broker responds, 4 internal error.\nResults go to stdout, progress to stderr."
@@ -81,7 +82,7 @@ pub(crate) enum Command {
     Serve(Serve),
     /// Test an application for exactly-once processing under injected faults.
     #[command(
-        after_help = "Example:\n  fencepost chaos --input orders --output invoices --group billing -- python3 app.py\n\n\
+        after_help = "Example:\n  fencepost chaos --input orders --output invoices --group billing \\\n    -- python3 app.py\n\n\
                       Exit codes: 0 exactly once in every tested run, 1 a violation, 2 nothing was checked or inconclusive."
     )]
     Chaos(Chaos),
@@ -225,6 +226,7 @@ mod tests {
             let name = command.get_name();
             assert!(help.contains(&format!("\n  {name} ")), "{name}");
             let example = command.get_after_help().expect(name).to_string();
+            let example = example.replace("\\\n", "");
             let line = example.split(['\n', '>', '|']).nth(1).expect(name);
             let words = line
                 .split('"')

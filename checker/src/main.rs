@@ -2,8 +2,9 @@
 
 use clap::Parser;
 use fencepost_checker::{Arguments, execute};
+use fencepost_model::args::help;
+use fencepost_model::exit::Failure;
 use fencepost_model::reports;
-use std::io::{self, Write};
 use std::process::ExitCode;
 
 /// A search makes millions of small allocations, which take half as long as with the system allocator.
@@ -15,11 +16,10 @@ fn main() -> ExitCode {
         if error.use_stderr() {
             reports::fail_unparsed(error.to_string());
         }
-        error.exit()
+        help::exit(&error)
     });
     execute(&arguments).unwrap_or_else(|error| {
-        // If stderr is closed, the exit code still reports the error.
-        let _ = writeln!(io::stderr(), "error: {error}");
+        Failure::print_message(&error.to_string());
         error.exit_code()
     })
 }

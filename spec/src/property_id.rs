@@ -56,11 +56,11 @@ macro_rules! table {
                 1 << self as u32
             }
 
-            /// Parses a property ID, ignoring case.
+            /// Parses a property's ID or its name, such as `S1`, `no lost commit` or `no-lost-commit`, ignoring case.
             pub fn parse(name: &str) -> Option<Self> {
                 PROPERTIES
                     .iter()
-                    .find(|r| r.id.name().eq_ignore_ascii_case(name))
+                    .find(|r| r.id.name().eq_ignore_ascii_case(name) || crate::spelling::is_same_name(r.name, name))
                     .map(|r| r.id)
             }
 

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 use fencepost_model::address::DEFAULT_ADDRESS;
-use fencepost_model::args::help::example;
+use fencepost_model::args::help::{self, example};
 use fencepost_model::args::{RulesArg, UserInputs, time};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,6 +35,10 @@ pub enum Ui {
 
 /// `fencepost explore`.
 #[derive(Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("What to open", "rules scenario rule mutant at"),
+    ("Server", "ui address traces models idle"),
+]))]
 pub struct Explore {
     /// A scenario by name, or a trace file, which opens at its last step; without one, the start
     /// page.
@@ -49,7 +53,7 @@ pub struct Explore {
     /// Enable this mutant, and open its counterexample if it has one.
     #[arg(long, value_name = "ID")]
     pub mutant: Option<String>,
-    /// Find the shortest counterexample of this property and open it.
+    /// Find the shortest counterexample of this property, such as atomicity or S3, and open it.
     #[arg(long, value_name = "PROPERTY")]
     pub at: Option<String>,
     /// The web UI.

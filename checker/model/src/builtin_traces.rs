@@ -1,5 +1,6 @@
 //! The project's saved traces, embedded in the binary.
 
+use crate::exit::{Failure, closest};
 use include_dir::{Dir, include_dir};
 use std::path::Path;
 
@@ -25,6 +26,20 @@ pub fn find(name: &Path) -> Option<&'static str> {
     };
     let path = names().into_iter().find(is_it)?;
     TRACES.get_file(path)?.contents_utf8()
+}
+
+/// The error for a missing file whose name resembles that of a built-in trace.
+pub(crate) fn misspelt(path: &Path) -> Option<Failure> {
+    let name = path
+        .to_str()
+        .filter(|name| !name.contains('/') && !path.exists())?;
+    closest(name, &Vec::from_iter(file_names()))?;
+    Some(Failure::unlisted(
+        "trace",
+        name,
+        file_names(),
+        "replay --list",
+    ))
 }
 
 #[cfg(test)]

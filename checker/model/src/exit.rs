@@ -1,7 +1,8 @@
 //! Exit codes and errors.
 
-use crate::progress;
+use crate::{program, progress, wrap};
 use fencepost_search::StorageError;
+use fencepost_spec::spelling::did_you_mean;
 use fencepost_spec::trace::Unreadable;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -51,7 +52,7 @@ pub enum Failure {
         what: &'static str,
         /// The name given.
         name: String,
-        /// A spelling suggestion, or the valid names.
+        /// The nearest names, and where to find the others.
         expected: String,
     },
     /// Invalid or conflicting arguments.
@@ -95,21 +96,36 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// The error for a name that is not among `expected`.
+    /// The error for a name that is not among `expected`, which are few enough to list.
     pub fn unknown<'a>(
         what: &'static str,
         name: &str,
         expected: impl IntoIterator<Item = &'a str>,
     ) -> Self {
-        let known: Vec<_> = expected.into_iter().collect();
-        let expected = match closest(name, &known) {
-            Some(closest) => format!("did you mean `{closest}`?"),
-            None => format!("expected one of {}", known.join(", ")),
-        };
+        let known = Vec::from_iter(expected);
+        let suggestion = did_you_mean(name, known.iter().copied());
         Self::Unknown {
             what,
             name: name.to_owned(),
-            expected,
+            expected: format!("{suggestion}\nThe choices are: {}.", known.join(", ")),
+        }
+    }
+
+    /// The error for a name that is not among those that the command `listing` prints.
+    pub fn unlisted<'a>(
+        what: &'static str,
+        name: &str,
+        known: impl Iterator<Item = &'a str>,
+        listing: &str,
+    ) -> Self {
+        let suggestion = did_you_mean(name, known);
+        Self::Unknown {
+            what,
+            name: name.to_owned(),
+            expected: format!(
+                "{suggestion}\n`{} {listing}` lists them all.",
+                program::name()
+            ),
         }
     }
 
@@ -131,8 +147,9 @@ impl Failure {
     /// Prints an error message on stderr.
     pub fn print_message(message: &str) {
         progress::clear();
+        let text = wrap::for_stream(&io::stderr(), &format!("error: {message}"));
         // If stderr is closed, the exit code still reports the failure.
-        let _ = writeln!(io::stderr(), "error: {message}");
+        let _ = writeln!(io::stderr(), "{text}");
     }
 }
 

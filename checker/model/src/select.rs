@@ -20,6 +20,11 @@ pub type Run = (&'static Entry, RuleSet);
 
 /// The scenario with this name or inline definition, such as `like: late;faults: timer 2`.
 pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
+    if is_address(name) {
+        return Err(Failure::Usage(format!(
+            "`{name}` is an address, not a scenario. To test that broker, run:\n  fencepost conform --bootstrap {name}"
+        )));
+    }
     if name.contains(':') {
         return scenario::named(name).map_err(|error| Failure::Usage(error.to_string()));
     }
@@ -37,6 +42,16 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
     scenario::find(name).ok_or_else(|| no_scenario(name, scenario::all().map(|e| e.name)))
 }
 
+/// Whether it is `HOST:PORT`, unlike the scenario line `partitions:2`.
+fn is_address(name: &str) -> bool {
+    name.rsplit_once(':').is_some_and(|(host, port)| {
+        let is_key = scenario::KEYS
+            .iter()
+            .any(|(key, _)| key.eq_ignore_ascii_case(host));
+        port.parse::<u16>().is_ok() && !is_key && !host.contains([' ', ';', '\n'])
+    })
+}
+
 /// The error for an invalid scenario name: either it is unknown, or it is a file, which must be passed differently.
 pub fn no_scenario<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Failure {
     let path = Path::new(name);
@@ -46,7 +61,10 @@ pub fn no_scenario<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Fail
         .flatten();
     match text.filter(|text| is_scenario(text)) {
         Some(_) => Failure::Usage(scenario_hint(path)),
-        None => Failure::unknown("scenario", name, known),
+        None if name.ends_with(".scenario") && !path.exists() => Failure::Usage(format!(
+            "no scenario or file `{name}`; a file is passed with --scenario"
+        )),
+        None => Failure::unlisted("scenario", name, known, "scenarios"),
     }
 }
 
@@ -59,10 +77,10 @@ pub fn not_under_these(name: &str, sets: impl Iterator<Item = RuleSet>) -> Failu
     ))
 }
 
-/// The property with this ID.
+/// The property with this ID or name.
 pub fn property(name: &str) -> Result<Id, Failure> {
-    Id::parse(name)
-        .ok_or_else(|| Failure::unknown("property", name, PROPERTIES.iter().map(|r| r.id.name())))
+    let known = PROPERTIES.iter().flat_map(|row| [row.id.name(), row.name]);
+    Id::parse(name).ok_or_else(|| Failure::unlisted("property", name, known, "properties"))
 }
 
 /// The runs of the named scenarios under the selected rule sets. A scenario that is named alone must support every rule set that

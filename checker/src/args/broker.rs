@@ -1,12 +1,18 @@
 //! The arguments of `fencepost serve`.
 
 use clap::Args;
+use fencepost_model::args::help;
 use std::path::PathBuf;
 
 /// `fencepost serve`.
 ///
 /// Settings have Kafka's names. The command line overrides the environment, which overrides the file.
 #[derive(Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("Settings", "config kafka-env add-scram fsync transaction-version set settings"),
+    ("Monitoring", "log log-format metrics"),
+    ("Testing", "nodes shards orders in-memory"),
+]))]
 pub(crate) struct Serve {
     /// Data directory. Defaults to a temporary directory that is deleted at shutdown.
     #[arg(long, value_name = "DIR")]

@@ -9,9 +9,9 @@ use clap::{Args, ValueEnum, value_parser};
 use fencepost_chaos::Selector;
 
 use fencepost_model::args::time;
+use fencepost_model::wrap;
 
-const ACTIONS: &str = "Actions of a schedule:
-  input=N[@REQUEST]    N records arrive, at once or while that request is in flight; the rest follows the last action
+const ACTIONS: &str = "  input=N[@REQUEST]    N records arrive, at once or while that request is in flight; the rest follows the last action
   wait                 the application processes the input so far
   join                 a second instance starts
   kill-older           one of two instances ends; also kill-newer, sigterm-older and sigterm-newer
@@ -19,9 +19,17 @@ const ACTIONS: &str = "Actions of a schedule:
   lose-dir             the same, and {dir} is emptied, except for what --setup has created
   KIND@REQUEST         the fault hits the next such request; :on=TOPIC and :skip=N select a later one";
 
+/// Wraps the second column, which clap would continue below the first.
+fn table(heading: &str, rows: &str) -> String {
+    const FIRST_COLUMN: usize = 23;
+    let rows = rows.lines().map(|row| row.split_at(FIRST_COLUMN));
+    let rows = String::from_iter(rows.map(|(name, text)| wrap::after(name, text)));
+    format!("{heading}:\n{rows}")
+}
+
 /// `fencepost chaos`.
 #[derive(Debug, Args)]
-#[command(after_long_help = format!("Faults by kind:\n{}\n{ACTIONS}", Selector::kinds()))]
+#[command(after_long_help = table("Faults by kind", &Selector::kinds()) + "\n" + &table("Actions of a schedule", ACTIONS))]
 pub(crate) struct Chaos {
     /// A topic that the application consumes (repeatable). Omit it for an outbox relay.
     #[arg(

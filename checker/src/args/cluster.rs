@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use fencepost_cluster::{parse_member, parse_members};
 
 use super::client::ClientArgs;
-use fencepost_model::args::time;
+use fencepost_model::args::{help, time};
 
 /// `fencepost cluster`.
 #[derive(Debug, Subcommand)]
@@ -18,7 +18,8 @@ pub(crate) enum Cluster {
     /// Run it once on each founding node, with the same voters, then start all of them with `fencepost serve`. A single
     /// node's directory keeps its data if that node is the only voter; this cannot be undone.
     #[command(
-        after_help = "Example:\n  fencepost cluster init --data-dir n1 --cluster-id shop --node-id 1 --voters 1@127.0.0.1:9191,2@127.0.0.1:9192,3@127.0.0.1:9193"
+        override_usage = "fencepost cluster init [OPTIONS] --data-dir <DIR> --cluster-id <NAME>\n         --node-id <N> --voters <ID@HOST:PORT,...>",
+        after_help = "Example:\n  fencepost cluster init --data-dir n1 --cluster-id shop --node-id 1 \\\n    --voters 1@127.0.0.1:9191,2@127.0.0.1:9192,3@127.0.0.1:9193"
     )]
     Init(ClusterInit),
     /// Make a stopped member the only voter of a new cluster, after a majority is lost or has moved.
@@ -26,7 +27,7 @@ pub(crate) enum Cluster {
     /// Writes that had not reached this member are lost, even if they were acknowledged. The other members cannot join with
     /// their data: add them again on empty directories.
     #[command(
-        after_help = "Example:\n  fencepost cluster recover --data-dir n1 --voters 1@127.0.0.1:9191 --accept-data-loss"
+        after_help = "Example:\n  fencepost cluster recover --data-dir n1 --voters 1@127.0.0.1:9191 \\\n    --accept-data-loss"
     )]
     Recover(ClusterRecover),
     /// Show each shard's leader, its members and their lag. Exits with 1 if a shard has no leader.
@@ -94,6 +95,9 @@ pub(crate) enum Cluster {
 
 /// `fencepost cluster init`.
 #[derive(Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("Shards", "shard shards controllers"),
+]))]
 pub(crate) struct ClusterInit {
     /// Data directory. It is created if it does not exist.
     #[arg(long, value_name = "DIR")]
@@ -123,6 +127,9 @@ pub(crate) struct ClusterInit {
 
 /// `fencepost cluster recover`.
 #[derive(Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("Inspect first", "dry-run verify bootstrap command-config"),
+]))]
 pub(crate) struct ClusterRecover {
     /// The member's data directory, or a copy of it. For the output of `fencepost backup`, use `fencepost restore`.
     #[arg(long, value_name = "DIR")]

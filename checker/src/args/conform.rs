@@ -3,7 +3,7 @@
 use super::client::ClientArgs;
 use clap::{Args, ValueEnum};
 use fencepost_conformance::suite::{Configuration, Format, Level, UnknownFormat};
-use fencepost_model::args::{RulesArg, Shard};
+use fencepost_model::args::{RulesArg, Shard, help};
 use std::path::PathBuf;
 
 /// Which scenarios `conform` takes where none is named.
@@ -22,6 +22,13 @@ pub(crate) enum ConformProfile {
 
 /// `fencepost conform`.
 #[derive(Clone, Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("Compare our state machines with the model", "scenario rules profile traces"),
+    ("Compare Kafka's coordinator with the model", "kafka-classes rule"),
+    ("Test a broker over the wire", "bootstrap command-config kafka serve transaction-version probe"),
+    ("Select a broker's cases", "walk seed parallel level list"),
+    ("A broker's verdict and reports", "known-failures write-known-failures guarantees report"),
+]))]
 pub(crate) struct Conform {
     /// Scenarios: names, files, or lines joined by `;`. With a broker or --list: case IDs, areas or glob patterns, such as 'end/1?' or 'tour/*'.
     #[arg(value_name = "NAME")]

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use fencepost_model::args::help;
 
 use super::ProfileArg;
 
@@ -15,6 +16,10 @@ fn nodes(text: &str) -> Result<u8, &'static str> {
 
 /// `fencepost simulate`.
 #[derive(Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("What to simulate", "nodes shards seeds seed profile"),
+    ("Histories and recordings", "judge history events"),
+]))]
 pub(crate) struct Simulate {
     /// The number of nodes: 1, or a replicated cluster of 3 to 7.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = nodes)]

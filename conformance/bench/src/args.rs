@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 
+use fencepost_model::args::help;
 use fencepost_model::exit::Failure;
 
 /// What to measure.
@@ -38,7 +39,12 @@ pub struct Bench {
 
 /// Options of `fencepost bench broker`.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Options for `broker`")]
+#[command(mut_args = help::grouped(&[
+    ("Workload of `broker`", "load producers partitions fsync client rate gigabytes"),
+    ("Comparison of `broker`", "against baseline kafka-set"),
+    ("Timing of `broker`", "seconds samples warm-up"),
+    ("Clusters of `broker`", "shards nodes cpu-limit"),
+]))]
 pub struct BrokerLoad {
     /// Workloads, comma-separated [default: commits].
     #[arg(

@@ -219,14 +219,17 @@ pub(super) fn words(text: &str) -> Vec<String> {
         spaced.push(letter);
         before = letter;
     }
-    // A copula may stand within a phrase: `commit is acknowledged`.
-    let is_copula = |word: &str| ["is", "was"].iter().any(|it| word.eq_ignore_ascii_case(it));
     let all: Vec<_> = spaced
         .split_whitespace()
         .filter(|it| !is_copula(it))
         .collect();
     let (mut words, mut at) = (Vec::new(), 0);
     while let Some(word) = all.get(at) {
+        if let Some((id, length)) = property_name(&all[at..]) {
+            words.push(id.name().to_owned());
+            at += length;
+            continue;
+        }
         let begins = |(phrase, _): &&(&[&str], &str)| {
             let here = all[at..].iter().take(phrase.len());
             here.len() == phrase.len() && here.zip(*phrase).all(|(a, b)| a.eq_ignore_ascii_case(b))
@@ -245,6 +248,22 @@ pub(super) fn words(text: &str) -> Vec<String> {
         at += 1;
     }
     words
+}
+
+/// A copula may stand within a phrase: `commit is acknowledged`.
+fn is_copula(word: &str) -> bool {
+    ["is", "was"].iter().any(|it| word.eq_ignore_ascii_case(it))
+}
+
+/// The property whose name the words begin with, and how many words that name has. It must become one token, because it may
+/// contain keywords, as `exactly once and in order` does.
+fn property_name(words: &[&str]) -> Option<(extended::Id, usize)> {
+    extended::PROPERTIES.iter().find_map(|row| {
+        let name = row.name.split(' ').filter(|word| !is_copula(word));
+        let here = words.get(..name.clone().count())?;
+        let matches = name.zip(here).all(|(a, b)| a.eq_ignore_ascii_case(b));
+        matches.then_some((row.id, here.len()))
+    })
 }
 
 /// Parses a transaction outcome, also as JSON traces spell it: `CommitTold`.

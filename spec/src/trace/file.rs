@@ -17,6 +17,7 @@ use super::{Line, Unreadable, expect};
 use crate::mutants::{self, MUTANTS, Mutant};
 use crate::properties::Id;
 use crate::scenario::{self, CATALOGUE, Entry, RuleSet};
+use crate::spelling;
 use crate::syntax::{header_line, lines};
 use crate::world::World;
 use std::{fmt, iter};
@@ -177,7 +178,7 @@ impl<'a> Parts<'a> {
         find(name).ok_or_else(|| Unreadable {
             line,
             what: format!("no {key} `{name}`"),
-            expected: format!("one of {}", known.collect::<Vec<_>>().join(", ")),
+            expected: spelling::expected("a known name", name, known),
         })
     }
 

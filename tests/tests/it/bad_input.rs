@@ -1,6 +1,11 @@
 //! Bad input gets one clear message that names what was expected, and its exit code; never a panic.
 
 use crate::support::{code, fencepost, stderr};
+use fencepost_model::traces::Trace;
+use fencepost_model::{model, select};
+use fencepost_spec::extended::PROPERTIES;
+use fencepost_spec::query::Query;
+use fencepost_spec::scenario::RuleSet;
 use std::fs;
 
 fn refused(arguments: &[&str], expected: &str) {
@@ -35,10 +40,81 @@ fn an_unknown_command_or_flag_is_a_usage_error() {
 }
 
 #[test]
-fn an_unknown_scenario_lists_the_valid_ones() {
-    refused(&["check", "nosuch"], "smoke");
-    refused(&["coverage", "nosuch"], "smoke");
-    refused(&["conform", "nosuch"], "smoke");
+fn an_unknown_name_gets_the_nearest_three() {
+    for (command, misspelt, meant) in [
+        ("check NAME", "smoek", "smoke"),
+        ("check NAME", "powercut", "power-cut"),
+        ("check like:NAME", "smoek", "smoke"),
+        ("coverage NAME", "smoek", "smoke"),
+        ("conform NAME", "smoek", "smoke"),
+        ("check --mutant NAME", "J01x", "J01"),
+        ("mutants NAME", "MO1a", "M01a"),
+        ("rules NAME", "verifcation", "verification"),
+        ("check smoke --rule NAME=on", "verifcation", "verification"),
+        ("properties NAME", "atomicty", "atomicity"),
+        ("table NAME", "EndTx", "EndTxn"),
+    ] {
+        for (name, nearest) in [(misspelt, meant), ("qqqqqq", "")] {
+            let output = fencepost(&Vec::from_iter(command.replace("NAME", name).split(' ')));
+            let message = stderr(&output);
+            assert!(code(&output) == 2 && message.len() < 400, "{message}");
+            assert!(
+                message.contains(&format!("did you mean `{nearest}")),
+                "{message}"
+            );
+            assert_eq!(message.matches("` or `").count(), 2, "{message}");
+        }
+    }
+    refused(
+        &["replay", "S1_leaderles_tv2.trace"],
+        "did you mean `S1_leaderless_tv2.trace`",
+    );
+}
+
+#[test]
+fn an_address_or_a_missing_file_is_not_taken_for_a_misspelt_scenario() {
+    refused(&["conform", "127.0.0.1:1"], "--bootstrap 127.0.0.1:1");
+    refused(&["check", "missing.scenario"], "no scenario or file");
+}
+
+#[test]
+fn the_name_of_a_property_works_wherever_its_id_does() {
+    for row in PROPERTIES {
+        let (id, word) = (row.id.name(), row.name.replace(' ', "-"));
+        let condition = |name: &str| {
+            format!("P Done and {name} is violated")
+                .parse::<Query>()
+                .expect(name)
+        };
+        for name in [row.name, &word, &row.name.to_uppercase()] {
+            assert_eq!(select::property(name).ok(), Some(row.id));
+            assert_eq!(condition(name).to_string(), condition(id).to_string());
+        }
+        let scenario = model::scenario(&format!("P: send p0;breaks: tv1 {word}")).expect(&word);
+        assert_eq!(scenario.known_violations(RuleSet::Tv1), [row.id]);
+        let file = trace(&[]);
+        let header = fs::read_to_string(file.path()).expect("a trace");
+        fs::write(
+            file.path(),
+            header.replace("holds", &format!("violates {word}")),
+        )
+        .expect("the file is writable");
+        assert_eq!(
+            Trace::read(file.path()).expect(&word).violates(),
+            Some(row.id)
+        );
+    }
+    refused(
+        &[
+            "explore",
+            "smoke",
+            "--at",
+            "atomicity",
+            "--address",
+            "127.0.0.1:0",
+        ],
+        "(S3) is not violated",
+    );
 }
 
 #[test]
@@ -49,15 +125,7 @@ fn a_case_id_without_a_broker_suggests_bootstrap() {
 }
 
 #[test]
-fn an_unknown_mutant_lists_the_valid_ones() {
-    refused(&["check", "--mutant", "M00"], "M01a");
-    refused(&["mutants", "M00"], "M01a");
-}
-
-#[test]
 fn an_option_that_the_journal_model_lacks_is_a_usage_error() {
-    refused(&["check", "nosuch"], "power-cut");
-    refused(&["check", "--mutant", "M00"], "J01");
     refused(&["check", "smoke", "--mutant", "J01"], "journal");
     refused(&["check", "power-cut", "--mutant", "M05"], "journal");
     refused(&["check", "power-cut", "--rules", "upgrade"], "tv2");

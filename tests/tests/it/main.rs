@@ -38,5 +38,6 @@ mod simulate;
 mod stateright;
 mod support;
 mod syscalls;
+mod terminal;
 mod tidy;
 mod txn;

@@ -4,7 +4,7 @@ use clap::error::ContextKind;
 use clap::{Parser, Subcommand};
 use fencepost_model::args::{OutputOptions, help};
 use fencepost_model::exit::{Exit, Failure, abbreviated};
-use fencepost_model::{commands, progress, reports};
+use fencepost_model::{commands, progress, reports, wrap};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -15,7 +15,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// A bounded model checker for Kafka transactions. `fencepost` adds the broker and the tools for real clusters.
 #[derive(Debug, Parser)]
 #[command(name = "fencepost-model", version, arg_required_else_help = true)]
-#[command(help_template = help::template::<Command>())]
+#[command(help_template = help::template::<Command>(), max_term_width = wrap::COLUMNS)]
 #[command(
     after_help = "Exit codes: 0 everything as expected, 1 a finding, 2 usage or unreadable input, \
                   4 internal error.\nResults go to stdout, progress to stderr."
@@ -55,7 +55,7 @@ fn parse() -> Result<Arguments, Failure> {
             Some(name) if help::is_command(&name) => Failure::Usage(format!(
                 "`{name}` is a command of `fencepost`. Install it with `cargo install --locked --path checker`"
             )),
-            _ => error.exit(),
+            _ => help::exit(&error),
         }
     })
 }

@@ -1,6 +1,6 @@
 //! The arguments of `fencepost check`.
 
-use super::{Limits, RulesArg, Shard, UserInputs};
+use super::{Limits, RulesArg, Shard, UserInputs, help};
 use crate::program;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -61,6 +61,12 @@ pub enum Switch {
 
 /// `fencepost check`.
 #[derive(Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("What to check", "rules mutant scenario rule profile shard"),
+    ("How to search", "engine mode seed walks symmetry"),
+    ("Long searches", "checkpoint resume spill visited-memory"),
+    ("Reports", "verbose junit traces"),
+]))]
 pub struct Check {
     /// Scenarios by name; by default those of the profile.
     #[arg(value_name = "SCENARIO")]

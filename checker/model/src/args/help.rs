@@ -1,7 +1,9 @@
-//! The top-level help, which groups the commands by use. clap has headings only for options.
+//! The layout of help and of usage errors. Commands and flags are grouped by use.
 
-use crate::program;
-use clap::Subcommand;
+use crate::{program, wrap};
+use clap::{Arg, Subcommand};
+use std::io::{self, Write};
+use std::process;
 
 const GROUPS: [(&str, &[&str]); 7] = [
     (
@@ -38,13 +40,42 @@ pub fn template<C: Subcommand>() -> String {
         }
         for command in commands {
             let about = command.get_about().cloned().unwrap_or_default();
-            text += &format!("  {:<12} {about}\n", command.get_name());
+            text += &wrap::after(
+                &format!("  {:<12} ", command.get_name()),
+                &about.to_string(),
+            );
         }
     }
     let program = program::name();
     text + &format!(
         "\nOptions:\n{{options}}\n\n`{program} help COMMAND` shows its options and an example.{{after-help}}"
     )
+}
+
+/// Headings, each with the long names of its flags, separated by spaces.
+pub type Headings = &'static [(&'static str, &'static str)];
+
+/// Puts each flag under its heading. Unlike `help_heading`, this lets a shared flag serve another job in each command.
+pub fn grouped(headings: Headings) -> impl Fn(Arg) -> Arg {
+    move |flag| {
+        let is_among = |names: &str| names.split(' ').any(|name| Some(name) == flag.get_long());
+        match headings.iter().find(|(_, names)| is_among(names)) {
+            Some((heading, _)) => flag.help_heading(*heading),
+            None => flag,
+        }
+    }
+}
+
+/// Prints the help or a usage error, and exits. clap wraps only its help.
+pub fn exit(error: &clap::Error) -> ! {
+    let text = error.to_string();
+    let wrapped = wrap::for_stream(&io::stderr(), &text);
+    if !error.use_stderr() || wrapped == text {
+        error.exit();
+    }
+    // If stderr is closed, the exit code still reports the error.
+    let _ = io::stderr().write_all(wrapped.as_bytes());
+    process::exit(error.exit_code())
 }
 
 /// Whether `fencepost` has this command.

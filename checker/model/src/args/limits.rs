@@ -1,10 +1,14 @@
 //! The bounds of a search, with their units.
 
+use super::help;
 use clap::Args;
 use std::time::Duration;
 
 /// The bounds of a search. A run that meets one is incomplete, never "holds".
 #[derive(Clone, Debug, Default, Args)]
+#[command(mut_args = help::grouped(&[
+    ("Limits", "threads max-states max-memory time-limit"),
+]))]
 pub struct Limits {
     /// Threads; by default as many as the machine has cores.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]

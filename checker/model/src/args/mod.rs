@@ -155,6 +155,10 @@ pub struct RulesArgs {
 
 /// `fencepost find`.
 #[derive(Debug, Args)]
+#[command(mut_args = help::grouped(&[
+    ("What to search", "rules mutant scenario rule"),
+    ("Reports", "verbose traces"),
+]))]
 pub struct Find {
     /// The condition, such as "p0 last stable offset < high watermark forever and id 0 CompleteCommit".
     #[arg(required_unless_present = "list")]
@@ -188,7 +192,7 @@ pub struct Find {
 /// `fencepost properties`.
 #[derive(Debug, Args)]
 pub struct Properties {
-    /// Only these, by id, as in S2; by default all of them.
+    /// Only these, by name or ID, as in atomicity or S3; by default all of them.
     #[arg(value_name = "PROPERTY")]
     pub ids: Vec<String>,
     /// Save the shortest witness of each as a trace.

@@ -8,6 +8,7 @@ use crate::mutation::guards::{self, GuardRow, Shown};
 use crate::mutation::mutants::{Row, Status, Subject, check};
 use crate::output::{bold, print_json, print_report, print_text};
 use crate::parallel::in_order;
+use crate::wrap;
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -97,18 +98,32 @@ fn list(tasks: &[(&Mutant, &MutantPlan)], json: bool) -> Result<Exit, Failure> {
     if json {
         print_json(true, &Listing { mutants })?;
     } else {
-        for it in &mutants {
-            let (columns, property) = (
-                it.subject.columns(),
-                crate::output::property_names([it.property.unwrap_or("-")]),
-            );
-            print_text(&format!(
-                "{columns} {} {property}: {}\n",
-                it.expect, it.subject.says
-            ))?;
+        for plans in tasks.chunk_by(|(a, _), (b, _)| a.id == b.id) {
+            print_text(&wrap::lines(&description(plans[0].0)))?;
         }
     }
     Ok(Exit::AsExpected)
+}
+
+/// A mutant with the expected result of each of its plans.
+fn description(mutant: &Mutant) -> String {
+    let mut text = format!(
+        "{} ({}): {}\n",
+        bold(mutant.id),
+        mutant.bug,
+        mutant.description
+    );
+    for plan in &mutant.plans {
+        let (scenario, rules) = (plan.scenario, plan.rules.name());
+        let cycles = if plan.fair { ", on fair cycles" } else { "" };
+        let status = Status::from(plan.expected).name();
+        text += &format!("    {scenario} {rules}{cycles}: {status}");
+        if let Some(id) = plan.expected.property() {
+            text += &format!(", {}", crate::output::property_names([id.name()]));
+        }
+        text.push('\n');
+    }
+    text + "\n"
 }
 
 fn line(row: &Row) -> String {

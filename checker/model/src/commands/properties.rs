@@ -6,7 +6,7 @@ use crate::model::{self, MUTANTS, Target};
 use crate::output::{bold, print_json, print_text};
 use crate::plan::properties::violations;
 use crate::traces::Trace;
-use crate::{run, select};
+use crate::{run, select, wrap};
 use fencepost_search::{Checks, Options};
 use fencepost_spec::extended::{self, Action, ExtendedWorld, Id, PROPERTIES, Row};
 use fencepost_spec::properties::witness::{self, WITNESSES, Witness};
@@ -66,7 +66,7 @@ pub(super) fn run(args: &Properties, json: bool) -> Result<Exit, Failure> {
         print_json(ok, &report)?;
     } else {
         for property in &report.properties {
-            print_text(&text(property))?;
+            print_text(&wrap::lines(&text(property)))?;
         }
     }
     Ok(Exit::of_report(ok))

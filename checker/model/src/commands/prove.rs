@@ -135,7 +135,9 @@ fn print_violation(name: &str, json: bool) -> Result<Exit, Failure> {
 
 fn find_mutant(id: &str) -> Result<&'static Mutant, Failure> {
     let known = MUTANTS.iter().map(|it| it.id);
-    mutants::find(id).ok_or_else(|| Failure::unknown("mutant of the protocol model", id, known))
+    mutants::find(id).ok_or_else(|| {
+        Failure::unlisted("mutant of the protocol model", id, known, "mutants --list")
+    })
 }
 
 /// A mutant's own scenarios come first. If the induction has failed, only those that violate a theorem are searched, for a

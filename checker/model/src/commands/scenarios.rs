@@ -5,6 +5,7 @@ use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Target, with_model};
 use crate::output::{bold, print_json, print_text};
+use crate::wrap;
 use fencepost_spec::scenario::Profile;
 use serde::Serialize;
 use std::fmt::Write;
@@ -134,6 +135,5 @@ fn text(scenario: &Scenario) -> String {
         };
         let _ = writeln!(text, "  {}: {broken}. {}.", run.rules, run.bounds.text);
     }
-    text.push('\n');
-    text
+    wrap::lines(&text) + "\n"
 }

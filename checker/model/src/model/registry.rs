@@ -112,7 +112,8 @@ pub fn scenario(name: &str) -> Result<Scenario, Failure> {
 
 pub fn mutant(id: &str) -> Result<&'static Mutant, Failure> {
     let found = MUTANTS.iter().find(|it| it.id.eq_ignore_ascii_case(id));
-    found.ok_or_else(|| Failure::unknown("mutant", id, MUTANTS.iter().map(|it| it.id)))
+    let known = MUTANTS.iter().map(|it| it.id);
+    found.ok_or_else(|| Failure::unlisted("mutant", id, known, "mutants --list"))
 }
 
 /// The targets of named scenarios and of scenario files. Each must run under one of the selected rule sets.

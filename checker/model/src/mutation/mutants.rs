@@ -111,7 +111,7 @@ impl From<Expected> for Status {
 pub(crate) struct Subject {
     id: &'static str,
     bug: &'static str,
-    pub says: &'static str,
+    says: &'static str,
     scenario: &'static str,
     rules: &'static str,
     judged: &'static str,

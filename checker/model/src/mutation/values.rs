@@ -89,10 +89,11 @@ pub(crate) fn all(keys: &[String]) -> Result<Vec<Value>, Failure> {
     let orders = Precedence::swaps().into_iter().map(Value::Order);
     let values: Vec<_> = settings.chain(orders).filter(wanted).collect();
     match values.is_empty() {
-        true => Err(Failure::unknown(
+        true => Err(Failure::unlisted(
             "rule",
             &keys.join(" "),
             Rules::all().map(|rule| rule.key),
+            "rules",
         )),
         false => Ok(values),
     }

@@ -161,7 +161,8 @@ impl fmt::Display for Trace {
 fn text(path: &Path) -> Result<String, Failure> {
     let text = match builtin_traces::find(path).filter(|_| !path.exists()) {
         Some(text) => text.to_owned(),
-        None => input::small_text(path)?,
+        None => input::small_text(path)
+            .map_err(|error| builtin_traces::misspelt(path).unwrap_or(error))?,
     };
     let shown = path.display();
     if text.trim().is_empty() {

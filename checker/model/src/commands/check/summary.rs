@@ -10,10 +10,11 @@ use crate::numbers::{count, seconds, several};
 use crate::output::bold;
 use crate::regression::baseline;
 use crate::traces::Cause;
-use crate::{idle, warnings};
+use crate::{idle, warnings, wrap};
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 
 /// How many further violations are listed after the one that is shown.
 const LISTED: usize = 6;
@@ -56,6 +57,8 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     });
     let mut seen = BTreeSet::new();
     shown.retain(|it| seen.insert((it.property, it.target().title())));
+    // Counterexamples and hints contain commands to copy, which must stay on one line.
+    let mut out = wrap::for_stream(&io::stdout(), &out);
     if let Some((first, others)) = shown.split_first() {
         let has_it = |run: &&RunReport| run.violations.iter().any(|it| std::ptr::eq(it, *first));
         let run = report
@@ -66,6 +69,22 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
         let counterexample = text::counterexample(first, &run.comparison, false)?;
         out += &format!("\n{counterexample}{}", list(others));
     }
+    out += &wrap::for_stream(&io::stdout(), &conclusion(args, mutant, report, &shown));
+    let example = known.iter().find(|it| it.target().rules != RuleSet::Tv1);
+    if let Some(example) = example.filter(|_| shown.is_empty()) {
+        out += &format!("See one:  {}\n", example.explore);
+    }
+    Ok(out)
+}
+
+/// The repairs, the warnings and the verdict.
+fn conclusion(
+    args: &Check,
+    mutant: Option<&Mutant>,
+    report: &Report,
+    shown: &[&Violation],
+) -> String {
+    let mut out = String::new();
     repair::summary(&mut out, &report.runs);
     for run in report.runs.iter().filter(|run| !run.ok) {
         for problem in run.problems() {
@@ -93,17 +112,13 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     if !args.is_of_all() && report.is_ok() && report.runs.iter().any(is_modified) {
         out += &assumptions(report);
     }
-    let verdict = verdict(modification, report, &shown);
+    let verdict = verdict(modification, report, shown);
     let (states, time) = (count(report.distinct), seconds(report.seconds));
     out += &format!(
         "\n{}\n",
         bold(&format!("{verdict}. {states} states in {time}"))
     );
-    let example = known.iter().find(|it| it.target().rules != RuleSet::Tv1);
-    if let Some(example) = example.filter(|_| shown.is_empty()) {
-        out += &format!("See one:  {}\n", example.explore);
-    }
-    Ok(out)
+    out
 }
 
 fn title(args: &Check, mutant: Option<&Mutant>, report: &Report) -> String {
@@ -259,7 +274,7 @@ fn by_scenario(known: &[&Violation]) -> String {
     let width = known.iter().map(|it| name(it).len()).max().unwrap_or(0);
     let mut out = format!("\nKnown violations under {}:\n", long_name(rules));
     for group in known.chunk_by(|a, b| name(a) == name(b)) {
-        out += &format!("  {:<width$} {}\n", name(group[0]), cause(group[0]));
+        out += &wrap::after(&format!("  {:<width$} ", name(group[0])), &cause(group[0]));
     }
     out
 }
@@ -314,7 +329,7 @@ fn list(others: &[&Violation]) -> String {
             properties(&others[LISTED..])
         );
     }
-    out
+    wrap::for_stream(&io::stdout(), &out)
 }
 
 fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) -> String {

@@ -5,6 +5,7 @@ mod evidence;
 use crate::args::RulesArgs;
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_json, print_text};
+use crate::wrap;
 use evidence::{Evidence, Status};
 use fencepost_spec::rules::{Rule, Rules};
 use fencepost_spec::types::TransactionVersion;
@@ -47,7 +48,8 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
     let all = || Rules::all().chain(Rules::later());
     for word in &args.words {
         if !all().any(|rule| mentions(rule, word)) {
-            return Err(Failure::unknown("rule", word, all().map(|rule| rule.key)));
+            let keys = all().map(|rule| rule.key);
+            return Err(Failure::unlisted("rule", word, keys, "rules"));
         }
     }
     let is_meant =
@@ -58,7 +60,7 @@ pub(super) fn run(args: &RulesArgs, json: bool) -> Result<Exit, Failure> {
     if json {
         print_json(true, &report)?;
     } else {
-        print_text(&text(&report.rules))?;
+        print_text(&wrap::lines(&text(&report.rules)))?;
     }
     Ok(Exit::AsExpected)
 }
@@ -72,7 +74,7 @@ fn mentions(rule: &Rule, word: &str) -> bool {
 
 fn text(rules: &[Row]) -> String {
     let mut text = format!(
-        "{}\n--rule KEY=VALUE changes one for check, find, explain, table, coverage and explore.\n",
+        "{}\n--rule KEY=VALUE changes one for check, find, explain, table, coverage and\nexplore.\n",
         bold("The rules of Kafka 4.4.0 under transaction.version 2")
     );
     let group = |row: &Row| row.key.split_once('.').map_or("", |(group, _)| group);

@@ -1,0 +1,91 @@
+//! Help, errors, listings and summaries fit a terminal of 80 columns.
+
+use crate::support::{fencepost, program, root, stderr};
+use fencepost_tests::setup::skip;
+use std::process::Command;
+
+fn printed(arguments: &str) -> String {
+    let output = fencepost(&Vec::from_iter(arguments.split_whitespace()));
+    String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output)
+}
+
+fn assert_fits(arguments: &str, text: &str) {
+    // A single word, such as a long Java name, is never split.
+    let is_wide = |line: &&str| line.chars().count() > 80 && line.trim().contains(' ');
+    let wide = Vec::from_iter(text.lines().filter(is_wide));
+    assert!(wide.is_empty(), "{arguments}: {wide:#?}");
+}
+
+/// The first word of each entry in a section of help.
+fn entries(section: &str) -> impl Iterator<Item = &str> {
+    let lines = section
+        .lines()
+        .filter(|line| line.starts_with("  ") && !line.starts_with("       "));
+    lines.filter_map(|line| line.split_whitespace().next())
+}
+
+#[test]
+fn the_help_of_every_command_fits_and_groups_its_flags() {
+    let (mut commands, mut visited) = (vec![String::new()], 0);
+    while let Some(command) = commands.pop() {
+        let short = printed(&format!("{command} -h"));
+        assert_fits(&command, &short);
+        assert_fits(&command, &printed(&format!("{command} --help")));
+        for section in short.split("\n\n") {
+            let (flags, names): (Vec<_>, Vec<_>) =
+                entries(section).partition(|word| word.starts_with('-'));
+            assert!(flags.len() <= 12, "{command} needs headings: {flags:?}");
+            if command.is_empty() || section.starts_with("Commands:") {
+                let names = names.iter().filter(|name| **name != "help");
+                commands.extend(names.map(|name| format!("{command} {name}")));
+            }
+        }
+        visited += 1;
+    }
+    assert!(visited > 35, "{visited} commands");
+}
+
+#[test]
+fn listings_and_the_summary_of_a_profile_fit() {
+    for arguments in [
+        "scenarios",
+        "properties S1 S7",
+        "rules",
+        "mutants --list",
+        "check --rules upgrade",
+    ] {
+        let text = printed(arguments);
+        assert!(text.lines().count() > 5, "{text}");
+        assert_fits(arguments, &text);
+    }
+}
+
+#[test]
+fn errors_and_verdicts_wrap_only_in_a_terminal() {
+    let program = shlex::try_quote(program().to_str().expect("a UTF-8 path")).expect("no NUL");
+    for arguments in [
+        "check --rules tv3",
+        "check upgrade --rules tv1",
+        "check smoke --rule nosuch=on",
+        "check smoke --rules tv2 --engine stateright",
+    ] {
+        let in_terminal = Command::new("script")
+            .args(["-qc", &format!("{program} {arguments}"), "/dev/null"])
+            .current_dir(root())
+            .env("NO_COLOR", "1")
+            .output();
+        let Some(output) = in_terminal.ok().filter(|output| output.status.success()) else {
+            return skip("output in a terminal", "install util-linux's `script`");
+        };
+        let (shown, piped) = (String::from_utf8_lossy(&output.stdout), printed(arguments));
+        // A progress line is overwritten after a carriage return.
+        let visible = shown.lines().filter_map(|line| line.rsplit('\r').next());
+        assert_fits(arguments, &Vec::from_iter(visible).join("\n"));
+        let long = piped
+            .lines()
+            .rfind(|line| line.len() > 80)
+            .expect(arguments);
+        let words = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(words(&shown).contains(&words(long)), "{shown}");
+    }
+}
