@@ -2,17 +2,11 @@
 // pictures are wanted, SCREENSHOTS a folder for them.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, afterEach, before, beforeEach, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { chromium } from 'playwright-core';
-
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const QUIET = ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run',
-    '--disable-background-networking', '--disable-component-update', '--disable-sync'];
+import { launch, start } from './processes.js';
 
 let browser;
 let server;
@@ -20,22 +14,6 @@ let page;
 let wrong;
 /** Whether the test may leave for another port of the same host. */
 let anyPort;
-
-/** Starts `fencepost explore`; a later one listens where the first did. */
-async function start(address = '127.0.0.1:0') {
-    const child = spawn(process.env.FENCEPOST,
-        ['explore', '--address', address, '--traces', 'tests/traces'],
-        { cwd: ROOT, stdio: ['ignore', 'pipe', 'inherit'] });
-    let said = '';
-    for await (const text of child.stdout.setEncoding('utf8')) {
-        said += text;
-        const url = said.match(/Open (http:\/\/(\S+?)\/)\n/);
-        if (url) {
-            return { child, url: url[1], address: url[2] };
-        }
-    }
-    throw new Error(`fencepost explore said ${said}`);
-}
 
 async function stop() {
     server.child.kill('SIGINT');
@@ -92,8 +70,50 @@ async function wordsAreReadable() {
     assert.deepEqual(wrong, []);
 }
 
+const LAPTOPS = [{ width: 1024, height: 700 }, { width: 1440, height: 900 }, { width: 1280, height: 800 }];
+
+/**
+ * At each size, the page does not scroll sideways, and the parts begin on the screen without covering each other. `parts` maps
+ * selectors to limits in pixels. Only a part that `scrolls` may have contents that are wider than itself.
+ */
+async function fitsLaptops(name, parts) {
+    for (const size of LAPTOPS) {
+        await page.setViewportSize(size);
+        const problems = await page.evaluate((entries) => {
+            const found = document.documentElement.scrollWidth > innerWidth ? ['the page scrolls sideways'] : [];
+            const boxes = [];
+            for (const [selector, { minWidth = 1, minHeight = 1, maxHeight = Infinity, scrolls }] of entries) {
+                const part = document.querySelector(selector);
+                const box = part.getBoundingClientRect();
+                const shownHeight = Math.min(box.bottom, innerHeight) - box.top;
+                const covers = (other) => Math.min(box.right, other.right) - Math.max(box.left, other.left) > 1
+                    && Math.min(box.bottom, other.bottom) - Math.max(box.top, other.top) > 1;
+                const checks = {
+                    'is off the screen': box.left < 0 || box.top < 0 || box.right > innerWidth + 1,
+                    'is too small': box.width < minWidth || shownHeight < minHeight,
+                    'is too high': box.height > maxHeight,
+                    'is cut off': !scrolls && part.scrollWidth > part.clientWidth + 1,
+                    'covers another part': boxes.some(covers),
+                };
+                found.push(...Object.keys(checks).filter((key) => checks[key]).map((key) => `${selector} ${key}: ${JSON.stringify(box)}`));
+                boxes.push(box);
+            }
+            return found;
+        }, Object.entries(parts));
+        await picture(`${name}-${size.width}`);
+        assert.deepEqual(problems, [], `${name} at ${size.width}: ${problems}`);
+    }
+}
+
+async function modelFitsLaptops(name) {
+    const panes = await page.locator('#cause').isVisible()
+        ? { '#cause': { minWidth: 700, minHeight: 100 } }
+        : { '#chart': { minWidth: 700, minHeight: 200, scrolls: true }, '.change': { minHeight: 180 }, '.state': { minWidth: 480 } };
+    await fitsLaptops(name, { header: { maxHeight: 150 }, '.steps': { minWidth: 250, minHeight: 500 }, ...panes });
+}
+
 before(async () => {
-    browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: QUIET, timeout: 120_000 });
+    browser = await launch();
     server = await start();
 });
 
@@ -144,22 +164,30 @@ test('the start page leads to a mutant’s counterexample at its last step', asy
     assert.equal(at, last);
     assert.match(page.url(), /\/explore\/late\/tv1\/M08\/\?at=S1#\/steps\/0\//);
     assert.match(await text('.about'), /no lost commit/);
-    await picture('counterexample');
+    await modelFitsLaptops('counterexample');
 });
 
 test('the tour leads from stop to stop to the last one', async () => {
     await page.goto(server.url);
     const stops = await count('.tour li');
-    assert.ok(stops >= 8);
+    // The line of the trace that each stop discusses, with the line before it if that is the record that it replicates.
+    const discussed = [/end_txn.*$/, /write_txn_markers.*abort.*$/, /end_txn.*P0.*$/, /end_txn.*P0.*$/, /PRODUCER_FENCED.*$/,
+        / load$/, /find_no_leader.*$/, /next=73\/0.*\nlog commit_record$/, /next=73\/0.*\nlog commit_record$/, /next=85\/0.*\nlog commit_record$/];
+    assert.equal(stops, discussed.length);
     await page.click('.tour li:first-child a');
     for (let stop = 1; ; stop += 1) {
         await drawn();
         assert.match(page.url(), new RegExp(`\\?tour=${stop}#/steps/0/`));
         assert.match(await text('.guide'), new RegExp(`^${stop}\\. `));
-        assert.match(await step(), /^Step (\d+) of \1$/);
+        const link = await page.locator('#download-trace').evaluate((anchor) => anchor.href);
+        const trace = await (await fetch(link)).text();
+        const at = Number((await step()).split(' ')[1]);
+        assert.match(trace.split('\n\n')[1].split('\n').slice(at - 2, at).join('\n'), discussed[stop - 1]);
         assert.ok(await count('[data-step]:visible') > 0);
-        await picture(`tour-${stop}`);
+        await modelFitsLaptops(`tour-${stop}`);
         await fullTrace();
+        await page.keyboard.press('End');
+        await page.waitForSelector('#last:disabled');
         await wordsAreReadable();
         await picture(`tour-${stop}-end`);
         if (stop === stops) {
@@ -178,6 +206,11 @@ test('the overflow example is a table of tuples, each of which opens its state',
     const row = page.locator('#cause tr', { hasText: 'PrepareCommit' });
     assert.match(await row.innerText(), /PrepareCommit\s+42\s+32767\s+73\s+85\s+0$/);
     await picture('overflow');
+    assert.equal(await row.getAttribute('class'), 'current');
+    await page.click('#cause tr:has-text("CompleteCommit")');
+    await isAt('Step 13 of 13');
+    await drawn();
+    await page.click('#show-cause');
     await row.click();
     await isAt('Step 9 of 13');
     const log = await text('.actors section:has(h3:text-is("log"))');
@@ -207,6 +240,62 @@ test('a bug is found by its KAFKA number, and every badge has a target', async (
     assert.equal(await count('a[href^="/at/crowd"]'), 0);
 });
 
+test('the start page opens with the tour and the defects, which a ticket finds', async () => {
+    await page.goto(server.url);
+    assert.equal(await count('main tbody tr:visible'), 24);
+    assert.match(await text('#defects tbody tr:first-child'), /^Lost commit/);
+    await fitsLaptops('start', { '.tour': { maxHeight: 200 }, '#filter': {}, '#defects': { minHeight: 250 } });
+    for (const section of ['scenarios', 'properties', 'mutants', 'traces']) {
+        await page.click(`nav a[href="#${section}"]`);
+        assert.ok(await page.locator(`#${section} table`).isVisible());
+        await picture(section);
+    }
+    await fitsLaptops('lists', {});
+    await page.fill('#filter', 'PrevProducerId');
+    assert.match(await text('#defects'), /Retried rotation/);
+    await page.fill('#filter', 'KAFKA-21349');
+    assert.match(await text('#scenarios'), /uncommitted-load/);
+    await page.click('#defects tr:visible a');
+    await drawn();
+    assert.match(await text('.about'), /^Unreplicated load/);
+    await modelFitsLaptops('defect');
+    await page.locator('#cause [data-step] .dot').first().click();
+    await page.waitForSelector('#last:enabled');
+    await modelFitsLaptops('defect-step');
+});
+
+test('the fullest header, the pairs of faults and an error page fit a laptop', async () => {
+    await page.goto(server.url);
+    const fullest = await page.locator('#scenarios .links div').evaluateAll(
+        (runs) => runs.sort((a, b) => b.textContent.length - a.textContent.length)[0].querySelector('a').href);
+    await open(fullest);
+    await modelFitsLaptops('badges');
+    await page.goto(new URL('/pairs', server.url).href);
+    await fitsLaptops('pairs', { header: {}, main: { minHeight: 350 } });
+    await page.goto(new URL('/defect/99', server.url).href);
+    await fitsLaptops('error', { main: { minWidth: 500 } });
+    wrong = wrong.filter((message) => !message.includes('404'));
+});
+
+test('stateright’s page keeps its diagram beside the path, also after clicks', async () => {
+    anyPort = true;
+    const parts = { '.main-flex-left': { minWidth: 300 }, '.status-note': { minWidth: 600 } };
+    // The actors, and a trace of the model with reductions.
+    for (const [scenario, property] of [['uncommitted-load', 'S3'], ['leaderless', 'L1']]) {
+        await page.goto(new URL(`/stateright/${scenario}/tv2/none?at=${property}`, server.url).href);
+        assert.match(await text('.status-note'), /counts only the states on the paths/);
+        await fitsLaptops(`stateright-${property}`, { ...parts, '.sequence': { minWidth: 600, minHeight: 150 } });
+        for (const number of [30, 3]) {
+            await page.locator('.path-list a', { hasText: new RegExp(`^\\s*${number}\\. `) }).click();
+            await page.waitForSelector(`.caption:has-text("step ${number}.")`);
+            const row = await page.locator('.path-list .is-selected-state').boundingBox();
+            assert.ok(row.y + row.height > 0 && row.y < page.viewportSize().height, 'the list keeps its position');
+            await fitsLaptops(`stateright-${property}-${number}`,
+                { '.main-flex-left': {}, '.hscroll': { minWidth: 600, minHeight: 400, scrolls: true }, '.font-small': {} });
+        }
+    }
+});
+
 test('the filter matches common terms, and reports an empty result', async () => {
     await page.goto(server.url);
     const shown = () => page.locator('main tbody tr:visible th').allInnerTexts();
@@ -233,7 +322,7 @@ test('a counterexample opens on its cause, one click from the full trace', async
     await drawn();
     assert.ok(await page.locator('#cause').isVisible());
     assert.match(await text('#cause'), /Cause: A marker is dropped.*KAFKA-20734/);
-    await picture('cause');
+    await modelFitsLaptops('cause');
     await page.click('#cause text.fault');
     await page.waitForSelector('nav.steps [aria-current]:has-text("no leader")');
     assert.ok(await page.locator('#chart').isVisible());
@@ -253,7 +342,7 @@ test('a downloaded page steps through the trace on its own', async () => {
     assert.match(await text('article:visible'), /^Step 2 of \d+\s+coordinator\/0: handles InitProducerId/);
     await page.click('#cause text.fault');
     assert.match(await text('article:visible'), /no leader/);
-    await picture('download');
+    await fitsLaptops('download', {});
 });
 
 test('a small screen shows the whole width', async () => {
@@ -384,7 +473,7 @@ test('a lasso shows where it repeats', async () => {
         const line = document.querySelector('.again').getBoundingClientRect();
         return line.bottom <= window.innerHeight && line.top >= 0;
     });
-    await picture('lasso');
+    await modelFitsLaptops('lasso');
 
     // What comes again is what was there, whatever the last step changed.
     const facts = () => page.locator('.actors dl > div:not(.gone)').evaluateAll((all) => all.map(
@@ -451,7 +540,7 @@ test('a rule is changed on the page, and the link to the search repeats it', asy
     await page.selectOption('#add-change', 'end_txn.bump_epoch_at_prepare=off');
     await page.click('#search');
     const violated = await text('#verdict .violated');
-    await picture('ask');
+    await fitsLaptops('ask', { '#form': { minWidth: 350 }, '#verdict': { minWidth: 500 } });
     const link = await page.locator('#share').evaluate((anchor) => anchor.href);
     assert.equal(page.url(), link);
 

@@ -1,14 +1,10 @@
 // Opens each URL of stateright's Explorer at 1,440 by 900 pixels, and requires the cause that follows it on the first screen.
 
 import assert from 'node:assert/strict';
-import { chromium } from 'playwright-core';
+import { launch } from './processes.js';
 
 const viewport = { width: 1440, height: 900 };
-const browser = await chromium.launch({
-    executablePath: process.env.CHROMIUM,
-    args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run',
-        '--disable-background-networking', '--disable-component-update', '--disable-sync'],
-});
+const browser = await launch();
 try {
     for (let index = 2; index < process.argv.length; index += 2) {
         const [url, cause] = process.argv.slice(index);

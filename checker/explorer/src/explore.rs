@@ -6,6 +6,7 @@ use crate::front::{Settings, listen, serve};
 use crate::stateright_ui::Server;
 use fencepost_model::address;
 use fencepost_model::args::RulesArg;
+use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{self, Target};
 use fencepost_model::output::{print_json, print_text};
@@ -84,10 +85,19 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         )?;
         return Err(server.wait());
     }
+    // With the property in its address, the page names the defect.
+    let query = match subject {
+        Subject::Scenario(target, Some(id)) if Defect::shown_by(target, id).is_some() => {
+            format!("?at={}", id.name())
+        }
+        _ => String::new(),
+    };
     let trace = subject.trace()?;
     let path = match trace.as_ref().map(|it| (it.target, replay(it))) {
         None => "/".to_owned(),
-        Some((target, Ok(run))) => address::end_of(target, &run.choices),
+        Some((target, Ok(run))) => {
+            address::page(target) + &query + &address::fragment(&run.choices, None)
+        }
         Some((_, Err(error))) => return Ok(not_enabled(&error)),
     };
     let model = trace.map(|it| OpenedModel::new(it.target, it.lines.len()));

@@ -1,7 +1,7 @@
 //! The front-end server: serves the explorer's pages on a loopback address, and proxies to one server per open model.
 
 use super::ask::{Form, Searches};
-use super::counterexample::counterexample;
+use super::counterexample::{counterexample, of_defect};
 use super::guard::guard;
 use super::models::Models;
 use super::pages::{self, Problem};
@@ -14,6 +14,7 @@ use axum::middleware::from_fn;
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::get;
 use fencepost_model::address;
+use fencepost_model::defects::Defect;
 use fencepost_model::exit::Failure;
 use fencepost_model::export::html;
 use fencepost_model::model::Target;
@@ -125,6 +126,7 @@ fn routes(front: Arc<Front>) -> Router {
         .route("/ask/{scenario}/{rules}/{mutant}", get(edit))
         .route("/stateright/{scenario}/{rules}/{mutant}", get(stateright))
         .route("/trace/{*name}", get(trace))
+        .route("/defect/{number}", get(defect))
         .route("/tour/{number}", get(tour_stop))
         .fallback(async || Problem::nothing("There is no such page."))
         .method_not_allowed_fallback(async || {
@@ -157,6 +159,7 @@ struct Opened {
     at: Option<String>,
     trace: Option<String>,
     tour: Option<usize>,
+    defect: Option<u8>,
 }
 
 async fn model(
@@ -166,6 +169,10 @@ async fn model(
 ) -> Result<Response, Problem> {
     let model = named(&words)?;
     let property = opened.at.as_deref().map(select::property).transpose()?;
+    let defect = opened.defect.and_then(Defect::numbered);
+    if let Some(defect) = defect.or_else(|| Defect::shown_by(model, property?)) {
+        return Ok(pages::defect(model, defect).into_response());
+    }
     let page = blocking(move || {
         let read = |name| Some((name, Trace::read(&front.saved.path(name)?).ok()?));
         Ok(
@@ -192,12 +199,21 @@ async fn behind(
     {
         let (choices, view) = (address::choices(run), view.to_owned());
         let property = opened.at.as_deref().and_then(Id::parse);
+        // The user may have left the defect's trace for another run.
+        let defect = opened.defect.and_then(Defect::numbered).filter(|defect| {
+            let found = front.found.lock().unwrap_or_else(PoisonError::into_inner);
+            let location = found.get(&format!("/defect/{}", defect.number));
+            location.is_none_or(|location| location.ends_with(&format!("#/steps{run}")))
+        });
         return blocking(move || {
             let trace = choices.and_then(|choices| from_choices(model, &choices, property));
-            view_of(
-                &trace.ok_or_else(|| Failure::Usage("There is no such run.".to_owned()))?,
-                &view,
-            )
+            let mut trace =
+                trace.ok_or_else(|| Failure::Usage("There is no such run.".to_owned()))?;
+            // A scenario may have several defects, and a trace's description tells which one it shows.
+            if let Some(condition) = defect.and_then(Defect::query) {
+                trace.description = Trace::description_for(&condition);
+            }
+            view_of(&trace, &view)
         })
         .await;
     }
@@ -260,14 +276,32 @@ async fn at(
     let model = named(&(scenario, rules, mutant))?;
     let property = select::property(&property)?;
     let key = address::counterexample(model, property);
+    let query = format!("at={}", property.name());
+    search_once(&front, key, query, move || counterexample(model, property)).await
+}
+
+/// A defect that is reproduced on Kafka, at the last step of its trace.
+async fn defect(State(front): Shared, Path(number): Path<String>) -> Result<Redirect, Problem> {
+    let defect = number.parse().ok().and_then(Defect::numbered);
+    let defect = defect.ok_or_else(|| Problem::nothing("There is no such defect."))?;
+    let query = format!("at={}&defect={}", defect.property.name(), defect.number);
+    let key = format!("/defect/{}", defect.number);
+    search_once(&front, key, query, || of_defect(defect)).await
+}
+
+/// Redirects to the end of the trace that `search` finds, and remembers that under `key`.
+async fn search_once(
+    front: &Front,
+    key: String,
+    query: String,
+    search: impl FnOnce() -> Result<Trace, Failure> + Send + 'static,
+) -> Result<Redirect, Problem> {
     let _permit = front.searching.acquire().await.map_err(Problem::internal)?;
     let found = || front.found.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(location) = found().get(&key) {
         return Ok(Redirect::to(location));
     }
-    let query = format!("at={}", property.name());
-    let location =
-        blocking(move || location(&counterexample(model, property)?, &query, None)).await?;
+    let location = blocking(move || location(&search()?, &query, None)).await?;
     found().insert(key, location.clone());
     Ok(Redirect::to(&location))
 }
@@ -297,7 +331,8 @@ async fn stateright(
 async fn tour_stop(Path(number): Path<String>) -> Result<Redirect, Problem> {
     let number = number.parse().unwrap_or(0);
     let stop = tour::stop(number).ok_or_else(|| Problem::nothing("The tour has no such stop."))?;
-    let location = blocking(move || location(&stop.trace()?, &format!("tour={number}"), None));
+    let location =
+        blocking(move || location(&stop.trace()?, &format!("tour={number}"), Some(stop.step)));
     Ok(Redirect::to(&location.await?))
 }
 

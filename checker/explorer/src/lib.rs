@@ -14,6 +14,7 @@ mod front;
 mod guard;
 mod model_server;
 mod models;
+mod numbering;
 mod pages;
 mod presentation;
 mod saved;

@@ -75,7 +75,7 @@ impl Models {
     /// The URL of stateright's own Explorer on a model's actors, at a counterexample of the property if one is given.
     ///
     /// # Errors
-    /// Also [`Failure::Usage`] if the model has no actors or stateright finds no counterexample.
+    /// Also [`Failure::Usage`] if the model has no actors or no counterexample is found.
     pub(crate) async fn stateright_url(
         &self,
         model: Target,
@@ -165,7 +165,7 @@ impl Process {
             .map_err(|_| {
                 let seconds = START_TIMEOUT.as_secs();
                 Failure::Usage(format!(
-                    "stateright's search is inconclusive after {seconds} seconds"
+                    "the search is inconclusive after {seconds} seconds"
                 ))
             })?;
         let line = first_line

@@ -3,7 +3,9 @@
 //! The page lists a counterexample only when its own checker has found it, and that checker is slow. So it is confined to the
 //! paths that are already known. Browsing is not confined.
 
+use crate::numbering::{Numbered, without_numbers};
 use fencepost_spec::extended::Id;
+use maud::{Markup, PreEscaped, html};
 use stateright::{Model, Path, Property};
 use std::fmt::Debug;
 
@@ -35,11 +37,20 @@ impl<M: Model> Subject for M {
     type Model = M;
 }
 
+/// What stateright's own page needs, and our pages do not.
+pub(crate) struct Standalone<A> {
+    /// The command that searches every state.
+    pub check: String,
+    /// Whether a trace counts the action as part of the step before it.
+    pub continues_step: Box<dyn Fn(&A) -> bool + Send + Sync>,
+}
+
 pub(crate) struct Presentation<S: Subject> {
     model: S::Model,
     /// Each with the states of its path.
     exhibits: Vec<(Exhibit, Vec<<S::Model as Model>::State>)>,
     properties: Vec<(&'static str, Condition<S::Model>)>,
+    standalone: Option<Standalone<<S::Model as Model>::Action>>,
 }
 
 enum Condition<M: Model> {
@@ -96,13 +107,38 @@ impl<S: Subject<Model = M>, M: Model<State: Clone + PartialEq>> Presentation<S> 
             model,
             exhibits,
             properties,
+            standalone: None,
         }
     }
 
-    fn holds<const INDEX: usize>(&self, state: &M::State) -> bool {
+    pub(crate) fn standalone(mut self, page: Standalone<M::Action>) -> Self {
+        self.standalone = Some(page);
+        self
+    }
+
+    fn holds<const INDEX: usize>(&self, state: &Numbered<M::State>) -> bool {
         match &self.properties[INDEX].1 {
-            Condition::Invariant(condition) => condition(&self.model, state),
-            Condition::FailsAt(end) => state != end,
+            Condition::Invariant(condition) => condition(&self.model, &state.value),
+            Condition::FailsAt(end) => state.value != *end,
+        }
+    }
+
+    fn continues_step(&self, action: &M::Action) -> bool {
+        self.standalone
+            .as_ref()
+            .is_some_and(|page| (page.continues_step)(action))
+    }
+
+    fn status_note(&self, check: &str) -> Markup {
+        html! {
+            p.status-note {
+                @if self.exhibits.is_empty() {
+                    "“Status” counts the states that stateright has visited so far. “Run to completion” visits the rest."
+                } @else {
+                    "“Status” counts only the states on the paths listed here, so “Run to completion” adds none. "
+                    code { (check) } " searches every state, and may report more violations."
+                }
+            }
         }
     }
 }
@@ -110,63 +146,83 @@ impl<S: Subject<Model = M>, M: Model<State: Clone + PartialEq>> Presentation<S> 
 impl<S, M> Model for Presentation<S>
 where
     S: Subject<Model = M>,
-    M: Model<State: Clone + PartialEq + Debug, Action: Clone + Debug>,
+    M: Model<State: Clone + PartialEq + Debug, Action: Clone + PartialEq + Debug>,
 {
-    type State = M::State;
-    type Action = M::Action;
+    type State = Numbered<M::State>;
+    type Action = Numbered<M::Action>;
 
-    fn init_states(&self) -> Vec<M::State> {
-        self.model.init_states()
+    fn init_states(&self) -> Vec<Self::State> {
+        let states = self.model.init_states().into_iter();
+        states.map(|value| Numbered { step: 0, value }).collect()
     }
 
-    fn actions(&self, state: &M::State, actions: &mut Vec<M::Action>) {
-        self.model.actions(state, actions);
+    fn actions(&self, state: &Self::State, actions: &mut Vec<Self::Action>) {
+        let mut enabled = Vec::new();
+        self.model.actions(&state.value, &mut enabled);
+        actions.extend(enabled.into_iter().map(|value| Numbered {
+            step: state.step + usize::from(!self.continues_step(&value)),
+            value,
+        }));
     }
 
-    fn next_state(&self, state: &M::State, action: M::Action) -> Option<M::State> {
-        self.model.next_state(state, action)
+    fn next_state(&self, state: &Self::State, action: Self::Action) -> Option<Self::State> {
+        Some(Numbered {
+            step: action.step,
+            value: self.model.next_state(&state.value, action.value)?,
+        })
     }
 
-    fn within_boundary(&self, state: &M::State) -> bool {
+    fn within_boundary(&self, state: &Self::State) -> bool {
         self.exhibits.is_empty()
             || self
                 .exhibits
                 .iter()
-                .any(|(_, states)| states.contains(state))
+                .any(|(_, states)| states.contains(&state.value))
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let conditions = conditions!(fn(&Self, &M::State) -> bool);
+        let conditions = conditions!(fn(&Self, &Self::State) -> bool);
         let named = self.properties.iter().zip(conditions);
         named
             .map(|((name, _), condition)| Property::always(name, condition))
             .collect()
     }
 
-    fn format_action(&self, action: &M::Action) -> String {
-        self.model.format_action(action)
+    fn format_action(&self, action: &Self::Action) -> String {
+        let label = self.model.format_action(&action.value);
+        match self.standalone {
+            None => label,
+            Some(_) if self.continues_step(&action.value) => format!("  + {label}"),
+            Some(_) => format!("{:>2}. {label}", action.step),
+        }
     }
 
-    fn format_step(&self, state: &M::State, action: M::Action) -> Option<String> {
-        self.model.format_step(state, action)
+    fn format_step(&self, state: &Self::State, action: Self::Action) -> Option<String> {
+        self.model.format_step(&state.value, action.value)
     }
 
     /// The page inserts this as HTML.
-    fn as_svg(&self, path: Path<M::State, M::Action>) -> Option<String> {
+    fn as_svg(&self, path: Path<Self::State, Self::Action>) -> Option<String> {
         let ending = self
             .exhibits
             .iter()
-            .filter(|(_, states)| states.last() == Some(path.last_state()));
+            .filter(|(_, states)| states.last() == Some(&path.last_state().value));
         let explanations =
             String::from_iter(ending.map(|(exhibit, _)| exhibit.explanation.as_str()));
+        let step = path.last_state().step;
+        let path = without_numbers(path)?;
+        let has_merged_rows = self.standalone.is_some() && path.clone().into_actions().len() > step;
         let chart = self.model.as_svg(path)?;
-        // Our own pages have no explanation here, and forbid inline styles.
-        if explanations.is_empty() {
+        let Some(page) = &self.standalone else {
             return Some(chart);
-        }
-        // Otherwise a wide chart widens its column, which then wraps below the list of steps.
-        Some(format!(
-            "<div style='contain: inline-size'>{explanations}{chart}</div>"
-        ))
+        };
+        let pane = html! {
+            style { (PreEscaped(include_str!("assets/stateright.css"))) }
+            (self.status_note(&page.check))
+            (PreEscaped(explanations))
+            p.caption { "The path up to step " (step) "." @if has_merged_rows { " In the list, a row with “+” belongs to the step above it." } }
+            div.diagram { (PreEscaped(chart)) }
+        };
+        Some(pane.into_string())
     }
 }

@@ -2,18 +2,20 @@
 
 use crate::adapter::Adapter;
 use crate::child::exit_with_parent;
-use crate::presentation::{Exhibit, Presentation, Subject};
+use crate::presentation::{Exhibit, Presentation, Standalone, Subject};
 use fencepost_model::actor_model;
 use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::export::html;
 use fencepost_model::model::{Model as _, Source, Target, with_model};
 use fencepost_model::output::print_text;
+use fencepost_model::search::search;
 use fencepost_model::traces::{Replay, Trace, replay};
-use fencepost_model::{address, progress, select};
+use fencepost_model::{address, program, progress, select};
 use fencepost_search::Options;
 use fencepost_spec::actor_model::ActorSystem;
 use fencepost_spec::extended::{ExtendedWorld, Id};
+use fencepost_spec::scenario::Granularity;
 use maud::html;
 use stateright::Model;
 use std::fmt::Debug;
@@ -25,8 +27,8 @@ use std::time::Duration;
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 const UNBLOCK_INTERVAL: Duration = Duration::from_millis(250);
-/// The limit of generated states in stateright's search: a few seconds.
-const BRIEF_SEARCH: usize = 300_000;
+/// The limit of distinct states in the search for known violations: a few seconds.
+const BRIEF_SEARCH: u64 = 300_000;
 
 /// Serves on a free port for the front-end server. Prints one line: the address and URL fragment, or why it cannot serve.
 pub(crate) fn run_child(target: Target, property: Option<&str>) -> Result<Exit, Failure> {
@@ -75,43 +77,46 @@ impl Server {
             let trace = crate::counterexample::counterexample(target, id)?;
             return Self::of_trace(listener, &trace, &replay(&trace)?);
         }
-        let mut exhibits = match (property, expected) {
-            (None, []) => Vec::new(),
-            (None, _) => counterexamples(&system, target, expected)?,
-            (Some(id), _) => counterexamples(&system, target, &[id])?,
-        };
         let reproduced = expected
             .iter()
             .copied()
             .filter(|id| Defect::shown_by(target, *id).is_some());
         let wanted = property.or_else(|| reproduced.min_by_key(|id| Defect::rank(target, *id)));
-        // stateright sees no cycle and may reach its limit, so the plan has the last word.
-        if let Some(id) =
-            wanted.filter(|id| exhibits.iter().all(|exhibit| exhibit.violated != [*id]))
-        {
-            let trace = crate::counterexample::counterexample(target, id)?;
-            let replay = replay(&trace)?;
-            let granularity = target
-                .entry()
-                .map(|(entry, rules)| entry.scenario(rules).granularity);
-            let Some(choices) = granularity
-                .and_then(|granularity| system.follow(&trace.actions(), granularity, id))
-            else {
-                return Self::of_trace(listener, &trace, &replay);
-            };
-            exhibits.push(Exhibit {
-                choices,
-                violated: vec![id],
-                explanation: explanation(&trace, &replay),
-            });
+        let mut traces = match property {
+            None if !expected.is_empty() => counterexamples(target, expected)?,
+            _ => Vec::new(),
+        };
+        // The brief search sees no cycle and may reach its limit.
+        if let Some(id) = wanted.filter(|id| traces.iter().all(|(found, _)| found != id)) {
+            traces.push((id, crate::counterexample::counterexample(target, id)?));
         }
-        exhibits.sort_by_key(|exhibit| exhibit.violated != wanted.as_slice());
+        traces.sort_by_key(|(id, _)| (Some(*id) != wanted, *id));
+        let granularity = target.entry().map_or(Granularity::E0, |(entry, rules)| {
+            entry.scenario(rules).granularity
+        });
+        let mut exhibits = Vec::new();
+        for (id, trace) in &traces {
+            let replay = replay(trace)?;
+            match system.follow(&trace.actions(), granularity, *id) {
+                Some(choices) => exhibits.push(Exhibit {
+                    choices,
+                    violated: vec![*id],
+                    explanation: explanation(trace, &replay),
+                }),
+                // The page opens on the first one, even if only the model with reductions can take its steps.
+                None if exhibits.is_empty() => return Self::of_trace(listener, trace, &replay),
+                None => {}
+            }
+        }
         if exhibits.is_empty() && !expected.is_empty() {
             progress::note(
                 "a brief search found no known violation, so the page opens at the initial state; --at searches longer",
             );
         }
-        Self::start::<ActorSystem, _>(listener, system, exhibits)
+        let page = page(target, move |action| {
+            ActorSystem::continues_step(action, granularity)
+        });
+        Self::start::<ActorSystem, _>(listener, system, exhibits, page)
     }
 
     /// Opens a trace at its last step. Its steps are those of its own model, which has reductions that the actor model lacks.
@@ -133,17 +138,24 @@ impl Server {
         let title = trace.target.title();
         if let Source::Protocol(entry) = trace.target.scenario.source {
             let model = Adapter::new(ExtendedWorld::build(entry, trace.target), title);
-            return Self::start::<ProtocolModel, _>(listener, model.standalone(), exhibits);
+            let page = page(trace.target, |_| false);
+            return Self::start::<ProtocolModel, _>(listener, model.standalone(), exhibits, page);
         }
         with_model!(trace.target, |model| Self::start::<Adapter<_>, _>(
             listener,
             Adapter::new(model, title).standalone(),
-            exhibits
+            exhibits,
+            page(trace.target, |_| false)
         ))
     }
 
     /// Serves on the listener's address. Returns once the page is ready.
-    fn start<S, M>(listener: TcpListener, model: M, exhibits: Vec<Exhibit>) -> Result<Self, Failure>
+    fn start<S, M>(
+        listener: TcpListener,
+        model: M,
+        exhibits: Vec<Exhibit>,
+        page: Standalone<M::Action>,
+    ) -> Result<Self, Failure>
     where
         S: Subject<Model = M> + 'static,
         M: Model + Send + Sync + 'static,
@@ -152,7 +164,7 @@ impl Server {
     {
         let internal = |error: io::Error| Failure::Internal(error.to_string());
         let opened = exhibits.first().map(|exhibit| exhibit.choices.clone());
-        let presentation = Presentation::<S>::new(model, exhibits);
+        let presentation = Presentation::<S>::new(model, exhibits).standalone(page);
         let address = listener.local_addr().map_err(internal)?;
         // stateright binds its own socket. The listener has reserved the port during the search.
         drop(listener);
@@ -204,41 +216,40 @@ fn request(address: SocketAddr, line: &str) -> io::Result<String> {
     Ok(response)
 }
 
-/// What stateright's checker finds of these properties.
-fn counterexamples(
-    system: &ActorSystem,
+/// What a brief search finds of these properties. These are the traces that `check` prints, so their steps have the same numbers.
+fn counterexamples(target: Target, properties: &[Id]) -> Result<Vec<(Id, Trace)>, Failure> {
+    let options = Options {
+        stop_when: properties
+            .iter()
+            .fold(0, |mask, id| mask | u64::from(id.bit())),
+        max_states: Some(BRIEF_SEARCH),
+        ..Options::default()
+    };
+    let found = search(target, None, &options)?;
+    let with_trace = |id: &Id| Some((*id, found.trace(*id)?.clone()));
+    Ok(properties.iter().filter_map(with_trace).collect())
+}
+
+fn page<A>(
     target: Target,
-    properties: &[Id],
-) -> Result<Vec<Exhibit>, Failure> {
-    let released = Vec::from_iter(properties.iter().filter_map(|id| id.released()));
-    let system = system
-        .clone()
-        .with_properties(&released)
-        .map_err(|error| Failure::Usage(error.to_string()))?;
-    let system = system.checking(properties.iter().fold(0, |mask, id| mask | id.bit()));
-    // With one thread, the search is breadth first throughout and gives the same URL each time.
-    let report = system.search(1, Some(BRIEF_SEARCH));
-    let mut exhibits = Vec::new();
-    for found in &report.counterexamples {
-        let trace = actor_model::counterexample(target, found, &Options::default())?.trace;
-        let steps = found.explorer_fragment.strip_prefix("#/steps");
-        exhibits.push(Exhibit {
-            choices: steps
-                .and_then(address::choices)
-                .ok_or_else(|| Failure::Internal("stateright's path is too long".to_owned()))?,
-            violated: vec![found.property],
-            explanation: explanation(&trace, &replay(&trace)?),
-        });
+    continues_step: impl Fn(&A) -> bool + Send + Sync + 'static,
+) -> Standalone<A> {
+    Standalone {
+        check: format!("{} check {}", program::name(), target.arguments()),
+        continues_step: Box::new(continues_step),
     }
-    Ok(exhibits)
 }
 
 fn explanation(trace: &Trace, replay: &Replay) -> String {
+    let defect =
+        Defect::found_in(trace).or_else(|| Defect::shown_by(trace.target, trace.violates()?));
     let page = html! {
-        div style="font-family: sans-serif; max-width: 60em; padding: 0 1em" {
+        div.explanation {
+            @if let Some(defect) = defect {
+                p { b { (defect.summary().name) } " (defect " (defect.number) ", reproduced on Kafka 4.4.0)" }
+            }
             (html::cause(trace, replay).unwrap_or_else(|| html! { h3 { (trace.description) } }))
             @if let Some(table) = html::producer_ids(&replay.execution) { (table) }
-            p { "All steps follow. On this page, stateright's checker visits only the listed paths." }
         }
     };
     page.into_string()

@@ -3,8 +3,53 @@
 use crate::model::Target;
 use crate::traces::Trace;
 use fencepost_spec::extended::Id;
+use fencepost_spec::query::Query;
 use std::fmt;
 use std::sync::LazyLock;
+
+const TABLE: &str = include_str!("defects.txt");
+
+/// The kinds of harm, the most severe first.
+pub const HARMS: [&str; 8] = [
+    "Lost commit",
+    "Split transaction",
+    "Aborted read",
+    "Duplicates",
+    "Zombie write",
+    "Hanging transaction",
+    "Blocked producer",
+    "Rejected producer",
+];
+
+/// How the terminal, the Explorer and the manual present a defect.
+#[derive(Debug)]
+pub struct Summary {
+    pub number: u8,
+    pub name: &'static str,
+    /// One of [`HARMS`].
+    pub harm: &'static str,
+    pub ticket: Option<&'static str>,
+    /// What an application sees.
+    pub symptom: &'static str,
+}
+
+pub static SUMMARIES: LazyLock<Vec<Summary>> = LazyLock::new(|| {
+    let rows = TABLE.split("\n\n").nth(1).unwrap_or_default().lines();
+    rows.map(|row| Summary::parse(row).expect(row)).collect()
+});
+
+impl Summary {
+    fn parse(row: &'static str) -> Option<Self> {
+        let mut cells = row.split(" | ");
+        Some(Self {
+            number: cells.next()?.parse().ok()?,
+            name: cells.next()?,
+            harm: cells.next().filter(|harm| HARMS.contains(harm))?,
+            ticket: cells.next().filter(|ticket| *ticket != "-"),
+            symptom: cells.next()?,
+        })
+    }
+}
 
 /// One result of a defect. `defects.txt` describes the fields.
 #[derive(Debug)]
@@ -22,7 +67,7 @@ pub struct Defect {
 }
 
 pub static DEFECTS: LazyLock<Vec<Defect>> = LazyLock::new(|| {
-    let rows = include_str!("defects.txt").split("\n\n").skip(1);
+    let rows = TABLE.split("\n\n").skip(2);
     rows.map(|row| Defect::parse(row).expect(row)).collect()
 });
 
@@ -47,6 +92,20 @@ impl Defect {
         })
     }
 
+    /// The first result of the defect with this number.
+    pub fn numbered(number: u8) -> Option<&'static Self> {
+        DEFECTS.iter().find(|defect| defect.number == number)
+    }
+
+    /// The parsed condition.
+    pub fn query(&self) -> Option<Query> {
+        self.condition?.parse().ok()
+    }
+
+    pub fn summary(&self) -> &'static Summary {
+        &SUMMARIES[usize::from(self.number) - 1]
+    }
+
     /// The defect that the shortest counterexample of this property shows.
     pub fn shown_by(target: Target, property: Id) -> Option<&'static Self> {
         DEFECTS
@@ -60,7 +119,7 @@ impl Defect {
             .iter()
             .filter(|defect| defect.is_in(trace.target))
             .find(|defect| {
-                let condition = defect.condition.and_then(|text| text.parse().ok());
+                let condition = defect.query();
                 condition.is_some_and(|it| Trace::description_for(&it) == trace.description)
             })
     }
@@ -79,7 +138,8 @@ impl Defect {
 
 impl fmt::Display for Defect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Reproduced on Kafka 4.4.0 as defect {}.", self.number)?;
+        let Summary { number, name, .. } = self.summary();
+        write!(f, "Reproduced on Kafka 4.4.0: {name} (defect {number}).")?;
         self.assumption
             .iter()
             .try_for_each(|name| write!(f, " The proof excludes it by the assumption `{name}`."))

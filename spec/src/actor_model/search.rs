@@ -121,23 +121,21 @@ impl ActorSystem {
             state = next;
             Some(())
         };
-        let is_merged = |action: extended::Action| match action {
-            _ if granularity == Granularity::E0 => false,
-            extended::Action::Step(Action::Deliver { message, .. }) => {
-                message.is_answer_to_producer()
-                    || matches!(message, Message::WriteTxnMarkersAnswer(_))
-            }
-            _ => matches!(action, extended::Action::Step(Action::SendMarker(..))),
-        };
         for line in lines {
             // Only the reduced model numbers the attempts of a request.
             let words = || line.split(' ').filter(|word| !word.starts_with("attempt="));
             take(&|action| {
                 action.is_some_and(|action| words().eq(action.line().to_string().split(' ')))
             })?;
-            while take(&|action| action.is_none_or(is_merged)).is_some() {}
+            while take(&|action| is_merged(action, granularity)).is_some() {}
         }
         self.violates_any(&state, property.bit()).then_some(choices)
+    }
+
+    /// Whether a trace at this granularity counts the action as part of the step before it.
+    #[doc(hidden)]
+    pub fn continues_step(action: &SystemAction, granularity: Granularity) -> bool {
+        is_merged(Self::model_action(action), granularity)
     }
 
     /// A path of the actors as one of the model, which numbers paused threads across brokers.
@@ -181,5 +179,17 @@ impl ActorSystem {
             actions: self.model_actions(&actions),
             explorer_fragment: format!("#/steps/{}", prefix.encode(self)),
         }
+    }
+}
+
+/// `None` is the delivery of a synchronous message, which is never a step of the model.
+fn is_merged(action: Option<extended::Action>, granularity: Granularity) -> bool {
+    match action {
+        None => true,
+        Some(_) if granularity == Granularity::E0 => false,
+        Some(extended::Action::Step(Action::Deliver { message, .. })) => {
+            message.is_answer_to_producer() || matches!(message, Message::WriteTxnMarkersAnswer(_))
+        }
+        Some(action) => matches!(action, extended::Action::Step(Action::SendMarker(..))),
     }
 }

@@ -3,8 +3,9 @@
 use crate::browser;
 use crate::explorer::server::Explorer;
 use crate::support::{code, fencepost, json, root, stderr};
-use fencepost_model::defects::{DEFECTS, Defect};
-use fencepost_model::model;
+use fencepost_model::defects::{DEFECTS, Defect, SUMMARIES};
+use fencepost_model::traces::{Trace, replay};
+use fencepost_model::{address, model};
 use fencepost_proof::assumptions::NAMES;
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::pairs::reasons;
@@ -85,6 +86,27 @@ fn replayed_on_the_implementation(defect: &Defect, trace: &str) -> Option<String
     report["deviation"]["rule"].as_str().map(str::to_owned)
 }
 
+/// The start page's link to a defect opens the steps that the command of its first result has saved.
+fn assert_linked(explorer: &Explorer, defect: &Defect, trace: &str) {
+    if !Defect::numbered(defect.number).is_some_and(|first| std::ptr::eq(first, defect)) {
+        return;
+    }
+    let trace = Trace::read(Path::new(trace)).expect("a trace");
+    let steps = address::steps(&replay(&trace).expect("it replays").choices);
+    let link = explorer.get(&format!("/defect/{}", defect.number));
+    let (page, opened) = link.location().split_once("#/steps").expect("steps");
+    assert_eq!(opened, steps, "{defect:?}");
+    assert!(explorer.get(page).body.contains(defect.summary().name));
+    let shown = explorer
+        .get(&page.replace('?', &format!("run{steps}/cause?")))
+        .body;
+    assert!(shown.contains(defect.property.row().name), "{shown}");
+    assert!(
+        defect.explanation.is_none_or(|cause| shown.contains(cause)),
+        "{shown}"
+    );
+}
+
 /// The sentence of the table, or else of the scenario.
 fn cause(defect: &Defect) -> &'static str {
     let of_scenario = || {
@@ -121,6 +143,7 @@ fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
         status.contains("ActorSystem") && status.contains("S3 atomicity"),
         "{status}"
     );
+    let start_page = Explorer::start(&[]);
     for defect in DEFECTS.iter() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let trace = shown_by_the_model(defect, folder.path());
@@ -129,6 +152,7 @@ fn every_defect_goes_through_the_model_the_explorer_and_the_implementation() {
             defect.differs,
             "{defect:?}"
         );
+        assert_linked(&start_page, defect, &trace);
         explorers.push(Explorer::start(&[&trace, "--ui", "stateright"]));
     }
     let chromium = match browser::set_up() {
@@ -180,6 +204,27 @@ fn the_manual_has_the_commands_and_counts_of_the_table() {
     }
     let numbers = BTreeSet::from_iter(DEFECTS.iter().map(|defect| defect.number));
     assert_eq!(numbers, rows.iter().map(|(number, _)| *number).collect());
+    assert!(SUMMARIES.iter().map(|defect| &defect.number).eq(&numbers));
+    let plain = page.replace('`', "");
+    for defect in SUMMARIES.iter() {
+        let (name, harm) = (defect.name, defect.harm);
+        let opening = format!(
+            "### {}. {name}\n\n**{harm}.** {}\n",
+            defect.number, defect.symptom
+        );
+        assert!(plain.contains(&opening), "{opening}");
+        let start = format!("| {harm} | [{name}]");
+        let row = page
+            .lines()
+            .find(|line| line.starts_with(&start))
+            .expect(&start);
+        assert!(
+            defect
+                .ticket
+                .map_or(!row.contains("KAFKA-"), |ticket| row.contains(ticket)),
+            "{row}"
+        );
+    }
     let mut violated = BTreeSet::from_iter(DEFECTS.iter().filter_map(|defect| defect.assumption));
     // It limits the proof to TV2 clients, and claims nothing about Kafka.
     violated.remove("clients");

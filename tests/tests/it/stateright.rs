@@ -187,3 +187,43 @@ fn the_page_opens_on_a_named_counterexample_of_a_scenario_or_a_trace() {
         assert!(explanation.contains(shown), "{explanation}");
     }
 }
+
+/// The first scenario merges responses into the steps that send them, and the second does not.
+#[test]
+fn the_path_of_the_actors_has_the_step_numbers_of_the_trace() {
+    for (scenario, property) in [("uncommitted-load", "S3"), ("leaderless", "S1")] {
+        let arguments = [scenario, "--rules", "tv2", "--at", property];
+        let ours = Explorer::start(&arguments);
+        let steps = |explorer: &Explorer| {
+            let url = explorer.opened["url"].as_str().expect("a URL");
+            url.split_once("#/steps").expect("steps").1.to_owned()
+        };
+        let trace = ours.get(&format!(
+            "/explore/{scenario}/tv2/none/run{}/trace",
+            steps(&ours)
+        ));
+        let (_, lines) = trace.body.split_once("\n\n").expect("a header");
+
+        let actors = Explorer::start(&[scenario, "--rules", "tv2", "--ui", "stateright"]);
+        let (mut path, mut numbered) = ("/0".to_owned(), Vec::new());
+        for choice in steps(&actors).split('/').skip(2) {
+            let response = actors.ask(format!("GET /.states{path} HTTP/1.0\r\n\r\n").as_bytes());
+            let successors: Value = serde_json::from_str(&response.body).expect("JSON");
+            let label = successors[choice.parse::<usize>().expect("an index")]["action"].as_str();
+            let label = label.expect("a label").trim_start();
+            if !label.starts_with('+') {
+                numbered.push(label.to_owned());
+            }
+            path += &format!("/{choice}");
+        }
+        assert_eq!(numbered.len(), lines.lines().count(), "{numbered:#?}");
+        for (number, (label, line)) in (1..).zip(numbered.iter().zip(lines.lines())) {
+            assert!(label.starts_with(&format!("{number}. ")), "{label}");
+            // The actors attribute some steps of the coordinator and the network to another actor.
+            if let Some((actor @ ("P" | "p0" | "p1" | "log" | "cluster"), _)) = line.split_once(' ')
+            {
+                assert!(label.contains(actor), "{label}: {line}");
+            }
+        }
+    }
+}

@@ -214,8 +214,9 @@ window.Fencepost = (() => {
         return last < 0 ? '' : `Step ${Math.max(place(), 0)} of ${last}`;
     }
 
-    // Scrolls the chart horizontally to show the last step's label, or at least its start.
+    // Scrolls the chart to show the last step's label, or at least its start.
     function showLast(chart) {
+        chart.scrollTop = chart.scrollHeight;
         const last = [...chart.querySelectorAll('[data-step]')].pop();
         if (!last) {
             chart.scrollLeft = 0;
@@ -229,6 +230,9 @@ window.Fencepost = (() => {
 
     function showCause(on) {
         document.querySelector('main').classList.toggle('explained', on);
+        for (const row of document.querySelectorAll('#cause tr[data-step]')) {
+            row.classList.toggle('current', Number(row.dataset.step) === place());
+        }
         document.getElementById('show-cause').setAttribute('aria-pressed', on);
         document.getElementById('show-trace').setAttribute('aria-pressed', !on);
     }
@@ -255,18 +259,23 @@ window.Fencepost = (() => {
             document.getElementById('cause').innerHTML = cause;
             const tab = document.getElementById('show-cause');
             tab.hidden = cause === '';
-            tab.textContent = document.querySelector('#cause h3') ? 'Cause' : 'Producer IDs';
-            showCause(opening && cause !== '' && place() === steps().length - 1);
+            const isViolation = document.querySelector('#cause h3') !== null;
+            tab.textContent = isViolation ? 'Cause' : 'Producer IDs';
+            // The tour's stops about overflow discuss a row of that table.
+            const isDiscussed = !isViolation && document.querySelector('.guide') !== null;
+            showCause(opening && cause !== '' && (isDiscussed || place() === steps().length - 1));
         }
     }
 
     function shown() {
+        // A page that opens in the middle of a trace also shows the steps that follow.
+        const block = explained === null && place() < steps().length - 1 ? 'center' : 'nearest';
         explain().finally(() => waiting(false));
         // After the bindings have drawn the new step.
         setTimeout(() => {
             const current = document.querySelector('nav.steps [aria-current]');
             if (current) {
-                current.scrollIntoView({ block: 'nearest' });
+                current.scrollIntoView({ block });
             }
             if (place() === steps().length - 1 && repeatsAfter() !== Infinity) {
                 document.querySelector('.again').scrollIntoView({ block: 'nearest' });
@@ -275,7 +284,6 @@ window.Fencepost = (() => {
             for (const step of chart.querySelectorAll('[data-step]')) {
                 step.classList.toggle('repeats', Number(step.dataset.step) > repeatsAfter());
             }
-            chart.scrollTop = chart.scrollHeight;
             showLast(chart);
             chart.dispatchEvent(new Event('scroll'));
             for (const name of ['first', 'back']) {
@@ -296,6 +304,7 @@ window.Fencepost = (() => {
         document.getElementById('back').addEventListener('click', () => go(place() - 1));
         document.getElementById('forth').addEventListener('click', () => go(place() + 1));
         const chart = document.getElementById('chart');
+        window.addEventListener('resize', () => showLast(chart));
         chart.addEventListener('scroll', () => {
             const names = chart.querySelector('.names');
             if (names) {

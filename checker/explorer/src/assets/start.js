@@ -10,7 +10,7 @@ function textOf(row) {
 function apply() {
     const words = filter.value.toLowerCase().split(/\s+/).filter(Boolean);
     let all = 0;
-    for (const section of document.querySelectorAll('main > section')) {
+    for (const section of document.querySelectorAll('main > details')) {
         let shown = 0;
         for (const row of section.querySelectorAll('tbody > tr')) {
             const text = textOf(row);
@@ -19,10 +19,16 @@ function apply() {
         }
         document.querySelector(`nav a[href="#${section.id}"] .count`).textContent = shown;
         section.hidden = words.length > 0 && shown === 0;
+        section.open = words.length > 0 || section.id === 'defects' || window.location.hash === `#${section.id}`;
         all += shown;
     }
     document.getElementById('none').hidden = all > 0;
 }
 
+for (const link of document.querySelectorAll('nav a[href^="#"]')) {
+    link.addEventListener('click', () => {
+        document.querySelector(link.hash).open = true;
+    });
+}
 filter.addEventListener('input', apply);
 apply();

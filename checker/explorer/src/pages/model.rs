@@ -4,6 +4,7 @@
 use super::{page, path_under, property, rules};
 use crate::tour::{self, STOPS};
 use axum::response::Html;
+use fencepost_model::defects::Defect;
 use fencepost_model::model::Target;
 use fencepost_model::traces::{Trace, replay};
 use fencepost_model::{actor_model, address};
@@ -24,6 +25,22 @@ pub(crate) fn model(
         .and_then(|(_, it)| Some((it.loop_start()?, address::steps(&replay(it).ok()?.choices))));
     let violated = property.or_else(|| trace.as_ref()?.1.violates());
     page_of(model, violated, &about(model, property, trace), lasso)
+}
+
+/// The page for a defect that is reproduced on Kafka.
+pub(crate) fn defect(model: Target, defect: &Defect) -> Html<String> {
+    let summary = defect.summary();
+    // The symptom is that of the defect's first result.
+    let is_first = Defect::numbered(defect.number).is_some_and(|first| std::ptr::eq(first, defect));
+    let text = if is_first {
+        summary.symptom
+    } else {
+        model.description()
+    };
+    let about = html! {
+        p.about { b { (summary.name) } " (defect " (summary.number) ", reproduced on Kafka 4.4.0). " (text) }
+    };
+    page_of(model, Some(defect.property), &about, None)
 }
 
 /// The page for a stop of the tour.
@@ -77,10 +94,13 @@ fn head(model: Target, violated: Option<Id>, about: &Markup) -> Markup {
             h1 { (entry.name) " " span { (rules(set)) }
                 @if let Some(mutant) = model.mutant { " " span.broken { (mutant.id) } }
                 @for change in model.changed_rules() { " " span.broken { (change) } } }
-            (about)
-            p.ways { @for id in model.expected_violations() { (property(model, id)) } }
             (tools(model, violated))
             button #help type="button" title="Shortcuts and legend (?)" aria-label="Shortcuts and legend" { "?" }
+            (about)
+            @let known = model.expected_violations();
+            @if !known.is_empty() {
+                p.ways { "Known violations:" @for id in known { (property(model, id)) } }
+            }
         }
     }
 }
@@ -96,7 +116,7 @@ fn tools(model: Target, violated: Option<Id>) -> Markup {
                     a #stateright href=(stateright) title="This scenario's actor model in stateright's own Explorer" { "stateright" }
                     @if let Some(id) = violated.filter(|id| actor_model::is_checked(*id)) {
                         " " a #stateright-at href={ (stateright) "?at=" (id.name()) }
-                            title="stateright searches for its own counterexample, which can take minutes" { "(at " (id.name()) ")" }
+                            title="The shortest counterexample in stateright's own Explorer" { "(at " (id.name()) ")" }
                     }
                 }
             }

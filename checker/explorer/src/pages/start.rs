@@ -1,17 +1,20 @@
-//! The start page: the scenarios, the mutant catalogue and the saved traces.
+//! The start page: the tour and the reproduced defects, then the scenarios, the properties, the mutants and the saved traces.
 
 use super::{label, page, property, rules};
 use crate::saved::Listed;
 use crate::tour::STOPS;
 use axum::response::Html;
 use fencepost_model::address::{self, encode};
+use fencepost_model::defects::{DEFECTS, HARMS, SUMMARIES, Summary};
 use fencepost_model::model::{Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target};
 use fencepost_model::program;
+use fencepost_model::traces::Cause;
 use fencepost_spec::extended::{Expect, PROPERTIES, Row};
 use fencepost_spec::scenario::CROWDS;
+use fencepost_spec::scenario::Profile;
 use fencepost_spec::scenario::pairs::Faults;
-use fencepost_spec::scenario::{KNOWN_BREAKS, Profile};
 use maud::{Markup, html};
+use std::collections::BTreeMap;
 
 /// The page.
 pub(crate) fn start(saved: &[Listed]) -> Html<String> {
@@ -21,10 +24,11 @@ pub(crate) fn start(saved: &[Listed]) -> Html<String> {
                 h1 { "Fencepost" }
                 p { "Kafka transactions, step by step: every request, its response, and the contents of each log." }
                 (tour())
-                input #filter type="search" placeholder="Filter: a scenario, a property, KAFKA-17754 …"
+                input #filter type="search" placeholder="Filter: lost commit, KAFKA-21349, PrevProducerId …"
                     aria-label="Filter" autofocus;
                 nav {
                     a href="/ask" { b { "Ask the model" } }
+                    a href="#defects" { "Kafka defects" span.count { (SUMMARIES.len()) } }
                     a href="#scenarios" { "Scenarios" span.count { (SCENARIOS.len()) } }
                     a href="#properties" { "Properties" span.count { (PROPERTIES.len()) } }
                     a href="/pairs" { "Pairs of faults" span.count { (pairs()) } }
@@ -34,6 +38,7 @@ pub(crate) fn start(saved: &[Listed]) -> Html<String> {
             }
             main {
                 p #none.hint role="status" hidden { "No row matches all of these words." }
+                (defects())
                 (scenarios())
                 (properties())
                 (mutants())
@@ -60,6 +65,61 @@ fn tour() -> Markup {
     }
 }
 
+fn defects() -> Markup {
+    html! {
+        details #defects open {
+            summary { h2 { "Defects reproduced on Apache Kafka 4.4.0" } }
+            p.hint { "The most harmful come first. A name opens the defect's counterexample." }
+            table {
+                thead { tr { th { "Harm" } th { "Defect" } th { "What an application sees" } th { "Ticket" } } }
+                tbody { @for harm in HARMS {
+                    @for defect in SUMMARIES.iter().filter(|defect| defect.harm == harm) { (defect_row(defect)) }
+                } }
+            }
+        }
+    }
+}
+
+/// The filter also finds a defect by its number, and by the scenario, property and explanation of each result.
+fn defect_row(defect: &Summary) -> Markup {
+    let mut aliases = format!("defect {}", defect.number);
+    for result in DEFECTS
+        .iter()
+        .filter(|result| result.number == defect.number)
+    {
+        let explanation = result.explanation.unwrap_or_default();
+        aliases += &format!(
+            " {} {} {explanation}",
+            result.scenario,
+            label(result.property)
+        );
+    }
+    html! {
+        tr data-also=(aliases) {
+            td.harm { (defect.harm) }
+            th scope="row" { a href={ "/defect/" (defect.number) } { (defect.name) } }
+            td { (defect.symptom) }
+            td.dim { (defect.ticket.unwrap_or_default()) }
+        }
+    }
+}
+
+/// The causes of a scenario's known violations, each with its rule sets, unless the scenario's description is the cause.
+fn causes(entry: &Scenario) -> BTreeMap<String, Vec<&'static str>> {
+    let mut causes: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for set in entry.rule_sets() {
+        let mut known = entry.known_violations(set).into_iter();
+        if let Some(cause) = known.find_map(|id| Cause::known(Target::new(*entry, set), id)) {
+            causes
+                .entry(cause.to_string())
+                .or_default()
+                .push(rules(set));
+        }
+    }
+    causes.retain(|cause, _| !entry.description.starts_with(cause));
+    causes
+}
+
 fn scenarios() -> Markup {
     let stops: Vec<_> = STOPS
         .iter()
@@ -71,8 +131,8 @@ fn scenarios() -> Markup {
         })
         .collect();
     html! {
-        section #scenarios {
-            h2 { "Scenarios" }
+        details #scenarios {
+            summary { h2 { "Scenarios" } }
             p.hint { "A rule set opens the initial state. A badge is a known violation "
                 "and opens its shortest counterexample." }
             table {
@@ -98,13 +158,7 @@ fn scenario_row(entry: &Scenario, stops: &[(Option<&str>, &str)]) -> Markup {
         tr data-also=[(!called.is_empty()).then(|| called.join(" "))] {
             th scope="row" { (entry.name) }
             td { (entry.description)
-                @for known in KNOWN_BREAKS.iter().filter(|known| known.scenario == entry.name) {
-                    div.dim {
-                        "Violation"
-                        @if let Some(set) = known.rules { " under " (rules(set)) }
-                        ": " (known.says) (reported(known.reported.as_slice()))
-                    }
-                }
+                @for (cause, sets) in causes(entry) { div.dim { "Violation under " (sets.join(", ")) ": " (cause) "." } }
             }
             td.links {
                 @for (set, _) in entry.runs {
@@ -127,8 +181,8 @@ fn reported(reports: &[&str]) -> Markup {
 
 fn properties() -> Markup {
     html! {
-        section #properties {
-            h2 { "Properties" }
+        details #properties {
+            summary { h2 { "Properties" } }
             p.hint { "Invariants (S) and liveness properties (L). Where Kafka's own rules are known to "
                 "violate one, the link opens the shortest counterexample." }
             table {
@@ -163,8 +217,8 @@ fn property_row(row: &Row) -> Markup {
 
 fn mutants() -> Markup {
     html! {
-        section #mutants {
-            h2 { "Mutants" }
+        details #mutants {
+            summary { h2 { "Mutants" } }
             p.hint { "Known bugs, each injected into the rules. A property opens the shortest "
                 "counterexample at its last step." }
             table {
@@ -210,8 +264,8 @@ fn plan_row(mutant: &'static Mutant, plan: &MutantPlan) -> Markup {
 
 fn traces(saved: &[Listed]) -> Markup {
     html! {
-        section #traces {
-            h2 { "Saved traces" }
+        details #traces {
+            summary { h2 { "Saved traces" } }
             @if saved.is_empty() {
                 p.hint { "No traces in this directory. " code { (program::name()) " check --traces DIR" }
                     " saves counterexamples, and " code { (program::name()) " explore --traces DIR" } " lists them." }
