@@ -139,9 +139,6 @@ impl Defect {
 impl fmt::Display for Defect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Summary { number, name, .. } = self.summary();
-        write!(f, "Reproduced on Kafka 4.4.0: {name} (defect {number}).")?;
-        self.assumption
-            .iter()
-            .try_for_each(|name| write!(f, " The proof excludes it by the assumption `{name}`."))
+        write!(f, "Reproduced on Kafka 4.4.0: {name} (defect {number}).")
     }
 }

@@ -222,10 +222,8 @@ impl Comparison {
             return Cause::of(target, id, run).or_else(|| known_defect(&found.trace, id, run));
         }
         let change = target.modification()?;
-        let mut cause = Cause::known(target, id).unwrap_or_else(|| Cause {
-            text: "The scenario's known violation".to_owned(),
-            references: Vec::new(),
-        });
+        let mut cause = Cause::known(target, id)
+            .unwrap_or_else(|| Cause::new("The scenario's known violation", &[]));
         cause.text = format!("Either {change}, or this known one: {}", cause.text);
         Some(cause)
     }

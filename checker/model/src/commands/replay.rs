@@ -101,7 +101,7 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
     }
     if let Some(id) = replay.violation(trace) {
         if let Some(cause) = Cause::of(trace.target, id, run) {
-            text += &wrap::after("  Cause: ", &format!("{cause}."));
+            text += &text::cause(&cause);
         }
         text += &text::harm(run, id);
     }

@@ -13,11 +13,12 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
     let id = replay.violation(trace)?;
     let (row, shown) = (id.row(), key_steps(run, Some(id)));
     let of_defect = Defect::found_in(trace).and_then(|it| Some(Cause::new(it.explanation?, &[])));
+    let cause = of_defect.or_else(|| Cause::of(trace.target, id, run));
     Some(html! {
         h3 { (crate::output::violation_title(id)) }
-        @if let Some(cause) = of_defect.or_else(|| Cause::of(trace.target, id, run)) {
+        @if let Some(cause) = &cause {
             p { b { "Cause: " } (cause.text) "."
-                @for name in cause.references { " " (reference(name)) } }
+                @for name in &cause.references { " " (reference(name)) } }
         }
         @if let Some(harm) = run.harm(id) { p.harm { b { "Harm: " } (harm.text) } }
         p.hint {
@@ -26,6 +27,8 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
             (text::NAMES)
         }
         div.sequence { (PreEscaped(svg(&Chart::excerpt(run, &shown), "Key steps", "cause"))) }
+        @if let Some(mechanism) = cause.as_ref().and_then(|cause| cause.mechanism) { p { b { "Why: " } (mechanism) } }
+        @if let Some(setting) = run.setting { p { b { "Setting: " } (setting) } }
         p { b { "Property: " } (row.says) }
     })
 }

@@ -6,19 +6,18 @@ use fencepost_spec::coordinator::{TransactionMetadata, TransactionState};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::partition::Partition;
 use fencepost_spec::types::IsolationLevel;
+use std::collections::BTreeSet;
 
 /// S9.
 pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
     for (old, new) in run.before.partitions.iter().zip(&run.after.partitions) {
         let replayed = Partition::replayed(&run.world.rules, new);
-        if old.recovering && !new.recovering && replayed.producers != new.producers {
-            let result = if replayed.last_stable_offset() == new.last_stable_offset() {
-                "It can now accept a duplicate or a zombie's batch, or reject a valid one."
-            } else {
-                "It is wrong about which transactions are open, so read_committed consumers stop at the wrong offset."
-            };
+        if old.recovering
+            && !new.recovering
+            && let Some(difference) = producer_state_difference(new, &replayed)
+        {
             return Some(Harm::new(format!(
-                "After its recovery, what {} remembers about its producers differs from its log. {result}",
+                "After its recovery, {} {difference}",
                 run.world.partition(new.index)
             )));
         }
@@ -41,10 +40,38 @@ pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
         Some(entry) => run.world.entry(Some(&entry)),
     };
     Some(Harm::new(format!(
-        "The coordinator has {} in memory, but {} in its log. A successor would load the latter, so the response to a producer's next request depends on whether the coordinator has restarted.",
+        "The coordinator has {} in memory, but {} in its log. It acts on the first, and a successor would act on the second. A producer's valid request can therefore be rejected, or its transaction can be ended twice or never.",
         describe(slot.metadata),
         describe(*logged)
     )))
+}
+
+/// What a recovered partition has wrong, compared with a replay of its whole log.
+fn producer_state_difference(recovered: &Partition, replayed: &Partition) -> Option<String> {
+    let open = |partition: &Partition| {
+        BTreeSet::from_iter(
+            partition
+                .producers
+                .iter()
+                .filter_map(|producer| producer.open),
+        )
+    };
+    if let Some(first) = open(replayed).difference(&open(recovered)).next() {
+        return Some(format!(
+            "has forgotten that a transaction is open from offset {}. Its last stable offset will pass that record, so read_committed consumers receive it even if it is aborted.",
+            first.0
+        ));
+    }
+    if let Some(first) = open(recovered).difference(&open(replayed)).next() {
+        return Some(format!(
+            "wrongly remembers an open transaction from offset {}. Every read_committed consumer stops there.",
+            first.0
+        ));
+    }
+    if recovered.producers == replayed.producers {
+        return None;
+    }
+    Some("remembers other batches or epochs of a producer than its log has. It can therefore store a retried batch twice, drop a new one as a duplicate, or reject it.".to_owned())
 }
 
 /// S10.

@@ -85,7 +85,7 @@ pub(super) fn stuck_coordinator(run: &Evidence<'_>) -> Option<Harm> {
         None => "finishes creating the transactional ID".to_owned(),
     };
     Some(Harm::new(format!(
-        "The coordinator never {stage}. Requests for this transactional ID keep getting CONCURRENT_TRANSACTIONS, so not even a restarted application can begin a transaction."
+        "The coordinator never {stage}. Every further request for this transactional ID would get CONCURRENT_TRANSACTIONS, so not even a restarted application can begin a transaction."
     )))
 }
 

@@ -23,6 +23,10 @@ impl Model for Cluster {
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
+    const SETTING: Option<&str> = Some(
+        "One broker, the Raft leader, is the coordinator and leads every partition. A write is committed once a majority of the replicas has it, and each replica applies it to its own logs later. A term is one leader's time in office. One step may take a transaction from its decision to its completion.",
+    );
+
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Cluster).collect()
     }
@@ -83,6 +87,11 @@ impl Model for Cluster {
             Action::Deposed(step) => {
                 notation::headline(&self.leader.world, step).qualified("on the deposed leader")
             }
+            Action::Commit(records) => Row::at(
+                Actor::named("Raft"),
+                format!("replicates {records} write(s) to a majority"),
+                Meaning::Landmark,
+            ),
             Action::Apply | Action::CommitTerm => {
                 Row::at(Actor::named("Raft"), action.description(), Meaning::Routine)
             }

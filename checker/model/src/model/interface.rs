@@ -36,6 +36,9 @@ pub trait Model:
     /// The names of the properties, in the order of their bits.
     const PROPERTIES: &[&str] = NAMES;
 
+    /// What a reader who knows only Kafka's protocol needs in order to follow its steps.
+    const SETTING: Option<&str> = None;
+
     fn scenarios() -> Vec<Source>;
 
     fn mutants() -> Vec<Mutant>;

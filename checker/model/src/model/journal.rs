@@ -23,6 +23,10 @@ impl Model for Node {
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
+    const SETTING: Option<&str> = Some(
+        "One broker is the coordinator and leads every partition. It appends each write to one file, its journal. A power loss keeps only what was fsynced. One step may take a transaction from its decision to its completion.",
+    );
+
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Journal).collect()
     }

@@ -18,6 +18,10 @@ use fencepost_spec::world::{self, World};
 impl Model for Shards {
     type Entry = Entry;
 
+    const SETTING: Option<&str> = Some(
+        "The cluster has two shards. A shard is a group of replicas with its own leader and its own partitions. Shard 0 also has the coordinator. The controller creates and deletes topics, and each shard copies that metadata later.",
+    );
+
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Shards).collect()
     }
@@ -118,6 +122,16 @@ impl Model for Shards {
                 "replicates what it has written",
                 Meaning::Landmark,
             ),
+            Action::Shard(number, shards::Event::Elect) => Row::at(
+                shard(number),
+                "elects a leader that has only what was replicated",
+                Meaning::Landmark,
+            ),
+            Action::Shard(number, shards::Event::ElectUpToDate) => Row::at(
+                shard(number),
+                "elects a leader that also has the unreplicated writes",
+                Meaning::Landmark,
+            ),
             Action::Shard(number, event) => {
                 Row::at(shard(number), event.description(), Meaning::Landmark)
             }
@@ -206,7 +220,6 @@ impl Model for Shards {
     }
 }
 
-/// Shard 0 has the transaction coordinator.
 fn shard(number: u8) -> Actor {
     Actor::named(format!("shard {number}"))
 }

@@ -104,18 +104,14 @@ impl Effects<'_> {
     fn coordinator(&mut self, old: &Coordinator, new: &Coordinator) {
         let actor = self.world.coordinator(new.broker);
         if new.role != Role::Leader {
-            if old.role == Role::Leader {
+            if old.slots != new.slots {
                 self.add(&actor, "clears its memory", Internal);
             }
             return;
         }
         let has_loaded = old.role != Role::Leader || old.epoch != new.epoch;
         if has_loaded && new.slots.iter().all(|slot| slot.metadata.is_none()) {
-            self.add(
-                &actor,
-                "takes over, and knows no transactional ID",
-                Landmark,
-            );
+            self.add(&actor, "takes over with an empty log", Landmark);
         }
         for (was, is) in old.slots.iter().zip(&new.slots) {
             let entry = self.world.entry(is.metadata.as_ref());
@@ -216,7 +212,7 @@ impl Effects<'_> {
         if new.high_watermark > old.high_watermark && new.log_end == old.log_end {
             self.add(
                 &actor,
-                format!("has replicated offset {}", new.high_watermark.0 - 1),
+                format!("counts offset {} as replicated", new.high_watermark.0 - 1),
                 Routine,
             );
         }
@@ -265,6 +261,16 @@ impl Effects<'_> {
         }
         if new.needs_bump && !old.needs_bump {
             self.add(&actor, "must bump its epoch", Internal);
+        }
+        if matches!(new.phase, Phase::Ending(_))
+            && old.phase == Phase::InTransaction
+            && !new.in_flight.is_empty()
+        {
+            self.add(
+                &actor,
+                "ends its transaction while a batch is unacknowledged",
+                Landmark,
+            );
         }
         let key = self.world.scenario.ghost_key;
         let own = (0..).zip(old.outcome.into_iter().zip(new.outcome));

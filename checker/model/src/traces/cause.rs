@@ -11,6 +11,8 @@ pub struct Cause {
     pub text: String,
     /// Upstream issues or KIPs.
     pub references: Vec<&'static str>,
+    /// How it leads to harm, in whole sentences.
+    pub mechanism: Option<&'static str>,
 }
 
 impl Cause {
@@ -41,15 +43,24 @@ impl Cause {
         if !target.known_violations().contains(&property) {
             return None;
         }
+        let name = target.scenario.key();
+        let mechanism =
+            mechanism(&format!("{name} {}", target.rules.name())).or_else(|| mechanism(name));
         let Some((entry, rules)) = target.entry() else {
-            return Some(Self::new(target.scenario.description, &[]));
+            return Some(Self {
+                mechanism,
+                ..Self::new(target.scenario.description, &[])
+            });
         };
         let (text, reference) = match entry.strike() {
             Some(faults) => reasons::cause(faults, rules, property)?,
             None if entry.is_fixed() => (entry.scenario(rules).waiver(property.released()?)?, None),
             None => entry.cause(rules).map(|it| (it.says, it.reported))?,
         };
-        Some(Self::new(text, reference.as_slice()))
+        Some(Self {
+            mechanism,
+            ..Self::new(text, reference.as_slice())
+        })
     }
 
     pub(crate) fn new(text: &str, references: &[&'static str]) -> Self {
@@ -60,13 +71,26 @@ impl Cause {
         Self {
             text,
             references: references.to_vec(),
+            mechanism: None,
         }
     }
 }
 
+/// The entry of `mechanisms.txt` for a mutant or a scenario.
+fn mechanism(key: &str) -> Option<&'static str> {
+    let mut entries = include_str!("mechanisms.txt")
+        .lines()
+        .filter_map(|line| line.split_once(": "));
+    let (_, text) = entries.find(|(keys, _)| keys.split(", ").any(|known| known == key))?;
+    Some(text)
+}
+
 impl From<&Mutant> for Cause {
     fn from(mutant: &Mutant) -> Self {
-        Self::new(mutant.description, mutant.references)
+        Self {
+            mechanism: mechanism(mutant.id),
+            ..Self::new(mutant.description, mutant.references)
+        }
     }
 }
 

@@ -1,13 +1,17 @@
-//! What a step would do without a mutant or a rule change.
+//! What a step would do without a mutant, a rule change or a known defect.
 
-use super::execution::{notable_changes, readable, result_text};
+use super::execution::result_text;
 use crate::model::Model;
 use crate::notation::{Event, Row};
 
-/// A clause that can follow "without the change,"; `None` if the step would be the same.
+/// Enough to show both what a step stores and what it sends.
+const MAX_ROWS: usize = 2;
+
+/// A remark on a step that `change` affects; `None` if the step would be the same without it.
 pub(super) fn divergence<M: Model>(
     model: &M,
     unmodified: &M,
+    change: &str,
     action: M::Action,
     [before, after]: [&M::State; 2],
 ) -> Option<String> {
@@ -18,42 +22,39 @@ pub(super) fn divergence<M: Model>(
     if let Some(result) = unmodified.result(before, &action)
         && Some(result) != model.result(before, &action)
     {
-        return Some(format!("the request would be {}", result_text(result)));
+        return Some(format!(
+            "without {change}, the request would be {}",
+            result_text(result)
+        ));
     }
     let Some(next) = next else {
-        return Some("this step could not happen now".to_owned());
+        return Some(format!("without {change}, this step could not happen now"));
     };
     let actual = model.event(&action, [before, after]);
     let correct = unmodified.event(&action, [before, &next]);
     Some(
-        match (
-            first_extra(&correct, &actual),
-            first_extra(&actual, &correct),
-        ) {
-            (Some(row), None) => format!("this would follow: {row}"),
-            (Some(row), Some(_)) => format!("this would happen instead: {row}"),
-            (None, Some(row)) => format!("this would not happen: {row}"),
-            (None, None) => {
-                let changes = notable_changes(&M::facts(after), &M::facts(&next));
-                match changes.iter().find(|change| !change.is_message()) {
-                    Some(change) => format!("the state would differ ({})", readable(change)),
-                    None if changes.is_empty() => "the internal state would differ".to_owned(),
-                    None => "the next request would differ".to_owned(),
-                }
-            }
+        match (extra_rows(&correct, &actual), extra_rows(&actual, &correct)) {
+            (Some(rows), None) => format!("without {change}, this would follow: {rows}"),
+            (Some(rows), Some(_)) => format!("without {change}, this would happen instead: {rows}"),
+            (None, Some(rows)) => format!("only because of {change}: {rows}"),
+            (None, None) => format!("{change} takes effect here"),
         },
     )
 }
 
-/// A row of `event` that `other` lacks, preferably one that charts show.
-fn first_extra<'a>(event: &'a Event, other: &Event) -> Option<&'a Row> {
+/// Rows of `event` that `other` lacks. Bookkeeping counts only if nothing else differs.
+fn extra_rows(event: &Event, other: &Event) -> Option<String> {
     let is_extra = |row: &&Row| {
         other
             .rows()
             .all(|known| (&known.actor, &known.text) != (&row.actor, &row.text))
     };
-    event
-        .rows()
-        .filter(is_extra)
-        .min_by_key(|row| row.is_internal())
+    let mut rows = Vec::from_iter(event.rows().filter(is_extra));
+    if rows.is_empty() {
+        return None;
+    }
+    if rows.iter().any(|row| !row.is_internal()) {
+        rows.retain(|row| !row.is_internal());
+    }
+    Some(Vec::from_iter(rows.iter().take(MAX_ROWS).map(ToString::to_string)).join("; "))
 }

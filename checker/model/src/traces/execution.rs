@@ -10,6 +10,8 @@ use fencepost_spec::trace::{Change, Fact, Line, changes};
 use fencepost_spec::world;
 
 pub struct Execution {
+    /// [`Model::SETTING`].
+    pub setting: Option<&'static str>,
     pub steps: Vec<Step>,
     /// The initial state, then the state after each step.
     pub states: Vec<Vec<Fact>>,
@@ -45,8 +47,8 @@ pub struct Step {
     pub(super) is_overtaken: bool,
     /// The index of the step that violates an invariant, if this is the last to determine that step's outcome.
     pub(super) decides: Option<usize>,
-    /// Whether it is the first or last step that a repair of the scenario's known violations would prevent or change.
-    pub(super) needs_defect: bool,
+    /// What a repair of the scenario's known violations would change, in the first and the last step that it affects.
+    pub(super) defect: Option<String>,
 }
 
 impl Execution {
@@ -69,7 +71,7 @@ impl Execution {
             depends_on: Vec::new(),
             is_overtaken: false,
             decides: None,
-            needs_defect: false,
+            defect: None,
         };
         let violated: Vec<_> = Id::in_mask(masks[actions.len()]).collect();
         let blamed = violated.iter().flat_map(|id| {
@@ -86,6 +88,7 @@ impl Execution {
             actors: states.iter().filter_map(M::actors).cloned().collect(),
             harms: Vec::new(),
             sought: None,
+            setting: M::SETTING,
             blamed: blamed.collect(),
             states: facts,
             violated,
@@ -146,7 +149,10 @@ impl Step {
         let Event { headline, effects } = &self.event;
         let mut rows = Vec::from_iter(effects.iter().filter(|row| !row.is_internal()));
         if rows.is_empty()
-            && (self.divergence.is_some() || self.decides.is_some() || !self.violates.is_empty())
+            && (self.divergence.is_some()
+                || self.defect.is_some()
+                || self.decides.is_some()
+                || !self.violates.is_empty())
         {
             rows.extend(
                 effects
@@ -154,7 +160,7 @@ impl Step {
                     .filter(|row| row.meaning == Meaning::Internal),
             );
         }
-        if rows.is_empty() || self.is_fault || !headline.is_internal() {
+        if rows.iter().all(|row| row.is_internal()) || self.is_fault || !headline.is_internal() {
             rows.insert(0, headline);
         }
         rows
@@ -163,9 +169,7 @@ impl Step {
     /// Why the step matters, if its rows do not show that.
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::from_iter(self.divergence.clone());
-        if self.needs_defect {
-            remarks.push("the defect takes effect here".to_owned());
-        }
+        remarks.extend(self.defect.clone());
         if let Some(decided) = self.decides
             && remarks.is_empty()
             && !self.is_visible()

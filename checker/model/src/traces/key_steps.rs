@@ -1,4 +1,5 @@
-//! Selects the steps that explain a violation or a condition: whatever is unusual, and the life of the damaged transactions.
+//! Selects the steps that explain a violation or a condition: the life of the damaged transactions, and what follows the first
+//! thing that goes wrong.
 
 use super::execution::{Execution, Step};
 use crate::notation::{Meaning, Row};
@@ -27,6 +28,18 @@ pub fn key_steps(run: &Execution, property: Option<Id>) -> Vec<usize> {
         all.clone()
             .filter(|at| selection.is_unusual(*at) || selection.is_milestone(*at)),
     );
+    // From the first fault or wrong step on, any request may matter, and so may the coordinator's state before it.
+    let goes_wrong =
+        |step: &Step| step.is_fault || step.divergence.is_some() || step.defect.is_some();
+    if let Some(first) = run.steps.iter().position(goes_wrong) {
+        let logs = |step: &Step| {
+            step.event
+                .meanings()
+                .any(|meaning| matches!(meaning, Meaning::Logged(_)))
+        };
+        shown.extend(run.steps[..first].iter().rposition(logs));
+        shown.extend((first..all.end).filter(|at| run.steps[*at].is_visible()));
+    }
     // Latest first, because a step that is added may need an earlier one in turn.
     for at in all.rev() {
         if shown.contains(&at) {
@@ -71,8 +84,7 @@ impl Selection<'_> {
         let diverges = |step: &Step| step.divergence.is_some();
         is_last
             || is_late
-            || step.is_fault
-            || step.needs_defect
+            || step.defect.is_some()
             || !step.satisfies.is_empty()
             || step
                 .decides
@@ -96,6 +108,7 @@ impl Selection<'_> {
         self.run.steps[at].event.meanings().any(|meaning| match meaning {
             Meaning::Landmark | Meaning::Fetched(..) => true,
             Meaning::OtherResponse { is_error } => *is_error,
+Meaning::Request(Message::Produce(request)) => self.follows(request.ghost),
             Meaning::Request(Message::EndTxn(request)) => self.follows(request.ghost),
             Meaning::Request(Message::InitProducerId(request)) => request.expected.is_some() || self.has_rivals(),
             Meaning::Response(response) => match response.request {
@@ -107,7 +120,7 @@ impl Selection<'_> {
                 Some(_) => false,
             },
             Meaning::Appended(partition, record) => self.follows(record.ghost) || record.kind != RecordKind::Data && self.awaits_marker(at, *partition),
-Meaning::Logged(entry) => is_decision(entry) || self.is_notable_completion(at, entry),
+Meaning::Logged(entry) => is_decision(entry) || entry.prev_producer_id != entry.producer_id,
             // These two stand in for a later milestone that the run does not reach.
             Meaning::Proposed(entry) => is_decision(entry) && later().all(|later| *later != Meaning::Logged(*entry)),
             Meaning::EndRequested(ghost) => {
@@ -142,15 +155,6 @@ Meaning::Logged(entry) => is_decision(entry) || self.is_notable_completion(at, e
                 && self.follows(record.ghost)
                 && decided(log, record).is_none()
         })
-    }
-
-    /// Whether the coordinator is done with a transaction that a partition still has open, or moves to a new producer ID.
-    fn is_notable_completion(&self, at: usize, entry: &TransactionMetadata) -> bool {
-        let partitions = self.run.actors[at].partitions.iter();
-        let mut producers = partitions.flat_map(|partition| &partition.producers);
-        let is_open = producers
-            .any(|producer| producer.producer_id == entry.producer_id && producer.open.is_some());
-        entry.partitions.is_empty() && (is_open || entry.prev_producer_id != entry.producer_id)
     }
 
     /// The earlier step without which a row of step `at` would come from nowhere.

@@ -75,26 +75,36 @@ fn replay_on<M: Model>(
     if let Some(modification) = trace.target.modification() {
         let unmodified = M::unmodified(entry, trace.target);
         for (at, step) in execution.steps.iter_mut().enumerate() {
-            let instead = divergence(
+            step.divergence = divergence(
                 model,
                 &unmodified,
+                &modification,
                 actions[at],
                 [&states[at], &states[at + 1]],
             );
-            step.divergence = instead.map(|it| format!("without {modification}, {it}"));
         }
-    }
-    if trace.target.modification().is_none() && !execution.violated.is_empty() {
-        let mut mark = |model, test: fn(&M, &M::State, &M::Action, &M::State) -> bool| {
-            let mut steps = (0..actions.len())
-                .filter(|&at| test(model, &states[at], &actions[at], &states[at + 1]));
-            for at in [steps.next(), steps.next_back()].into_iter().flatten() {
-                execution.steps[at].needs_defect = true;
+    } else if !execution.violated.is_empty() {
+        let mut mark = |remark: &dyn Fn(usize) -> Option<String>| {
+            let mut remarks = (0..actions.len()).filter_map(|at| Some((at, remark(at)?)));
+            for (at, remark) in [remarks.next(), remarks.next_back()].into_iter().flatten() {
+                execution.steps[at].defect = Some(remark);
             }
         };
-        let repaired = M::repaired(trace.target);
-        mark(model, M::is_known_cause);
-        repaired.iter().for_each(|model| mark(model, M::differs));
+        mark(&|at| {
+            let is_cause = model.is_known_cause(&states[at], &actions[at], &states[at + 1]);
+            is_cause.then(|| "the defect takes effect here".to_owned())
+        });
+        for repaired in M::repaired(trace.target) {
+            mark(&|at| {
+                divergence(
+                    model,
+                    &repaired,
+                    "the defect",
+                    actions[at],
+                    [&states[at], &states[at + 1]],
+                )
+            });
+        }
     }
     let as_expected = match &trace.expect {
         Expect::Holds => execution.violated.is_empty(),

@@ -1,6 +1,6 @@
 //! Every violation that the spec reports has a harm. The two are derived separately, so each checks the other.
 
-use super::{Trace, from_choices, key_steps, replay, text};
+use super::{Cause, Trace, from_choices, key_steps, replay, text};
 use crate::model::{MUTANTS, Model, SCENARIOS, Target, with_model};
 use crate::{builtin_traces, wrap};
 use fencepost_search::Random;
@@ -114,7 +114,7 @@ fn the_harm_names_the_records_and_the_chart_follows_their_transaction() {
             "S1_leaderless_tv2.trace",
             "P's first transaction was acknowledged, but its record at offset 0 of p0 is aborted",
             "commitTransaction() returns",
-            "record of P's second",
+            "InitProducerId",
         ),
         (
             "S2_m36d_reader_tv2.trace",
@@ -126,7 +126,7 @@ fn the_harm_names_the_records_and_the_chart_follows_their_transaction() {
             "S6_m25_rebalance_tv2.trace",
             "twice, at offsets 0 and 2 of p0",
             "Q: OK, committed offset 0",
-            "AddPartitionsToTxn",
+            "InitProducerId",
         ),
     ] {
         let trace = Trace::read(name.as_ref()).expect("a built-in trace");
@@ -136,4 +136,28 @@ fn the_harm_names_the_records_and_the_chart_follows_their_transaction() {
         let steps = text::brief(&run, trace.violates());
         assert!(steps.contains(shown) && !steps.contains(omitted), "{steps}");
     }
+}
+
+#[test]
+fn every_mutant_and_known_violation_has_its_mechanism() {
+    let mut missing = BTreeSet::new();
+    for mutant in MUTANTS
+        .iter()
+        .filter(|mutant| Cause::from(*mutant).mechanism.is_none())
+    {
+        missing.insert(mutant.id.to_owned());
+    }
+    for scenario in SCENARIOS.iter() {
+        for target in scenario
+            .rule_sets()
+            .map(|rules| Target::new(*scenario, rules))
+        {
+            let is_explained =
+                |id| Cause::known(target, id).is_some_and(|cause| cause.mechanism.is_some());
+            if !target.known_violations().into_iter().all(is_explained) {
+                missing.insert(target.title());
+            }
+        }
+    }
+    assert!(missing.is_empty(), "mechanisms.txt lacks {missing:?}");
 }

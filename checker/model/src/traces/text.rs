@@ -1,5 +1,6 @@
 //! A run as numbered steps, for the terminal.
 
+use super::cause::Cause;
 use super::execution::{Execution, Step};
 use super::file::Trace;
 use super::key_steps::key_steps;
@@ -28,7 +29,7 @@ fn listing(
     loop_start: Option<usize>,
     details: fn(&Step) -> Vec<String>,
 ) -> String {
-    let mut text = String::new();
+    let mut text = setting(run);
     for (at, step) in run.steps.iter().enumerate() {
         if loop_start == Some(at) {
             text += "  Then these steps repeat forever:\n";
@@ -71,7 +72,24 @@ fn producer_ids(run: &Execution) -> String {
 /// The key steps.
 pub fn brief(run: &Execution, property: Option<Id>) -> String {
     let shown = key_steps(run, property.or(run.sought)).into_iter();
-    shown.map(|at| numbered(at, &run.steps[at])).collect()
+    setting(run) + &String::from_iter(shown.map(|at| numbered(at, &run.steps[at])))
+}
+
+fn setting(run: &Execution) -> String {
+    run.setting.map_or_else(String::new, |setting| {
+        wrap::after("  Setting: ", setting) + "\n"
+    })
+}
+
+/// The paragraphs that name a cause and explain it.
+pub fn cause(cause: &Cause) -> String {
+    let mut text = wrap::after("  Cause: ", &format!("{cause}."));
+    text.extend(
+        cause
+            .mechanism
+            .map(|mechanism| wrap::after("  Why: ", mechanism)),
+    );
+    text
 }
 
 /// The closing paragraph of a counterexample.

@@ -121,12 +121,15 @@ pub(super) fn counterexample(
         .and_then(|(entry, rules)| entry.scenario(rules).waiver(id.released()?));
     let cause = comparison
         .cause(&violation.found, &run)
-        .map(|it| wrap::after("  Cause: ", &format!("{it}.")));
+        .map(|it| text::cause(&it));
     out.extend(
         cause.or(waiver.map(|it| wrap::after("  ", &format!("Expected in this scenario: {it}.")))),
     );
     let defect = Defect::shown_by(trace.target, id).filter(|_| violation.known);
     out.extend(defect.map(|defect| wrap::after("  ", &defect.to_string())));
+    if full && let Some(name) = defect.and_then(|defect| defect.assumption) {
+        out += &format!("  The proof excludes it by the assumption `{name}`.\n");
+    }
     out += &match full {
         true => format!(
             "  Source: {}\n{}",
