@@ -205,7 +205,7 @@ test('the overflow example is a table of tuples, each of which opens its state',
     assert.equal(await text('#show-cause'), 'Producer IDs');
     const row = page.locator('#cause tr', { hasText: 'PrepareCommit' });
     assert.match(await row.innerText(), /PrepareCommit\s+42\s+32767\s+73\s+85\s+0$/);
-    await picture('overflow');
+    await modelFitsLaptops('overflow');
     assert.equal(await row.getAttribute('class'), 'current');
     await page.click('#cause tr:has-text("CompleteCommit")');
     await isAt('Step 13 of 13');
