@@ -204,7 +204,7 @@ test('the overflow example is a table of tuples, each of which opens its state',
     await drawn();
     assert.equal(await text('#show-cause'), 'Producer IDs');
     const row = page.locator('#cause tr', { hasText: 'PrepareCommit' });
-    assert.match(await row.innerText(), /PrepareCommit\s+42\s+32767\s+73\s+85\s+0$/);
+    assert.match(await row.innerText(), /PrepareCommit\s+42\/32767\s+73\s+85\/0$/);
     await modelFitsLaptops('overflow');
     assert.equal(await row.getAttribute('class'), 'current');
     await page.click('#cause tr:has-text("CompleteCommit")');
@@ -217,7 +217,7 @@ test('the overflow example is a table of tuples, each of which opens its state',
     for (const fact of [/ ProducerId\/ProducerEpoch[^]*?42\/32767/, /NextProducerEpoch[^]*?85\/0/, /PrevProducerId\S+\s+73\//]) {
         assert.match(log, fact);
     }
-    assert.match(await page.locator('#chart').textContent(), /ProducerId 42\/32767, PrevProducerId 73, NextProducerId 85\/0/);
+    assert.match(await page.locator('#chart').textContent(), /PrepareCommit 42\/32767 \[p0\],\s+PrevProducerId\s+73,\s+NextProducerId\s+85\/0/);
     await picture('overflow-state');
 });
 
@@ -339,7 +339,7 @@ test('a downloaded page steps through the trace on its own', async () => {
     assert.match(await text('#cause'), /KAFKA-20734/);
     await page.click('#full summary');
     await page.click('#next');
-    assert.match(await text('article:visible'), /^Step 2 of \d+\s+coordinator\/0: handles InitProducerId/);
+    assert.match(await text('article:visible'), /^Step 2 of \d+\s+P -> coordinator: InitProducerId/);
     await page.click('#cause text.fault');
     assert.match(await text('article:visible'), /no leader/);
     await fitsLaptops('download', {});
@@ -422,7 +422,7 @@ test('the chart has a lane for each actor, the markers and the last stable offse
     }
     assert.ok(names.some((name) => /^last stable \d+$/.test(name)));
     assert.ok(await count('#chart .arrow.marker') > 0);
-    assert.match((await page.locator('#chart text.stable').allTextContents()).join(), /last_stable_offset: \d+ -> \d+/);
+    assert.match((await page.locator('#chart text.stable').allTextContents()).join(), /high watermark \d+/);
     assert.match((await page.locator('#chart text.broken').allTextContents()).join(), /Violated: [^(]*\(S1\)/);
     await page.locator('#chart [data-step="20"] .dot').click();
     await page.waitForFunction(() => document.getElementById('where').textContent.startsWith('Step 20 '));

@@ -128,18 +128,7 @@ impl<M: Model> stateright::Model for Adapter<M> {
     }
 
     fn format_action(&self, action: &M::Action) -> String {
-        let headline = self.model.headline(action);
-        // These tell apart the copies of a request, and the steps for different transactional IDs.
-        let fields = M::line(action).fields.into_iter();
-        let fields = fields.filter(|(key, value)| {
-            ["attempt", "at", "id", "keeps", "round", "thread"].contains(&key.as_str())
-                && value != "0"
-        });
-        let fields = Vec::from_iter(fields.map(|(key, value)| format!("{key} {value}")));
-        if fields.is_empty() {
-            return headline.to_string();
-        }
-        format!("{headline} ({})", fields.join(", "))
+        label(&*self.model, action)
     }
 
     fn format_step(&self, from: &Facts<M>, action: M::Action) -> Option<String> {
@@ -166,4 +155,19 @@ impl<M: Model> stateright::Model for Adapter<M> {
         let run = Execution::of(&*self.model, &actions, &states);
         Some(svg(&Chart::of(&run), &self.title, "full"))
     }
+}
+
+/// An action in a list of steps.
+pub(crate) fn label<M: Model>(model: &M, action: &M::Action) -> String {
+    let headline = model.headline(action);
+    // These tell apart the copies of a request, and the steps for different transactional IDs.
+    let fields = M::line(action).fields.into_iter();
+    let fields = fields.filter(|(key, value)| {
+        ["attempt", "at", "id", "keeps", "round", "thread"].contains(&key.as_str()) && value != "0"
+    });
+    let fields = Vec::from_iter(fields.map(|(key, value)| format!("{key} {value}")));
+    if fields.is_empty() {
+        return headline.to_string();
+    }
+    format!("{headline} ({})", fields.join(", "))
 }

@@ -37,12 +37,16 @@ impl<M: Model> Subject for M {
     type Model = M;
 }
 
+type Label<A> = dyn Fn(&A) -> Option<String> + Send + Sync;
+
 /// What stateright's own page needs, and our pages do not.
 pub(crate) struct Standalone<A> {
     /// The command that searches every state.
     pub check: String,
     /// Whether a trace counts the action as part of the step before it.
     pub continues_step: Box<dyn Fn(&A) -> bool + Send + Sync>,
+    /// The action in the notation of the charts, where the model has another label for it.
+    pub label: Box<Label<A>>,
 }
 
 pub(crate) struct Presentation<S: Subject> {
@@ -189,7 +193,11 @@ where
     }
 
     fn format_action(&self, action: &Self::Action) -> String {
-        let label = self.model.format_action(&action.value);
+        let label = self
+            .standalone
+            .as_ref()
+            .and_then(|page| (page.label)(&action.value));
+        let label = label.unwrap_or_else(|| self.model.format_action(&action.value));
         match self.standalone {
             None => label,
             Some(_) if self.continues_step(&action.value) => format!("  + {label}"),

@@ -1,6 +1,6 @@
 //! stateright's unmodified Explorer on the actor model of one scenario, or on a trace of any model.
 
-use crate::adapter::Adapter;
+use crate::adapter::{Adapter, label};
 use crate::child::exit_with_parent;
 use crate::presentation::{Exhibit, Presentation, Standalone, Subject};
 use fencepost_model::actor_model;
@@ -113,9 +113,12 @@ impl Server {
                 "a brief search found no known violation, so the page opens at the initial state; --at searches longer",
             );
         }
-        let page = page(target, move |action| {
+        let mut page = page(target, move |action| {
             ActorSystem::continues_step(action, granularity)
         });
+        let model = system.model().clone();
+        page.label =
+            Box::new(move |action| Some(label(&model, &ActorSystem::model_action(action)?)));
         Self::start::<ActorSystem, _>(listener, system, exhibits, page)
     }
 
@@ -237,6 +240,7 @@ fn page<A>(
     Standalone {
         check: format!("{} check {}", program::name(), target.arguments()),
         continues_step: Box::new(continues_step),
+        label: Box::new(|_| None),
     }
 }
 

@@ -140,7 +140,8 @@ impl ActorSystem {
     }
 
     /// `None` for the delivery of a synchronous message. A resumed thread has its position among those of its own broker.
-    pub(super) fn model_action(action: &SystemAction) -> Option<extended::Action> {
+    #[doc(hidden)]
+    pub fn model_action(action: &SystemAction) -> Option<extended::Action> {
         use extended::Action::{Step, Varied};
         match action {
             ActorModelAction::Timeout(_, timer) => Some(timer.0),

@@ -219,9 +219,8 @@ fn the_path_of_the_actors_has_the_step_numbers_of_the_trace() {
         assert_eq!(numbered.len(), lines.lines().count(), "{numbered:#?}");
         for (number, (label, line)) in (1..).zip(numbered.iter().zip(lines.lines())) {
             assert!(label.starts_with(&format!("{number}. ")), "{label}");
-            // The actors attribute some steps of the coordinator and the network to another actor.
-            if let Some((actor @ ("P" | "p0" | "p1" | "log" | "cluster"), _)) = line.split_once(' ')
-            {
+            // A label attributes the steps of the cluster and the network to a coordinator.
+            if let Some((actor @ ("P" | "p0" | "p1" | "log"), _)) = line.split_once(' ') {
                 assert!(label.contains(actor), "{label}: {line}");
             }
         }

@@ -77,11 +77,11 @@ fn help() -> Markup {
         dt { "← → or k j" } dd { "previous step, next step" }
         dt { "Home End" } dd { "first state, last state" }
         dt { "?" } dd { "this help" }
-        dt.names { "P, P0, P1" } dd.names { "a producer, its first transaction, its second" }
+        dt.names { "P, P0, P1" } dd.names { "a producer and, in a state, its first and second transaction" }
         dt { "p0" } dd { "a partition" }
         dt { "1/0" } dd { "producer ID 1 at epoch 0" }
         dt { "id 0" } dd { "a transactional ID" }
-        dt { "coordinator/0" } dd { "the transaction coordinator on broker 0" }
+        dt { "coordinator 0" } dd { "the transaction coordinator on broker 0" }
         dt { "log" } dd { "the transaction log (__transaction_state)" }
     }
 }

@@ -119,7 +119,7 @@ fn draw_step(text: &mut String, step: &Step, row: &Row) {
         text,
         "<g class=\"step{class}\" data-step=\"{number}\">\n\
          <circle class=\"dot\" cx=\"{x}\" cy=\"{y}\" r=\"4\" fill=\"{colour}\"/>\
-         <text class=\"number\" x=\"8\" y=\"{}\" fill=\"#777\">{number}</text>",
+         <text class=\"number\" x=\"8\" y=\"{}\" fill=\"#777\">{number}.</text>",
         y + 4
     );
     for label in &row.labels {

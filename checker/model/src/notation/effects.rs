@@ -223,7 +223,7 @@ impl Effects<'_> {
                 .last()
                 .is_some_and(|record| matches!(record.kind, RecordKind::Marker(_)));
         if old.recovering || has_marker || stable != old.last_stable_offset() {
-            let is_expected = has_marker || stable == new.log_end && new.log_end > old.log_end;
+            let is_expected = stable == new.log_end && new.log_end > old.log_end;
             let meaning = if is_expected && self.world.scenario.readers.is_empty() {
                 Internal
             } else {
