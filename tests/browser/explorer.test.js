@@ -417,7 +417,7 @@ test('a counterexample is walked back and forth', async () => {
 test('the chart has a lane for each actor, the markers and the last stable offset', async () => {
     await open('/at/late/tv1/M08/S1');
     const names = await page.locator('#chart .names text').allTextContents();
-    for (const lane of ['P', 'coordinator/0', 'log', 'p0', 'p1']) {
+    for (const lane of ['Producer P', 'Coordinator', 'Partition p0', 'Partition p1']) {
         assert.ok(names.includes(lane), `${lane} in ${names}`);
     }
     assert.ok(names.some((name) => /^last stable \d+$/.test(name)));

@@ -4,6 +4,7 @@ use super::history::{Evidence, Harm};
 use crate::notation::{Actor, Meaning, Names, Response};
 use fencepost_spec::client::{Held, Outcome, Phase, Producer};
 use fencepost_spec::error_code::ErrorCode;
+use fencepost_spec::fault::Fault;
 use fencepost_spec::message::{Message, RequestKind};
 use fencepost_spec::partition::RecordKind;
 use fencepost_spec::properties::excused;
@@ -74,6 +75,9 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         "although the batch is valid"
     } else if excused(run.world, run.after, producer, producer.txn) {
         "which is the wrong error for what has happened"
+    } else if run.after.budgets.left(Fault::Timer) < run.world.scenario.budgets.left(Fault::Timer) {
+        // The timeout was that of another transaction, or a crash has undone it.
+        "although no other instance has replaced it, and no timeout accounts for that error"
     } else {
         "although no other instance has replaced it and its transaction has not timed out"
     };

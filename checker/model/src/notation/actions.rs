@@ -187,23 +187,20 @@ pub(crate) fn event(
         Actor::Coordinator(_) => headline.actor.clone(),
         _ => leader,
     };
-    let sent = sent.iter().map(|message| {
+    let sent = sent.iter().filter_map(|message| {
         let row = messages::row(world, *message, coordinator.clone());
-        match row.meaning {
-            Meaning::Response(_) | Meaning::OtherResponse { .. } => with_reception(row, before),
+        let text = match (message, &row.meaning) {
+            (_, Meaning::Response(_) | Meaning::OtherResponse { .. }) => {
+                return Some(with_reception(row, before));
+            }
+            (Message::AppendTxnRecordAnswer(_), _) => return None,
+            (Message::AppendTxnRecord(append), _) => {
+                format!("decides to log {}", world.entry(append.value.as_ref()))
+            }
             // A request is drawn where it arrives.
-            _ => match row.sender {
-                Some(sender) => Row::at(
-                    sender,
-                    format!("sends \"{}\" to {}", row.text, row.actor),
-                    Internal,
-                ),
-                None => Row {
-                    meaning: Internal,
-                    ..row
-                },
-            },
-        }
+            _ => format!("sends \"{}\" to {}", row.text, row.actor),
+        };
+        Some(Row::at(row.sender.unwrap_or(row.actor), text, Internal))
     });
     let effects = effects(world, [before, after], sent.collect());
     Event {

@@ -69,7 +69,7 @@ impl Effects<'_> {
                 Some(_) if has_new_leader => {
                     self.add(&leader, format!("its log now ends with {entry}"), Landmark)
                 }
-                None if has_new_leader => self.add(
+                None if has_new_leader || old.appended.is_empty() => self.add(
                     &leader,
                     "its log no longer has the transactional ID",
                     Landmark,
