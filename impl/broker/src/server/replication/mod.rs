@@ -1,5 +1,6 @@
 //! The threads and peer connections of a cluster member.
 
+mod dial;
 mod driver;
 mod engine;
 mod peers;

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::warn;
 
+use super::dial::{Resolver, first_success};
 use crate::descriptors::Priority;
 use crate::security::refreshed::Refreshed;
 use crate::security::tls::{PeerTls, host_of};
@@ -94,6 +95,7 @@ impl PeerListener {
 
 struct Shared {
     security: PeerSecurity,
+    resolver: Resolver,
     warnings: RateLimit,
     /// Separate, so that the failures which follow a rejected certificate do not suppress its cause.
     certificate_warnings: RateLimit,
@@ -128,6 +130,7 @@ impl Peers {
     pub(super) fn start(PeerListener { socket, security }: PeerListener) -> io::Result<Self> {
         let shared = Arc::new(Shared {
             security,
+            resolver: Resolver::default(),
             warnings: RateLimit::new(2, Duration::from_secs(10)),
             certificate_warnings: RateLimit::new(2, Duration::from_secs(10)),
         });
@@ -172,10 +175,59 @@ impl Peers {
     }
 }
 
-async fn connect(shared: &Shared, address: &str, queued: mpsc::Receiver<Queued>) -> io::Result<()> {
-    let resolved: Vec<_> = timeout(TIMEOUT, lookup_host(address)).await??.collect();
+fn timed_out(stage: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, format!("{stage} timed out"))
+}
+
+/// Logs a failure, and then returns no address.
+async fn look_up(shared: Arc<Shared>, peer: String) -> Vec<SocketAddr> {
+    let began = Instant::now();
+    match lookup_host(&peer).await {
+        Ok(addresses) => {
+            let took = began.elapsed();
+            if took > TIMEOUT
+                && let Some(suppressed) = shared.warnings.now(Instant::now())
+            {
+                warn!(
+                    peer,
+                    ?took,
+                    suppressed,
+                    "resolving a peer's name is slow; check the name servers"
+                );
+            }
+            addresses.collect()
+        }
+        Err(error) => {
+            shared.report(
+                &peer,
+                Err(io::Error::other(format!("resolving its name: {error}"))),
+            );
+            Vec::new()
+        }
+    }
+}
+
+async fn connect_to(address: SocketAddr) -> io::Result<TcpStream> {
+    let stage = format!("connecting to {address}");
+    match timeout(TIMEOUT, TcpStream::connect(address)).await {
+        Ok(connected) => connected.map_err(|error| io::Error::other(format!("{stage}: {error}"))),
+        Err(_) => Err(timed_out(&stage)),
+    }
+}
+
+async fn connect(
+    shared: &Arc<Shared>,
+    address: &str,
+    queued: mpsc::Receiver<Queued>,
+) -> io::Result<()> {
+    let fresh = look_up(shared.clone(), address.to_owned());
+    let resolved = shared.resolver.resolve(address, fresh).await;
+    if resolved.is_empty() {
+        // The look-up has logged why.
+        return Ok(());
+    }
     shared.security.check(&resolved)?;
-    let stream = timeout(TIMEOUT, TcpStream::connect(&resolved[..])).await??;
+    let stream = first_success(resolved.into_iter().map(connect_to).collect()).await?;
     stream.set_nodelay(true)?;
     // After a partition heals, a new connection is much faster than TCP's retransmission back-off.
     #[cfg(target_os = "linux")]
@@ -188,7 +240,8 @@ async fn connect(shared: &Shared, address: &str, queued: mpsc::Receiver<Queued>)
         TIMEOUT,
         TlsConnector::from(tls.get().client.clone()).connect(name, stream),
     )
-    .await??;
+    .await
+    .map_err(|_| timed_out("the TLS handshake"))??;
     write_messages(stream, queued).await
 }
 
@@ -216,7 +269,9 @@ async fn write_messages(
                 .await?;
             stream.flush().await
         };
-        timeout(IDLE, write).await??;
+        timeout(IDLE, write)
+            .await
+            .map_err(|_| timed_out("sending a message"))??;
     }
 }
 
@@ -261,7 +316,8 @@ async fn serve(
         TIMEOUT,
         TlsAcceptor::from(tls.get().server.clone()).accept(stream),
     )
-    .await??;
+    .await
+    .map_err(|_| timed_out("the TLS handshake"))??;
     read_messages(stream, permit, received).await
 }
 
