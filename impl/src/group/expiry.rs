@@ -43,6 +43,7 @@ impl Retention {
         offset: &CommittedOffset,
         retention_ms: i64,
         now: Timestamp,
+        downtime_since: &dyn Fn(Timestamp) -> i64,
     ) -> bool {
         let since = match self {
             Self::Kept => return false,
@@ -51,19 +52,32 @@ impl Retention {
             Self::SinceEmpty(since) => *since,
         };
         match offset.value.expire_timestamp {
-            Some(expiry) => now >= expiry,
-            None => now.millis_since(since) >= retention_ms,
+            Some(expiry) => {
+                now >= expiry.plus_millis(downtime_since(offset.value.commit_timestamp))
+            }
+            None => {
+                now.millis_since(since)
+                    .saturating_sub(downtime_since(since))
+                    >= retention_ms
+            }
         }
     }
 }
 
 impl GroupCoordinator {
-    pub(super) fn tick(&mut self, now: Timestamp) -> Vec<Output> {
+    /// Handles [`super::Event::Tick`]. `downtime_since` returns the milliseconds after a given time in which offsets did not age,
+    /// because they were in a backup.
+    #[doc(hidden)]
+    pub fn tick(
+        &mut self,
+        now: Timestamp,
+        downtime_since: &dyn Fn(Timestamp) -> i64,
+    ) -> Vec<Output> {
         let ticked = self.partition.handle(partition::Event::Tick, now);
         let mut effects = storage(ticked);
         effects.extend(self.expire_members(now));
         if self.serving().is_ok() {
-            effects.extend(self.expire_offsets(now));
+            effects.extend(self.expire_offsets(now, downtime_since));
         }
         effects
     }
@@ -123,8 +137,12 @@ impl GroupCoordinator {
 
     /// Appends tombstones for expired offsets and groups. A key with a pending transactional offset stays, as does its
     /// group, because a tombstone would remove the pending offset too (KAFKA-19163).
-    pub(super) fn expire_offsets(&mut self, now: Timestamp) -> Vec<Output> {
-        let offsets = self.expired_offsets(now);
+    pub(super) fn expire_offsets(
+        &mut self,
+        now: Timestamp,
+        downtime_since: &dyn Fn(Timestamp) -> i64,
+    ) -> Vec<Output> {
+        let offsets = self.expired_offsets(now, downtime_since);
         let groups = self.expired_groups(&offsets);
         // If the append fails, the next check retries.
         let mut effects = self
@@ -154,7 +172,11 @@ impl GroupCoordinator {
         )
     }
 
-    fn expired_offsets(&self, now: Timestamp) -> Vec<OffsetCommitKey> {
+    fn expired_offsets(
+        &self,
+        now: Timestamp,
+        downtime_since: &dyn Fn(Timestamp) -> i64,
+    ) -> Vec<OffsetCommitKey> {
         let offsets = self.offsets.latest();
         let mut expired = Vec::new();
         let mut of_group: Option<(&GroupId, Retention)> = None;
@@ -162,7 +184,13 @@ impl GroupCoordinator {
             let known = of_group.take().filter(|(id, _)| **id == key.group);
             let (id, retention) =
                 known.unwrap_or_else(|| (&key.group, self.retention_of(&key.group)));
-            let is_old = retention.is_over(key, offset, self.config.offsets_retention_ms, now);
+            let is_old = retention.is_over(
+                key,
+                offset,
+                self.config.offsets_retention_ms,
+                now,
+                downtime_since,
+            );
             if is_old && !offsets.is_staged(key) {
                 expired.push(key.clone());
             }

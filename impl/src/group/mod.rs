@@ -272,7 +272,7 @@ impl GroupCoordinator {
                 storage(followed)
             }
             Event::ExpireMembers => self.expire_members(now),
-            Event::Tick => self.tick(now),
+            Event::Tick => self.tick(now, &|_| 0),
             Event::ClockSet { by_ms } => {
                 self.shift_deadlines(by_ms);
                 Vec::new()

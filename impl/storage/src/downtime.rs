@@ -1,4 +1,4 @@
-//! The time between a backup and its restore, in which records do not age. Retention would otherwise empty an old backup at once.
+//! The time between a backup and its restore, in which records and group offsets do not age. Retention would otherwise empty an old backup at once.
 
 use std::fmt;
 use std::ops::Range;
@@ -26,16 +26,9 @@ impl Downtime {
     }
 
     /// The milliseconds of it that follow `time`.
-    pub(crate) fn since(&self, time: Timestamp) -> i64 {
+    pub fn since(&self, time: Timestamp) -> i64 {
         let overlap = |range: &Range<i64>| (range.end - range.start.max(time.as_millis())).max(0);
         self.0.iter().map(overlap).sum()
-    }
-
-    /// Whether less time has passed since a restore than both its downtime and `limit_ms`.
-    pub fn is_recent(&self, now: Timestamp, limit_ms: i64) -> bool {
-        self.0
-            .iter()
-            .any(|range| now.as_millis() - range.end < limit_ms.min(range.end - range.start))
     }
 }
 

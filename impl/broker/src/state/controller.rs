@@ -5,12 +5,13 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fencepost::coordinator::ProducerIdBlock;
 use fencepost::types::{LeaderEpoch, ProducerId, TransactionVersion};
 use fencepost_cluster::{CONTROLLER, Command, ShardId, first_producer_id};
+use fencepost_storage::backup::Downtime;
 use fencepost_storage::{Metadata, MetadataImage};
 use ring::digest::{SHA256, digest};
 use uuid::Uuid;
 
 use super::store::Store;
-use crate::metadata_log::{self, METADATA_PARTITION, Notes};
+use crate::metadata_log::{self, METADATA_PARTITION, Note, Notes};
 
 /// The part of Kafka's controller that a broker depends on.
 #[derive(Debug)]
@@ -76,6 +77,10 @@ impl Controller {
     pub(crate) fn cluster_id(&self) -> String {
         let name = self.name.clone().filter(|it| id_of(it) == self.cluster);
         name.unwrap_or_else(|| URL_SAFE_NO_PAD.encode(self.cluster))
+    }
+
+    pub(crate) fn downtime(&self) -> Downtime {
+        Downtime::parse(self.notes.get(&Note::Downtime))
     }
 
     pub(crate) fn submit(&mut self, token: u64, command: Command) {

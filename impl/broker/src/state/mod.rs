@@ -45,7 +45,6 @@ mod write_budget;
 use fencepost::coordinator::TransactionState::{PrepareAbort, PrepareCommit};
 use fencepost::coordinator::{Coordinator, Ownership, Slot};
 use fencepost_cluster::ShardId;
-use fencepost_storage::backup::Downtime;
 
 use crate::clock::Clock;
 use crate::metadata_log::Note;
@@ -177,12 +176,6 @@ impl State {
         self.controller.notes.contains_key(&Note::Restoring)
             || self.metadata.registry().needs_fencing()
             || self.awaits_registration()
-    }
-
-    /// Whether offsets must not expire yet, because no group could commit between a backup and its restore.
-    fn awaits_restored_groups(&self) -> bool {
-        let downtime = Downtime::parse(self.controller.notes.get(&Note::Downtime));
-        downtime.is_recent(self.timers.now(), self.config.group.offsets_retention_ms)
     }
 
     /// Whether this shard was recovered, and its metadata does not show that yet.

@@ -87,12 +87,10 @@ impl<'a> Router<'a> {
         for coordinator in replicas.groups.iter() {
             group_log::log_expired_members(coordinator, timers.now());
         }
-        self.broadcast(
-            &match due.offset_expiry && !self.state.awaits_restored_groups() {
-                true => group::Event::Tick,
-                false => group::Event::ExpireMembers,
-            },
-        );
+        self.broadcast(&match due.offset_expiry {
+            true => group::Event::Tick,
+            false => group::Event::ExpireMembers,
+        });
     }
 
     fn stop_waiting_for_shards(&mut self) {
@@ -350,7 +348,12 @@ impl<'a> Router<'a> {
         coordinator.set_protocol_fixes(self.state.config.protocol_fixes);
         coordinator.set_ordered_verifications(is_sharded);
         let before = group_log::Before::of(coordinator, &event);
-        let outputs = coordinator.handle(event, now);
+        let outputs = if matches!(event, Event::Tick) {
+            let downtime = self.state.controller.downtime();
+            coordinator.tick(now, &|time| downtime.since(time))
+        } else {
+            coordinator.handle(event, now)
+        };
         if let Some(before) = before {
             before.log_changes(coordinator);
         }
