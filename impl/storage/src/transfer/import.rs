@@ -9,11 +9,12 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 
-use super::manifest::{self, DIVERGED, File, Prefix, txn_index_crc};
+use super::manifest::{self, File, Prefix, txn_index_crc};
+use super::part::{Part, partition_dir};
 use crate::bulk_sync::BulkSync;
 use crate::checkpoint::{self, Checkpoint};
-use crate::codec::{put_bytes, take_bytes, take_text};
-use crate::disk::{Disk, copy_file, read_file, replace_file};
+use crate::codec::{put_bytes, take_bytes};
+use crate::disk::{Disk, DiskFile, copy_file, read_file, replace_file};
 use crate::segments;
 use crate::subdirectory::{Subdirectory, join};
 
@@ -40,7 +41,9 @@ pub struct Import {
     manifest: Option<Checkpoint>,
     /// The valid length of each file, by path.
     lengths: BTreeMap<String, u64>,
-    unsynced: BTreeSet<String>,
+    /// Each with the descriptor that wrote it, because a network file system reports a lost write to no other. A hard link has
+    /// none, and neither has a file that is left to the bulk sync.
+    unsynced: BTreeMap<String, Option<Arc<dyn DiskFile>>>,
     bulk: Option<Box<dyn BulkSync + Send>>,
     seed: Option<Seed>,
 }
@@ -59,7 +62,7 @@ impl Import {
             disk,
             manifest,
             lengths: lengths.unwrap_or_default(),
-            unsynced: BTreeSet::new(),
+            unsynced: BTreeMap::new(),
             seed: None,
         };
         import.remove_unlisted().map(|()| import)
@@ -121,16 +124,32 @@ impl Import {
         self.disk.create_dir(&segments::dir(file.at))?;
         let can_share = !(seed.is_live && file.is_active(&seed.checkpoint));
         // Some file systems have no hard links.
-        if !can_share || self.root.link(&from, &to).is_err() {
-            self.root.remove(&to)?;
-            copy_file(
-                self.root.open(&from)?.as_ref(),
-                self.root.create(&to)?.as_ref(),
-                length,
-            )?;
+        if can_share && self.root.link(&from, &to).is_ok() {
+            return self.note_written(path, length, None);
         }
-        self.unsynced.insert(path.clone());
-        self.lengths.insert(path, length);
+        self.root.remove(&to)?;
+        let original = self.root.open(&from)?;
+        let copy = self.root.create(&to)?;
+        copy_file(original.as_ref(), copy.as_ref(), length)?;
+        self.note_written(path, length, Some(copy))
+    }
+
+    /// Keeps at most [`BULK_THRESHOLD`] descriptors open.
+    fn note_written(
+        &mut self,
+        path: String,
+        length: u64,
+        writer: Option<Arc<dyn DiskFile>>,
+    ) -> io::Result<()> {
+        self.lengths.insert(path.clone(), length);
+        if self.bulk.is_some() && self.unsynced.len() >= BULK_THRESHOLD {
+            self.unsynced.entry(path).or_default();
+            return Ok(());
+        }
+        self.unsynced.insert(path, writer);
+        if self.bulk.is_none() && self.unsynced.len() >= BULK_THRESHOLD {
+            self.sync()?;
+        }
         Ok(())
     }
 
@@ -156,35 +175,33 @@ impl Import {
     /// Writes the next chunk. Returns whether the copy is complete and durable.
     pub fn write(&mut self, mut chunk: Bytes) -> io::Result<bool> {
         while !chunk.is_empty() {
-            let path = take_text(&mut chunk).map_err(io::Error::other)?;
-            let bytes = take_bytes(&mut chunk).map_err(io::Error::other)?;
-            match path.as_str() {
-                checkpoint::NAME => return self.finish(bytes).map(|()| true),
-                DIVERGED => {
-                    let dir = format!("{}/", String::from_utf8_lossy(&bytes));
-                    self.lengths.retain(|path, _| !path.starts_with(&dir));
+            match Part::take(&mut chunk)? {
+                Part::Append(path, bytes) => self.append(path, &bytes)?,
+                Part::Diverged(dir) => {
+                    let prefix = format!("{dir}/");
+                    self.lengths.retain(|path, _| !path.starts_with(&prefix));
+                    self.unsynced.retain(|path, _| !path.starts_with(&prefix));
                     self.disk.remove(PROGRESS)?;
                     self.disk.sync_dir("")?;
-                    self.disk.remove_dir(partition_dir(&format!("{dir}0"))?)?;
+                    self.disk.remove_dir(&dir)?;
                 }
-                _ => self.append(path, &bytes)?,
+                Part::End(checkpoint) => return self.finish(checkpoint).map(|()| true),
             }
         }
         Ok(false)
     }
 
     fn append(&mut self, path: String, bytes: &[u8]) -> io::Result<()> {
-        let (file, offset) = match self.lengths.get(&path) {
-            Some(length) => (self.disk.open(&path)?, *length),
-            None => {
+        let (file, offset) = match (self.lengths.get(&path), self.unsynced.get(&path)) {
+            (Some(length), Some(Some(writer))) => (writer.clone(), *length),
+            (Some(length), _) => (self.disk.open(&path)?, *length),
+            (None, _) => {
                 self.disk.create_dir(partition_dir(&path)?)?;
                 (self.disk.create(&path)?, 0)
             }
         };
         file.write_at(bytes, offset)?;
-        self.unsynced.insert(path.clone());
-        self.lengths.insert(path, offset + bytes.len() as u64);
-        Ok(())
+        self.note_written(path, offset + bytes.len() as u64, Some(file))
     }
 
     fn finish(&mut self, without_checksums: Bytes) -> io::Result<()> {
@@ -226,14 +243,18 @@ impl Import {
 
     fn sync(&mut self) -> io::Result<()> {
         let mut paths = std::mem::take(&mut self.unsynced);
-        paths.retain(|path| self.lengths.contains_key(path));
+        paths.retain(|path, _| self.lengths.contains_key(path));
         if let Some(bulk) = self.bulk.as_ref().filter(|_| paths.len() >= BULK_THRESHOLD) {
             bulk.sync()?;
             paths.clear();
         }
         let mut dirs = BTreeSet::from([segments::DIR]);
-        for path in &paths {
-            self.disk.open(path)?.sync()?;
+        for (path, writer) in &paths {
+            let file = match writer {
+                Some(file) => file.clone(),
+                None => self.disk.open(path)?,
+            };
+            file.sync()?;
             dirs.insert(partition_dir(path)?);
         }
         dirs.into_iter().try_for_each(|dir| self.disk.sync_dir(dir))
@@ -269,19 +290,6 @@ fn with_checksums(disk: &dyn Disk, checkpoint: Bytes) -> io::Result<Checkpoint> 
         }
     }
     Ok(checkpoint)
-}
-
-/// Rejects a path that is not a file in a partition's directory.
-fn partition_dir(path: &str) -> io::Result<&str> {
-    let is_plain = |name: &str| name.starts_with(|first: char| first.is_ascii_alphanumeric());
-    match path.split('/').collect::<Vec<_>>()[..] {
-        [segments::DIR, dir, name] if is_plain(dir) && is_plain(name) => {
-            Ok(&path[..path.len() - name.len() - 1])
-        }
-        _ => Err(io::Error::other(format!(
-            "unexpected file {path:?} in a transfer"
-        ))),
-    }
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@
 mod export;
 mod import;
 mod manifest;
+mod part;
 mod requests;
 
 pub use export::Export;
