@@ -113,6 +113,13 @@ fn open(
     let last = log.last().ok_or_else(|| {
         io::Error::other("this member has never received data; recover another one")
     })?;
+    // A start rejects this, because the entries between the two are in neither.
+    if directory.checkpointed(generation).map_err(describe)? < log.state().base.position {
+        return Err(io::Error::other(format!(
+            "the checkpoint in {} is older than the Raft log, as in a copy of a running member. Recover another member's directory, or another backup",
+            disk.display("")
+        )));
+    }
     let (term, index) = (last.leader_id.term, last.index);
     Ok((identity, log, LastEntry { term, index }, directory))
 }

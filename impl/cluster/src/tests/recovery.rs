@@ -107,6 +107,28 @@ fn a_directory_with_a_missing_or_truncated_segment_is_not_recovered() {
 }
 
 #[test]
+fn a_copy_whose_checkpoint_is_older_than_its_log_is_not_recovered() {
+    let (mut cluster, _) = stop_with_segment();
+    let disk = disk(&cluster, 0);
+    let file = disk.open("checkpoint").unwrap();
+    let old = file.read_vec(file.len().unwrap() as usize, 0).unwrap();
+    (0..3).for_each(|node| cluster.restart(node));
+    for _ in 0..2 {
+        cluster.write(3);
+        cluster.run_for(SETTLE);
+    }
+    cluster.stop(0);
+    disk.create("checkpoint")
+        .unwrap()
+        .write_at(&old, 0)
+        .unwrap();
+    for result in [crate::inspect(&disk).map(drop), recover(&cluster, 0)] {
+        let error = result.unwrap_err().to_string();
+        assert!(error.contains("older than the Raft log"), "{error}");
+    }
+}
+
+#[test]
 fn the_only_voter_keeps_serving_if_its_snapshot_has_a_corrupt_batch() {
     let (mut cluster, segment) = stop_with_segment();
     recover(&cluster, 0).unwrap();

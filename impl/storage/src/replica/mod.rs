@@ -175,6 +175,13 @@ impl Directory {
             .map_err(|error| OpenError::io(disk.as_ref(), crate::segments::DIR, error))
     }
 
+    /// The journal position of a generation's checkpoint.
+    #[doc(hidden)]
+    pub fn checkpointed(&self, generation: u64) -> Result<Position, OpenError> {
+        let disk = store::disk_of(&self.disk, generation);
+        Ok(Checkpoint::read_existing(disk.as_ref())?.journal.applied)
+    }
+
     /// Verifies the logs of these topics in a generation's checkpoint.
     #[doc(hidden)]
     pub fn corrupt_segments(
