@@ -4,6 +4,7 @@
 //! `conformance/faults/syscalls.txt` lists bugs that these checks must detect.
 
 mod durability;
+mod sendfile;
 
 use fencepost_tests::program::program;
 
