@@ -93,6 +93,15 @@ groups:
         annotations:
           summary: "One journal flush in a hundred takes over 500 ms on {{ $labels.instance }}."
 
+      # The metric is 0 until the first backup, also on a cluster that has lost its data. Remove this rule if you take no backups.
+      - alert: FencepostBackupOverdue
+        expr: time() - max by (job) (fencepost_last_backup_timestamp_seconds) > 25 * 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has no complete backup from the last 25 hours."
+          description: Check the schedule, and the output of `fencepost backup`.
+
   - name: fencepost-transactions
     rules:
       # 900 seconds is the default of transaction.max.timeout.ms.

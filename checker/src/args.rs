@@ -94,7 +94,7 @@ pub(crate) enum Command {
     Cluster(Cluster),
     /// Take a consistent backup of a running broker or cluster.
     ///
-    /// A second backup into the same directory copies only what has changed. With an authorizer, it needs a super user.
+    /// Each run adds a generation to the directory, and copies only what has changed. With an authorizer, it needs a super user.
     #[command(after_help = "Example:\n  fencepost backup --bootstrap localhost:9092 --to backup")]
     Backup(Backup),
     /// Verify a backup, and make a new broker or cluster from it.

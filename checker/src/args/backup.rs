@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::{PathBufValueParser, TypedValueParser};
 
 use super::client::ClientArgs;
 use fencepost_model::args::time;
@@ -14,9 +15,12 @@ pub(crate) struct Backup {
     /// Client addresses of one or more brokers.
     #[arg(long, value_name = "HOST:PORT,...", default_value = "127.0.0.1:9092")]
     pub bootstrap: String,
-    /// A new directory, or an earlier backup of this cluster, which is replaced once the new one is complete.
-    #[arg(long, value_name = "DIR")]
+    /// A new directory, or an earlier backup of this cluster, which gets a new generation.
+    #[arg(long, value_name = "DIR", value_parser = directory())]
     pub to: PathBuf,
+    /// How far back generations reach, as in 12h or 30d; a week by default. Beyond the last day, one a day is kept.
+    #[arg(long, value_name = "DURATION", value_parser = time_or_days)]
+    pub keep: Option<Duration>,
     /// TLS and SASL.
     #[command(flatten)]
     pub client: ClientArgs,
@@ -29,10 +33,16 @@ pub(crate) struct Backup {
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
     /// The backup. It is not changed.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", value_parser = directory())]
     pub from: PathBuf,
+    /// List the generations with their times and sizes, without verifying them.
+    #[arg(long, conflicts_with_all = ["to", "generation", "peers", "drop_corrupt_records", "dry_run"])]
+    pub list: bool,
+    /// The generation to verify or restore. Defaults to the newest.
+    #[arg(long, value_name = "N")]
+    pub generation: Option<u64>,
     /// An empty or new directory, which receives one data directory for each shard.
-    #[arg(long, value_name = "DIR", required_unless_present = "dry_run")]
+    #[arg(long, value_name = "DIR", value_parser = directory(), required_unless_present_any = ["dry_run", "list"])]
     pub to: Option<PathBuf>,
     /// The peer address of each shard's first voter, in the order of the shards. Defaults to 127.0.0.1, from port 19191.
     #[arg(long, value_name = "HOST:PORT,...", value_delimiter = ',', value_parser = peer)]
@@ -43,6 +53,25 @@ pub(crate) struct Restore {
     /// Verify every batch and describe the backup, but write nothing.
     #[arg(long)]
     pub dry_run: bool,
+}
+
+/// Rejects a URL, which would become a local directory such as `./s3:`.
+fn directory() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(|path| {
+        let text = path.to_string_lossy();
+        if text.split_once(":/").is_some_and(|(scheme, _)| !scheme.contains('/')) {
+            return Err("expected a directory, not a URL or a remote path. Mount the storage, or copy a local backup with rsync or rclone");
+        }
+        Ok(path)
+    })
+}
+
+fn time_or_days(text: &str) -> Result<Duration, &'static str> {
+    let duration = match text.strip_suffix('d') {
+        Some(days) => time(&format!("{days}h")).map(|hours| hours.saturating_mul(24)),
+        None => time(text),
+    };
+    duration.map_err(|_| "expected a duration as in 90m, 12h or 30d")
 }
 
 fn peer(text: &str) -> Result<String, String> {

@@ -1,16 +1,17 @@
 //! `fencepost backup`.
 
-use std::io::ErrorKind;
-use std::path::Path;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use fencepost_broker::backup::{self, Error, Network};
+use fencepost_broker::backup::{self, Error, Manifest, Network, Options, mebibytes};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_storage::{Disk, RealDisk};
 use fencepost_wire::{Connection, Endpoint, Frame, WireError};
+use itertools::Itertools;
 use rustix::fs::Mode;
 use serde_json::json;
 
@@ -35,38 +36,65 @@ pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
         reported: Instant::now(),
         has_response: false,
     };
-    let summary = backup::take(&mut sockets, &private_directory(&args.to)?, args.timeout).map_err(
-        |error| match error {
-            Error::Unavailable(reason) => Failure::Unreachable(reason),
-            Error::Rejected(_) | Error::Disk(_) => Failure::Usage(error.to_string()),
-        },
-    )?;
-    let (shards, pause_ms) = (&summary.manifest.shards, summary.pause.as_millis());
+    let disk = private_directory(&args.to, RealDisk::write_once)?;
+    let options = Options {
+        timeout: args.timeout,
+        keep: args.keep,
+    };
+    let summary = backup::take(&mut sockets, &disk, options).map_err(|error| match error {
+        Error::Unavailable(reason) => Failure::Unreachable(reason),
+        Error::Rejected(_) | Error::Disk(_) => Failure::Usage(error.to_string()),
+    })?;
+    // The bootstrap broker that has just worked is tried again.
+    sockets.bootstrap.rotate_right(1);
+    if let Err(error) = backup::announce(&mut sockets, &summary.manifest) {
+        sockets.warn(format!("the backup is complete, but the brokers' metric may not show it, which is normal for an earlier release ({error})"));
+    }
+    let Manifest {
+        generation, shards, ..
+    } = &summary.manifest;
+    let pause_ms = summary.pause.as_millis();
     if json {
-        let fields = json!({ "shards": shards, "total_bytes": summary.total_bytes, "copied_bytes": summary.copied_bytes, "pause_ms": pause_ms });
+        let fields = json!({
+            "generation": generation,
+            "shards": shards,
+            "total_bytes": summary.total_bytes,
+            "copied_bytes": summary.copied_bytes,
+            "pause_ms": pause_ms,
+            "pruned": summary.pruned,
+        });
         print_json(true, &fields)?;
     } else {
-        print_text(&format!(
-            "{} holds a backup of cluster {}: {}, of which {} were copied now. Responses were held for at most {pause_ms} ms.\n",
+        let mut text = format!(
+            "{} holds generation {generation} of cluster {}: {}, of which {} were copied now.\n",
             args.to.display(),
             shards[0].cluster_id.escape_debug(),
             mebibytes(summary.total_bytes),
             mebibytes(summary.copied_bytes.min(summary.total_bytes)),
-        ))?;
+        );
+        if shards.len() > 1 {
+            text += &format!("Responses were held for at most {pause_ms} ms.\n");
+        }
+        if !summary.pruned.is_empty() {
+            text += &format!(
+                "Pruned generations: {}.\n",
+                summary.pruned.iter().join(", ")
+            );
+        }
+        print_text(&text)?;
     }
     Ok(Exit::AsExpected)
 }
 
 /// From now on, only their owner can read the files that this process creates. They hold records and credentials.
-pub(super) fn private_directory(path: &Path) -> Result<Arc<dyn Disk>, Failure> {
+pub(super) fn private_directory(
+    path: &Path,
+    open: fn(PathBuf) -> io::Result<RealDisk>,
+) -> Result<Arc<dyn Disk>, Failure> {
     rustix::process::umask(Mode::RWXG | Mode::RWXO);
-    let disk = RealDisk::new(path)
-        .map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;
+    let disk = open(path.to_owned())
+        .map_err(|error| Failure::Usage(format!("cannot create {}: {error}", path.display())))?;
     Ok(Arc::new(disk))
-}
-
-fn mebibytes(bytes: u64) -> String {
-    format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
 }
 
 struct Sockets {
@@ -124,6 +152,10 @@ impl Network for Sockets {
 
     fn sleep(&mut self, time: Duration) {
         std::thread::sleep(time);
+    }
+
+    fn warn(&mut self, message: String) {
+        eprintln!("warning: {message}");
     }
 
     fn progress(&mut self, copied: u64, remaining: u64) {

@@ -7,15 +7,16 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use fencepost::types::Timestamp;
-use fencepost_broker::backup::{self, Point, Verified};
+use fencepost_broker::backup::{self, Point, Verified, mebibytes};
 use fencepost_broker::node::timestamp;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
-use fencepost_storage::backup::is_ignorable;
+use fencepost_storage::backup::{Target, is_ignorable};
 use fencepost_storage::{Disk, METADATA_TOPIC_ID, PartitionId, RealDisk};
 use itertools::Itertools;
 use serde::Serialize;
 use serde_json::json;
+use time::OffsetDateTime;
 
 use super::backup::private_directory;
 use super::cluster::corruption;
@@ -39,12 +40,15 @@ struct Node {
 
 pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     let from: Arc<dyn Disk> = Arc::new(RealDisk::read_only(&args.from));
-    let mut backup = match backup::verify(&from, args.drop_corrupt_records) {
+    if args.list {
+        return list(&from, json);
+    }
+    let mut backup = match backup::verify(&from, args.generation, args.drop_corrupt_records) {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             match json {
                 true => print_json(false, &json!({ "corruption": error.to_string() }))?,
                 false => print_text(&format!(
-                    "The backup is corrupt: {error}\nIf the cluster still runs, delete the corrupt files and take the backup again. Otherwise use an older backup, or give up the unreadable records with --drop-corrupt-records.\n"
+                    "This generation cannot be restored:\n{error}\nIf the cluster still runs, move these files away and take another backup. Otherwise choose an older generation with --list and --generation, or give up the unreadable records with --drop-corrupt-records.\n"
                 ))?,
             }
             return Ok(Exit::Finding);
@@ -57,13 +61,14 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
         .iter()
         .map(corruption::Segment::describe_loss)
         .join("");
-    text += if dropped.is_empty() {
-        "The backup is intact. "
+    let generation = backup.manifest.generation;
+    text += &if dropped.is_empty() {
+        format!("Generation {generation} is intact. ")
     } else {
-        "The rest of the backup is intact. "
+        format!("The rest of generation {generation} is intact. ")
     };
     text += &describe(&backup.manifest.shards, &topics, now);
-    let mut fields = json!({ "shards": backup.manifest.shards, "end_offsets": topics, "dropped_segments": dropped });
+    let mut fields = json!({ "generation": generation, "shards": backup.manifest.shards, "end_offsets": topics, "dropped_segments": dropped });
     if let Some(to) = args.to.as_ref().filter(|_| !args.dry_run) {
         let (cluster, nodes) = restore(&backup, to, &args.peers, now)?;
         text += "\nAdd your listener, security and other settings, and start:\n";
@@ -92,6 +97,42 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
     })
 }
 
+fn list(from: &Arc<dyn Disk>, json: bool) -> Result<Exit, Failure> {
+    let catalog = backup::list(from).map_err(|error| Failure::Usage(error.to_string()))?;
+    let corrupt = Vec::from_iter(catalog.corrupt.iter().map(ToString::to_string));
+    if json {
+        print_json(
+            corrupt.is_empty(),
+            &json!({ "generations": catalog.generations, "corrupt_manifests": corrupt }),
+        )?;
+    } else {
+        let mut text = format!("generation  {:19}  {:>14}\n", "time (UTC)", "size");
+        for generation in &catalog.generations {
+            let size = mebibytes(generation.total_bytes);
+            text += &format!(
+                "{:>10}  {:19}  {size:>14}\n",
+                generation.number,
+                utc(generation.unix_ms)
+            );
+        }
+        text.extend(corrupt.iter().map(|error| format!("{error}\n")));
+        print_text(&text)?;
+    }
+    Ok(if corrupt.is_empty() {
+        Exit::AsExpected
+    } else {
+        Exit::Finding
+    })
+}
+
+fn utc(unix_ms: i64) -> String {
+    let Ok(time) = OffsetDateTime::from_unix_timestamp(unix_ms / 1000) else {
+        return format!("{unix_ms} ms");
+    };
+    let (hour, minute, second) = time.to_hms();
+    format!("{} {hour:02}:{minute:02}:{second:02}", time.date())
+}
+
 fn restore(
     backup: &Verified,
     to: &Path,
@@ -117,7 +158,7 @@ fn restore(
     };
     let failed =
         |error: io::Error| Failure::Usage(format!("restoring into {}: {error}", to.display()));
-    let root = private_directory(to)?;
+    let root = Target::new(&private_directory(to, RealDisk::new)?);
     if let Some(name) = root
         .list("")
         .map_err(failed)?
@@ -132,14 +173,18 @@ fn restore(
     root.remove_dir(UNFINISHED).map_err(failed)?;
     let name = |point: &Point| format!("shard-{}", point.shard);
     let staged = |point| to.join(UNFINISHED).join(name(point));
-    let targets = shards
-        .iter()
-        .zip(&peers)
-        .map(|(point, peer)| private_directory(&staged(point)).map(|disk| (disk, peer.clone())));
+    let targets = shards.iter().zip(&peers).map(|(point, peer)| {
+        private_directory(&staged(point), RealDisk::new).map(|disk| (disk, peer.clone()))
+    });
     let cluster =
         backup::restore(backup, &targets.collect::<Result<Vec<_>, _>>()?, now).map_err(failed)?;
     for point in shards {
-        std::fs::rename(staged(point), to.join(name(point))).map_err(failed)?;
+        std::fs::rename(staged(point), to.join(name(point))).map_err(|error| {
+            Failure::Usage(format!(
+                "cannot rename {}: {error}",
+                staged(point).display()
+            ))
+        })?;
     }
     root.remove_dir(UNFINISHED)
         .and_then(|()| root.sync_dir(""))

@@ -148,6 +148,47 @@ impl Background {
         ))
     }
 
+    /// If space is running out and a backup's round keeps deleted records, ends the rounds of all backups. Returns whether it has;
+    /// the next checkpoint then frees that space.
+    #[doc(hidden)]
+    pub fn reclaim_from_backups(&mut self) -> bool {
+        self.interrupt_backups_if(|storage, at, kept| {
+            let Some(log) = storage.logs.get(at) else {
+                return true;
+            };
+            let start = read(&log).stored().start;
+            kept.segments
+                .iter()
+                .any(|segment| segment.log_bytes > 0 && segment.end <= start)
+        })
+    }
+
+    /// Ends the rounds of all backups if space is running out, and `is_in_the_way` holds for a log that one of them keeps.
+    pub(crate) fn interrupt_backups_if(
+        &mut self,
+        is_in_the_way: impl Fn(&Self, PartitionId, &StoredLog) -> bool,
+    ) -> bool {
+        // The scheduler reports a disk whose space cannot be measured.
+        let lacks_space = || {
+            self.logs
+                .backlog
+                .is_nearly_low_on_space(self.logs.disk.as_ref())
+                .unwrap_or(false)
+        };
+        let must_yield = self.leftovers.backups().any(|backup| {
+            lacks_space()
+                && backup
+                    .partitions
+                    .iter()
+                    .any(|(at, log)| is_in_the_way(self, *at, log))
+        });
+        if must_yield {
+            self.forced_removals.fetch_add(1, Ordering::Relaxed);
+            self.leftovers.release_backups();
+        }
+        must_yield
+    }
+
     pub(crate) fn metadata(&self) -> &MetadataImage {
         &self.metadata
     }
@@ -359,6 +400,9 @@ impl Background {
                         (false, Err(error)) => Err(io::Error::new(error.kind(), error.to_string())),
                         (false, Ok(())) => Err(io::Error::other("a partition cannot be written")),
                     });
+            if let Ok(export) = &export {
+                self.leftovers.mark_as_backup(export.checkpoint());
+            }
             // The requester may have given up.
             let _ = requester.try_send(export);
         }
@@ -484,7 +528,8 @@ impl Background {
         }
         let due = |at| self.defaults.of(&self.metadata, at).file_removal_time(now);
         self.leftovers.delay(&self.logs, due);
-        let has_space = !self.logs.backlog.was_low_on_space();
+        let is_urgent = std::mem::take(&mut self.leftovers.is_urgent);
+        let has_space = !is_urgent && !self.logs.backlog.was_low_on_space();
         self.leftovers
             .remove_delayed(&self.logs, has_space.then_some(now));
         self.leftovers

@@ -73,6 +73,14 @@ impl Background {
         below: &dyn Fn(Offset) -> Offset,
         between: &mut Between<'_>,
     ) -> io::Result<()> {
+        // A stalled backup would otherwise let a compacted log grow until the disk is full.
+        self.interrupt_backups_if(|storage, at, kept| {
+            let has_rolled = storage
+                .logs
+                .get(at)
+                .is_some_and(|log| read(&log).stored().segments.len() > kept.segments.len());
+            has_rolled && storage.defaults.of(&storage.metadata, at).compacts()
+        });
         if self.is_pinned() {
             return Ok(());
         }

@@ -7,7 +7,7 @@ use std::fs::{self, File, OpenOptions};
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -124,7 +124,7 @@ pub trait Disk: Debug + Send + Sync {
 }
 
 /// Reads a whole file.
-pub fn read_file(disk: &dyn Disk, path: &str) -> io::Result<bytes::Bytes> {
+pub(crate) fn read_file(disk: &dyn Disk, path: &str) -> io::Result<bytes::Bytes> {
     let file = disk.open(path)?;
     let mut bytes = vec![0; file.len()? as usize];
     file.read_at(&mut bytes, 0)?;
@@ -143,7 +143,7 @@ pub(crate) fn copy_file(from: &dyn DiskFile, to: &dyn DiskFile, length: u64) -> 
 }
 
 /// Replaces a file of the root directory atomically and durably, by way of `NAME.tmp`.
-pub fn replace_file(disk: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn replace_file(disk: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
     let unfinished = format!("{name}.tmp");
     let file = disk.create(&unfinished)?;
     file.write_at(bytes, 0)?;
@@ -174,6 +174,10 @@ pub trait DiskFile: Debug + Send + Sync {
 
     /// Reserves space for this length if the file system can, without extending the file. [`Self::set_len`] releases it.
     fn preallocate(&self, _length: u64) {}
+
+    /// Asks the operating system to drop its cached pages, so that the next read reaches the medium.
+    #[doc(hidden)]
+    fn evict(&self) {}
 
     /// Writes all bytes at `offset`.
     ///
@@ -222,21 +226,45 @@ pub trait DiskFile: Debug + Send + Sync {
 pub struct RealDisk {
     root: PathBuf,
     is_kept: bool,
-    opens_for_writing: bool,
+    access: Access,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Access {
+    ReadWrite,
+    /// Only the descriptor that creates a file writes to it.
+    WriteOnce,
+    ReadOnly,
 }
 
 impl RealDisk {
-    /// The tree below `root`, which is made if need be.
+    /// The tree below `root`, which is made if need be. If it is empty, it becomes private to its owner.
     ///
     /// # Errors
     /// Those of the operating system.
     pub fn new(root: impl Into<PathBuf>) -> io::Result<Self> {
         let root = root.into();
         create_dirs(&root, &mut |dir| File::open(dir)?.sync_all())?;
+        // A mounted volume may belong to another user, or have no modes.
+        let _ = make_private_if_new(&root);
         Ok(Self {
             root,
             is_kept: true,
-            opens_for_writing: true,
+            access: Access::ReadWrite,
+        })
+    }
+
+    /// As [`Self::new`], but existing files are opened without write access, which an object-store mount would reject.
+    #[doc(hidden)]
+    pub fn write_once(root: impl Into<PathBuf>) -> io::Result<Self> {
+        let root = root.into();
+        create_dirs(&root, &mut |dir| {
+            unless_unsupported(File::open(dir)?.sync_all())
+        })?;
+        Ok(Self {
+            root,
+            is_kept: true,
+            access: Access::WriteOnce,
         })
     }
 
@@ -246,7 +274,7 @@ impl RealDisk {
         Self {
             root: root.into(),
             is_kept: false,
-            opens_for_writing: false,
+            access: Access::ReadOnly,
         }
     }
 
@@ -290,6 +318,26 @@ fn create_dirs(dir: &Path, sync: &mut impl FnMut(&Path) -> io::Result<()>) -> io
     sync(above)
 }
 
+/// Some SMB clients cannot fsync a directory. Their server completes each change of a name before it responds.
+fn unless_unsupported(synced: io::Result<()>) -> io::Result<()> {
+    use io::ErrorKind::{InvalidInput, Unsupported};
+    match synced {
+        Err(error) if matches!(error.kind(), InvalidInput | Unsupported) => Ok(()),
+        other => other,
+    }
+}
+
+/// Withdraws others' access to a directory that has no data yet. One that is in use keeps the mode that its operator has chosen.
+fn make_private_if_new(dir: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(dir)? {
+        if entry?.file_name() != "lost+found" {
+            return Ok(());
+        }
+    }
+    let mode = fs::metadata(dir)?.permissions().mode();
+    fs::set_permissions(dir, fs::Permissions::from_mode(mode & !0o077))
+}
+
 fn missing_is_fine(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -326,7 +374,9 @@ impl Disk for RealDisk {
 
     fn open(&self, path: &str) -> io::Result<Arc<dyn DiskFile>> {
         self.open_with(
-            OpenOptions::new().read(true).write(self.opens_for_writing),
+            OpenOptions::new()
+                .read(true)
+                .write(self.access == Access::ReadWrite),
             path,
         )
     }
@@ -352,6 +402,7 @@ impl Disk for RealDisk {
     fn sync_dir(&self, dir: &str) -> io::Result<()> {
         let dir = File::open(self.root.join(dir))?;
         match self.is_kept {
+            true if self.access == Access::WriteOnce => unless_unsupported(dir.sync_all()),
             true => dir.sync_all(),
             false => Ok(()),
         }
@@ -373,11 +424,15 @@ impl Disk for RealDisk {
         let mut options = OpenOptions::new();
         options
             .read(true)
-            .write(self.opens_for_writing)
-            .create(self.opens_for_writing)
+            .write(self.access != Access::ReadOnly)
+            .create(self.access != Access::ReadOnly)
             .truncate(false);
         let file = options.open(self.root.join(path))?;
-        file.try_lock()?;
+        match self.access {
+            Access::ReadWrite | Access::WriteOnce => file.try_lock()?,
+            // NFS grants an exclusive lock only on a descriptor that can write.
+            Access::ReadOnly => file.try_lock_shared()?,
+        }
         Ok(Box::new(file))
     }
 
@@ -407,6 +462,12 @@ impl DiskFile for RealFile {
     fn preallocate(&self, length: u64) {
         // Writes work without the reservation.
         let _ = rustix::fs::fallocate(&self.file, rustix::fs::FallocateFlags::KEEP_SIZE, 0, length);
+    }
+
+    #[cfg(target_os = "linux")]
+    fn evict(&self) {
+        // It is only advice.
+        let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
     }
 
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {

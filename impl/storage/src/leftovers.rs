@@ -31,6 +31,10 @@ pub(crate) struct Leftovers {
     unfinished: BTreeMap<PartitionId, Vec<String>>,
     /// The checkpoints that are being exported, whose files must stay.
     exports: Vec<Weak<Checkpoint>>,
+    /// Those of them that belong to backups.
+    backups: Vec<Weak<Checkpoint>>,
+    /// Whether the next removal ignores `file.delete.delay.ms`.
+    pub(crate) is_urgent: bool,
     /// The last error, which is not reported twice.
     reported: Option<String>,
 }
@@ -48,6 +52,23 @@ impl Leftovers {
     pub(crate) fn keep(&mut self, checkpoint: &Arc<Checkpoint>) {
         self.exports.retain(|export| export.strong_count() > 0);
         self.exports.push(Arc::downgrade(checkpoint));
+    }
+
+    /// Lets [`Self::release_backups`] end what [`Self::keep`] has begun.
+    pub(crate) fn mark_as_backup(&mut self, checkpoint: &Arc<Checkpoint>) {
+        self.backups.retain(|backup| backup.strong_count() > 0);
+        self.backups.push(Arc::downgrade(checkpoint));
+    }
+
+    pub(crate) fn backups(&self) -> impl Iterator<Item = Arc<Checkpoint>> {
+        self.backups.iter().filter_map(Weak::upgrade)
+    }
+
+    pub(crate) fn release_backups(&mut self) {
+        for backup in std::mem::take(&mut self.backups) {
+            self.exports.retain(|export| !export.ptr_eq(&backup));
+        }
+        self.is_urgent = true;
     }
 
     pub(crate) fn exports(&self) -> impl Iterator<Item = Arc<Checkpoint>> {

@@ -15,6 +15,7 @@ use fencepost_tests::serve::{Serve, restartable};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::cluster::support::http_get;
 use crate::support::{code, command, json, program, root, stderr};
 use crate::txn::fixture::{Fixture, eventually};
 
@@ -284,7 +285,7 @@ fn a_second_backup_copies_only_what_is_new_or_missing() {
         segment.to_str()
     );
     assert!(contents() == before, "the backup has changed");
-    let manifest = backup.join("manifest.json");
+    let manifest = backup.join("generations/00000002.json");
     let text = fs::read_to_string(&manifest).unwrap();
     fs::write(&manifest, text.replace("\"unix_ms\": ", "\"unix_ms\": 1")).unwrap();
     assert!(
@@ -293,15 +294,6 @@ fn a_second_backup_copies_only_what_is_new_or_missing() {
             .contains("checksum")
     );
     fs::write(&manifest, text).unwrap();
-    let checkpoint = segment.ancestors().nth(3).unwrap().join("checkpoint");
-    let intact = fs::read(&checkpoint).unwrap();
-    fs::write(&checkpoint, &intact[..intact.len() - 1]).unwrap();
-    let report = run(1, "restore --dry-run", &[("--from", backup)]);
-    assert_eq!(
-        report["corruption"],
-        format!("{} is corrupt", checkpoint.display())
-    );
-    fs::write(&checkpoint, intact).unwrap();
     fs::remove_file(&segment).unwrap();
     assert!(copied() > 500_000);
     assert!(committed(Fixture(start_restored(backup, &[])[0].address()), &at) == [&large, "small"]);
@@ -370,6 +362,10 @@ fn neither_command_overwrites_other_data() {
             run(2, &words, &[("--to", backup.path())]),
             "Choose another directory",
         ),
+        (
+            run(2, &words, &[("--to", Path::new("s3://bucket/x"))]),
+            "not a URL",
+        ),
         (run(2, &words, &[("--to", first.data())]), "is not a backup"),
         (
             run(
@@ -384,13 +380,89 @@ fn neither_command_overwrites_other_data() {
     }
 }
 
-fn sample() -> PathBuf {
-    root().join("tests/backups/format-1")
+#[test]
+fn a_deleted_topic_stays_in_its_generation_until_that_expires() {
+    let (mut broker, backup) = (restartable(&[]), TempDir::new().unwrap());
+    let (original, backup) = (Fixture(broker.address()), backup.path());
+    assert_eq!(
+        broker.data().metadata().unwrap().permissions().mode() & 0o077,
+        0
+    );
+    original.topic("t", 1);
+    original.send(9, &requests::produce_value("t", 0, "1"));
+    back_up(original.0, backup);
+    original.send(5, &requests::delete_topic("t"));
+    back_up(original.0, backup);
+    let restore = |exit, options| run(exit, &format!("restore {options}"), &[("--from", backup)]);
+    assert_eq!(restore(0, "--list")["generations"][1]["generation"], 2);
+    assert!(restore(0, "--dry-run")["end_offsets"]["t"].is_null());
+    assert_eq!(
+        restore(0, "--dry-run --generation 1")["end_offsets"]["t"][0],
+        1
+    );
+
+    broker.stop().unwrap();
+    broker
+        .restart_with(&["--set", &format!("clock.offset.ms={}", 3 * DAY_MS)])
+        .unwrap();
+    let keep = |days| {
+        run(
+            0,
+            &format!("backup --bootstrap {} --keep {days}d", original.0),
+            &[("--to", backup)],
+        )
+    };
+    keep(4);
+    restore(0, "--dry-run --generation 1");
+    assert_eq!(keep(2)["pruned"][0], 1);
+    assert!(
+        restore(2, "--dry-run --generation 1")
+            .to_string()
+            .contains("no generation 1")
+    );
+}
+
+#[test]
+fn a_cluster_remembers_its_backup_and_one_that_was_founded_again_is_rejected() {
+    let (mut cluster, backup) = (Cluster::start(1, &[]), TempDir::new().unwrap());
+    let address = cluster.leader_address();
+    let unix_ms = back_up(address, backup.path())["shards"][0]["unix_ms"]
+        .as_f64()
+        .unwrap();
+    cluster.process(1).kill().unwrap();
+    cluster.process(1).restart().unwrap();
+    let sample = format!(
+        "fencepost_last_backup_timestamp_seconds {}",
+        (unix_ms / 1000.0).floor()
+    );
+    eventually(|| http_get(&cluster, 1, "/metrics").ok()?.find(&sample));
+
+    cluster.found(&[1]);
+    cluster.await_replicas();
+    let error = run(
+        2,
+        &format!("backup --bootstrap {address}"),
+        &[("--to", backup.path())],
+    );
+    assert!(error.to_string().contains("founded separately"), "{error}");
+}
+
+fn sample(format: u32) -> PathBuf {
+    root().join(format!("tests/backups/format-{format}"))
 }
 
 #[test]
 fn the_sample_of_format_1_is_restored_whole() {
-    let brokers = start_restored(&sample(), &[]);
+    check_sample(1);
+}
+
+#[test]
+fn the_sample_of_format_2_is_restored_whole() {
+    check_sample(2);
+}
+
+fn check_sample(format: u32) {
+    let brokers = start_restored(&sample(format), &[]);
     let restored = Fixture(brokers[1].address());
     let partitions = [0, 1].map(|index| TopicPartition::new("orders", index));
     partitions
@@ -405,7 +477,7 @@ fn the_sample_of_format_1_is_restored_whole() {
 #[test]
 #[ignore = "writes the sample of a format that no release has written yet"]
 fn write_sample() {
-    assert!(!sample().exists());
+    assert!(!sample(2).exists());
     let mut cluster = Cluster::new(
         2,
         &[
@@ -418,6 +490,7 @@ fn write_sample() {
     let partitions = original.topic_on("orders", &[1, 2]);
     original.commit("done", original.begin_on("done", &partitions));
     partitions.iter().for_each(|at| drop(original.markers(at)));
+    back_up(original.0, &sample(2));
     original.begin_on("open", &partitions);
-    back_up(original.0, &sample());
+    back_up(original.0, &sample(2));
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use fencepost_cluster::{ShardId, Wire};
 use itertools::Itertools;
+use tracing::{field, info, warn};
 
 use super::context::{Handled, Response as Handling};
 use crate::protocol::backup::{Point, Request, Response};
@@ -37,6 +38,8 @@ pub(super) fn handle(
     let request =
         Request::decode(body).map_err(|error| RequestError::Malformed(error.to_string()))?;
     let (topology, topics) = (&state.config.topology, &state.replicas.topics);
+    let principal = session.principal.as_str();
+    let host = session.address.map(field::display);
     let retry = |reason: &str| Response::Retry(reason.to_owned());
     let response = match request {
         _ if !state
@@ -44,7 +47,7 @@ pub(super) fn handle(
             .authorizer
             .allows_everything(&session.principal) =>
         {
-            tracing::warn!(principal = ?session.principal, "a backup was denied");
+            warn!(principal, host, "a backup was denied");
             Response::Failed("only a principal in super.users may take a backup".to_owned())
         }
         _ if state.store.reader().is_none() => {
@@ -56,6 +59,9 @@ pub(super) fn handle(
             retry("a recovery or a restore is not complete")
         }
         Request::Begin(holds) => {
+            if state.backups.round(connection).is_none() {
+                info!(principal, host, "a backup has begun");
+            }
             // Requests between shards must not time out meanwhile.
             let hold = if holds {
                 topology.shard_timeout / 2
@@ -63,6 +69,11 @@ pub(super) fn handle(
                 Duration::ZERO
             };
             state.backups.request(connection, hold);
+            Response::Done
+        }
+        Request::Complete(generation, unix_ms) => {
+            info!(principal, host, generation, "a backup is complete");
+            state.note_backup(unix_ms);
             Response::Done
         }
         Request::Release if state.backups.release(connection) => Response::Done,

@@ -2,11 +2,18 @@
 //!
 //! A backup is a power failure that did not happen: every shard's state at one instant. A restore starts a new cluster from it.
 
+mod directory;
+mod leaders;
 mod manifest;
+mod prune;
 mod restore;
+mod space;
 mod take;
 
 pub use crate::protocol::backup::{API_KEY, API_VERSION, Point};
-pub use manifest::Manifest;
-pub use restore::{Verified, restore, verify};
-pub use take::{Error, Network, Summary, take};
+pub use directory::Catalog;
+pub use leaders::{Error, Network};
+pub use manifest::{Generation, Manifest};
+pub use restore::{Verified, list, restore, verify};
+pub use space::mebibytes;
+pub use take::{Options, Summary, announce, take};

@@ -9,15 +9,14 @@ use std::sync::Arc;
 use fencepost::batch::{NewBatch, NewRecord};
 use fencepost::types::{Offset, Timestamp};
 use fencepost_cluster::{self as engine, CONTROLLER, ReplicaId, Sharding};
-use fencepost_storage::backup::{self, Downtime, DryRun};
+use fencepost_storage::backup::{Downtime, ShardCopy, Target};
 use fencepost_storage::replica::{Contents, CorruptSegment};
-use fencepost_storage::{
-    Disk, Entry, Lock, Metadata, Options, Recovered, Storage, is_environmental,
-};
+use fencepost_storage::{Disk, Entry, Lock, Metadata, Options, Recovered, Storage};
 use itertools::Itertools;
 use uuid::Uuid;
 
-use super::manifest::{self, Manifest};
+use super::directory::{self, Catalog, LOCK};
+use super::manifest::Manifest;
 use crate::metadata_log::record::Record;
 use crate::metadata_log::shard_record::{Registration, ShardMember, ShardRecord};
 use crate::metadata_log::{self, METADATA_PARTITION, Note};
@@ -25,7 +24,7 @@ use crate::protocol::backup::Point;
 use crate::state::controller::id_of;
 use crate::state::recovery::epoch_of_term;
 
-/// A backup whose every batch is intact. No new backup can replace it meanwhile.
+/// A generation whose every batch is intact. No backup can prune it meanwhile.
 #[derive(Debug)]
 pub struct Verified {
     pub manifest: Manifest,
@@ -33,61 +32,107 @@ pub struct Verified {
     pub contents: Vec<Contents>,
     /// The records that were given up, with their topics.
     pub dropped: Vec<(String, CorruptSegment)>,
-    disk: Arc<dyn Disk>,
+    copies: Vec<ShardCopy>,
     _lock: Option<Lock>,
 }
 
-/// Changes no file. The error is `InvalidData` if the backup is corrupt, unless `may_drop` gives those records up.
-pub fn verify(disk: &Arc<dyn Disk>, may_drop: bool) -> io::Result<Verified> {
-    // A copy of a backup may lack the lock file, or be on a medium without locks.
-    let lock = match disk.lock("lock") {
+/// Reads only the manifests. It takes no lock, so it works while a backup runs.
+pub fn list(disk: &Arc<dyn Disk>) -> io::Result<Catalog> {
+    let catalog = Catalog::read(&Target::new(disk).disk())?;
+    if catalog.generations.is_empty() && catalog.corrupt.is_empty() {
+        return Err(no_backup(disk.as_ref()));
+    }
+    Ok(catalog)
+}
+
+fn no_backup(disk: &dyn Disk) -> io::Error {
+    io::Error::other(format!("{} holds no complete backup", disk.display("")))
+}
+
+/// Reads a generation, by default the newest, and changes no file. The error is `InvalidData` if files are missing or corrupt,
+/// unless `may_drop` gives their records up.
+pub fn verify(
+    disk: &Arc<dyn Disk>,
+    generation: Option<u64>,
+    may_drop: bool,
+) -> io::Result<Verified> {
+    // A copy of a backup may lack the lock file, or be on a medium without locks, which no backup would write to.
+    let lock = match disk.lock(LOCK) {
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
             return Err(io::Error::other("another process is using the directory"));
         }
         lock => lock.ok(),
     };
-    let manifest = Manifest::read(disk.as_ref())?.ok_or_else(|| {
-        io::Error::other(format!("{} holds no complete backup", disk.display("")))
-    })?;
-    let view = Arc::new(DryRun::new(disk.clone()));
-    let (disk, mut dropped): (Arc<dyn Disk>, _) = (view.clone(), Vec::new());
-    let shards = manifest.shards.iter().map(|point| {
-        let dir = manifest::directory(point.shard.into(), manifest.generation);
-        if may_drop {
-            dropped.extend(backup::drop_corrupt_records(&view, &dir)?);
-        }
-        verify_shard(&disk, &dir, point)
-    });
-    let (contents, errors): (_, Vec<_>) = shards.partition_result();
-    if !errors.is_empty() {
-        let kind = match errors.iter().all(is_environmental) {
-            true => io::ErrorKind::Other,
-            false => io::ErrorKind::InvalidData,
-        };
-        return Err(io::Error::new(kind, errors.iter().join("\n")));
+    let mut target = Target::new(disk);
+    if may_drop {
+        target.give_up_bad_sectors();
     }
-    Ok(Verified {
-        manifest,
-        contents,
-        dropped,
-        disk,
+    let disk = target.disk();
+    let mut verified = Verified {
+        manifest: choose(disk.as_ref(), generation)?,
+        contents: Vec::new(),
+        dropped: Vec::new(),
+        copies: Vec::new(),
         _lock: lock,
-    })
+    };
+    let mut errors = Vec::new();
+    for shard in 0..verified.manifest.shards.len() {
+        errors.extend(verified.add_shard(&disk, shard, may_drop).err());
+        target.check()?;
+    }
+    if !errors.is_empty() {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            errors.iter().join("\n"),
+        ));
+    }
+    Ok(verified)
 }
 
-fn verify_shard(disk: &Arc<dyn Disk>, dir: &str, point: &Point) -> io::Result<Contents> {
-    let contents = backup::contents(disk, dir)?;
-    if contents.checkpointed.0 != point.position {
+fn choose(disk: &dyn Disk, generation: Option<u64>) -> io::Result<Manifest> {
+    let manifests = directory::manifests(disk)?;
+    let (newest, _) = manifests.last_key_value().ok_or_else(|| no_backup(disk))?;
+    let generation = generation.unwrap_or(*newest);
+    let Some(path) = manifests.get(&generation) else {
         return Err(io::Error::other(format!(
-            "{dir} has the checkpoint of another backup"
+            "{} has no generation {generation}; --list shows those that it has",
+            disk.display("")
         )));
-    }
-    match &backup::corrupt_segments(disk, dir, &contents)?[..] {
-        [] => Ok(contents),
-        corrupt => Err(io::Error::other(format!(
-            "corrupt batches in {}",
-            corrupt.iter().map(|segment| &segment.path).join(", ")
-        ))),
+    };
+    directory::read(disk, generation, path)
+}
+
+impl Verified {
+    fn add_shard(&mut self, disk: &Arc<dyn Disk>, shard: usize, may_drop: bool) -> io::Result<()> {
+        let point = &self.manifest.shards[shard];
+        let state = self.manifest.state(disk, shard)?;
+        let (copy, errors) = match self.manifest.index(shard) {
+            Some(index) => ShardCopy::open(disk, &state, index)?,
+            None => (
+                ShardCopy::of_format1(disk, point.shard, self.manifest.generation),
+                Vec::new(),
+            ),
+        };
+        drop(state);
+        if may_drop {
+            self.dropped.extend(copy.drop_corrupt_records()?);
+        } else if !errors.is_empty() {
+            return Err(io::Error::other(errors.iter().join("\n")));
+        }
+        let contents = copy.contents()?;
+        if contents.checkpointed.0 != point.position {
+            return Err(io::Error::other(format!(
+                "shard {shard} has the checkpoint of another backup"
+            )));
+        }
+        let corrupt = copy.corrupt_segments(&contents)?;
+        if !corrupt.is_empty() {
+            let paths = corrupt.iter().map(|segment| &segment.path).join(", ");
+            return Err(io::Error::other(format!("corrupt batches in {paths}")));
+        }
+        self.contents.push(contents);
+        self.copies.push(copy);
+        Ok(())
     }
 }
 
@@ -98,9 +143,7 @@ pub fn restore(
     targets: &[(Arc<dyn Disk>, String)],
     now: Timestamp,
 ) -> io::Result<String> {
-    let Manifest {
-        generation, shards, ..
-    } = &backup.manifest;
+    let shards = &backup.manifest.shards;
     let random = || targets[0].0.random();
     let cluster = format!("restored-{:016x}", random());
     let members = shards
@@ -124,12 +167,8 @@ pub fn restore(
     );
     let term = i32::try_from(term).map_err(io::Error::other)?;
     for (point, (disk, _)) in shards.iter().zip(targets) {
-        backup::unpack(
-            &backup.disk,
-            &manifest::directory(point.shard.into(), *generation),
-            disk,
-            term,
-        )?;
+        let disk = &Target::new(disk).disk();
+        backup.copies[usize::from(point.shard)].unpack(disk, term)?;
         let (mut storage, recovered) =
             Storage::open(disk.clone(), Options::default()).map_err(io::Error::other)?;
         let next_id = engine::producer_id_after_recovery(

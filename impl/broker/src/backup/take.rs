@@ -1,15 +1,17 @@
 //! Takes a backup. Short rounds copy the bulk of the data, so that retention continues, and a last one copies the consistent rest.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use fencepost_cluster::Wire;
-use fencepost_storage::replica::Import;
-use fencepost_storage::{Disk, backup};
+use fencepost_storage::Disk;
+use fencepost_storage::backup::{PROGRESS, Received, Receiver, ShardState, Target};
 
-use super::manifest::{self, Manifest};
+use super::directory::{self, LOCK};
+use super::leaders::{Error, Leaders, Network, unexpected};
+use super::manifest::{self, Manifest, ShardFiles};
+use super::prune::{Paths, Pruner};
+use super::space::Space;
 use crate::protocol::backup::{Point, Request, Response, Step};
 
 const FIRST_ROUND: Duration = Duration::from_secs(30);
@@ -17,30 +19,12 @@ const POLL: Duration = Duration::from_millis(50);
 /// It is longer than a hold, so that clients make progress between attempts.
 const BACKOFF: Duration = Duration::from_secs(2);
 
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    /// A later attempt may succeed.
-    #[error("{0}")]
-    Unavailable(String),
-    #[error("{0}")]
-    Rejected(String),
-    #[error("writing the backup: {0}")]
-    Disk(#[from] io::Error),
-}
-
-/// The connections to the brokers, and the time.
-pub trait Network {
-    type Connection;
-
-    /// Without an address, it connects to the next bootstrap broker.
-    fn connect(&mut self, address: Option<(String, u16)>) -> Result<Self::Connection, Error>;
-    fn send(&mut self, connection: &mut Self::Connection, body: Bytes) -> Result<(), Error>;
-    fn receive(&mut self, connection: &mut Self::Connection) -> Result<Bytes, Error>;
-    fn close(&mut self, connection: Self::Connection);
-    fn elapsed(&self) -> Duration;
-    fn sleep(&mut self, time: Duration);
-    /// Reports the bytes that were copied, and those that remain.
-    fn progress(&mut self, _copied: u64, _remaining: u64) {}
+#[derive(Clone, Copy, Debug)]
+pub struct Options {
+    /// How long to retry without progress.
+    pub timeout: Duration,
+    /// How far back generations reach, unless that is the default.
+    pub keep: Option<Duration>,
 }
 
 #[derive(Debug)]
@@ -50,169 +34,242 @@ pub struct Summary {
     pub copied_bytes: u64,
     /// An upper bound of the time for which responses were held.
     pub pause: Duration,
+    /// The generations that were deleted.
+    pub pruned: Vec<u64>,
 }
 
-/// Replaces the backup on `disk`, if there is one, once the new one is complete. Fails after `timeout` without progress.
+/// Adds a generation to the backup on `disk`, and then prunes the expired ones.
 pub fn take(
     network: &mut impl Network,
     disk: &Arc<dyn Disk>,
-    timeout: Duration,
+    options: Options,
 ) -> Result<Summary, Error> {
+    let disk = &Target::new(disk).disk();
     // Not even the lock is created in an unrelated directory.
-    Manifest::read(disk.as_ref()).map_err(|error| Error::Rejected(error.to_string()))?;
-    let _lock = disk.lock("lock").map_err(|error| match error.kind() {
-        io::ErrorKind::WouldBlock => {
+    directory::manifests(disk.as_ref())?;
+    let _lock = disk.lock(LOCK).map_err(|error| match error.kind() {
+        ErrorKind::WouldBlock => {
             Error::Rejected("another backup or a restore is using the directory".to_owned())
         }
         _ => error.into(),
     })?;
-    let previous = Manifest::read(disk.as_ref())?;
-    let mut copier = Copier {
-        generation: previous
-            .as_ref()
-            .map_or(1, |previous| previous.generation + 1),
-        deadline: network.elapsed().saturating_add(timeout),
-        network,
-        disk,
-        previous,
-        timeout,
-        leaders: Vec::new(),
-        imports: Vec::new(),
-        is_nearly_done: false,
-        copied_bytes: 0,
-        pause: Duration::ZERO,
-    };
-    let manifest = loop {
-        let result = copier.attempt();
-        copier
-            .leaders
-            .drain(..)
-            .for_each(|connection| copier.network.close(connection));
-        match result {
-            Err(Error::Unavailable(_)) if copier.network.elapsed() < copier.deadline => {
-                copier.network.sleep(BACKOFF)
-            }
-            result => break result?,
-        }
-    };
-    manifest.write(disk.as_ref())?;
-    for name in disk.list("")? {
-        if manifest::generation_of(&name)
-            .is_some_and(|generation| generation != manifest.generation)
+    let mut summary = Copier::new(network, disk, options.timeout)?.run()?;
+    let mut prune = || {
+        let mut pruner = Pruner::open(disk)?;
+        // An object store may list a new file late, and the sweep would then take its objects for leftovers.
+        if pruner.generations().last().map(|newest| newest.number)
+            != Some(summary.manifest.generation)
         {
-            disk.remove_dir(&name)?;
+            return Err(io::Error::other(
+                "the directory does not list the new manifest yet",
+            ));
         }
+        summary
+            .pruned
+            .extend(pruner.expire(options.keep, &mut |message| network.warn(message))?);
+        disk.remove_dir(PROGRESS)?;
+        pruner.sweep(Paths::default())
+    };
+    if let Err(error) = prune() {
+        network.warn(format!(
+            "the backup is complete, but pruning has failed: {error}"
+        ));
     }
-    Ok(Summary {
-        manifest,
-        total_bytes: copier.imports.iter().map(Import::bytes).sum(),
-        copied_bytes: copier.copied_bytes,
-        pause: copier.pause,
-    })
+    Ok(summary)
+}
+
+/// Reports a complete generation to the leaders, for their logs and metrics.
+pub fn announce(network: &mut impl Network, manifest: &Manifest) -> Result<(), Error> {
+    let request = Request::Complete(manifest.generation, manifest.shards[0].unix_ms);
+    let mut leaders = Leaders::new(network);
+    let result = leaders.connect().and_then(|()| leaders.broadcast(&request));
+    leaders.close();
+    result
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    /// Each shard is copied as of its own instant, in rounds of limited length.
+    Bulk,
+    /// Little is left. All leaders hold at one instant, and that round has no limit.
+    Cut,
+}
+
+enum RoundEnd {
+    Complete,
+    TimeUp { remaining: u64 },
+}
+
+/// What the leaders offer in one round, by shard.
+struct Offer {
+    points: Vec<Point>,
+    states: Vec<ShardState>,
 }
 
 struct Copier<'a, N: Network> {
-    network: &'a mut N,
+    leaders: Leaders<'a, N>,
     disk: &'a Arc<dyn Disk>,
+    space: Space<'a>,
     previous: Option<Manifest>,
-    generation: u64,
-    timeout: Duration,
-    deadline: Duration,
     /// Both are indexed by shard.
-    leaders: Vec<N::Connection>,
-    imports: Vec<Import>,
-    /// Whether a round has been completed.
-    is_nearly_done: bool,
+    previous_states: Vec<ShardState>,
+    receivers: Vec<Receiver>,
+    generation: u64,
+    phase: Phase,
+    timeout: Duration,
+    last_progress: Duration,
+    /// What the current round has yet to write.
+    remaining_bytes: u64,
     copied_bytes: u64,
     pause: Duration,
 }
 
-impl<N: Network> Copier<'_, N> {
-    fn attempt(&mut self) -> Result<Manifest, Error> {
-        self.connect()?;
-        let (mut limit, mut least_remaining) = (FIRST_ROUND, u64::MAX);
-        loop {
-            let holds = self.is_nearly_done && self.leaders.len() > 1;
-            let manifest = self.begin_round(holds)?;
-            match self.copy(if holds { Duration::MAX } else { limit })? {
-                // One journal is consistent at any position.
-                None if holds || self.leaders.len() == 1 => return Ok(manifest),
-                None => self.is_nearly_done = true,
-                Some(remaining) if remaining < least_remaining => least_remaining = remaining,
-                // The cluster changes faster than it is copied, so only a longer round can finish.
-                Some(_) => limit = limit.saturating_mul(2),
+impl<'a, N: Network> Copier<'a, N> {
+    fn new(network: &'a mut N, disk: &'a Arc<dyn Disk>, timeout: Duration) -> io::Result<Self> {
+        let manifests = directory::manifests(disk.as_ref())?;
+        let previous = directory::newest(disk.as_ref(), &manifests)?;
+        let states = previous.iter().flat_map(|previous| {
+            (0..previous.shards.len()).map(|shard| previous.state(disk, shard))
+        });
+        Ok(Self {
+            previous_states: states.collect::<io::Result<_>>()?,
+            previous,
+            generation: manifests.last_key_value().map_or(1, |(last, _)| last + 1),
+            last_progress: network.elapsed(),
+            leaders: Leaders::new(network),
+            disk,
+            space: Space::new(disk),
+            receivers: Vec::new(),
+            phase: Phase::Bulk,
+            timeout,
+            remaining_bytes: 0,
+            copied_bytes: 0,
+            pause: Duration::ZERO,
+        })
+    }
+
+    fn now(&self) -> Duration {
+        self.leaders.network.elapsed()
+    }
+
+    fn run(mut self) -> Result<Summary, Error> {
+        let manifest = loop {
+            let offer = self.attempt();
+            self.leaders.close();
+            match offer.and_then(|offer| self.commit(offer)) {
+                Ok(manifest) => break manifest,
+                Err(error) => self.prepare_retry(error)?,
             }
+        };
+        Ok(Summary {
+            total_bytes: manifest.summary(self.disk)?.total_bytes,
+            manifest,
+            copied_bytes: self.copied_bytes,
+            pause: self.pause,
+            pruned: self.space.pruned,
+        })
+    }
+
+    /// Returns the error, unless another attempt may succeed.
+    fn prepare_retry(&mut self, error: Error) -> Result<(), Error> {
+        match &error {
+            Error::Unavailable(_) => {
+                self.save_progress()?;
+                if self.now() - self.last_progress >= self.timeout {
+                    return Err(error);
+                }
+                self.leaders.network.sleep(BACKOFF);
+                Ok(())
+            }
+            // The reported free space does not show a quota.
+            Error::Disk(cause)
+                if matches!(
+                    cause.kind(),
+                    ErrorKind::StorageFull | ErrorKind::QuotaExceeded
+                ) =>
+            {
+                // If the manifest has appeared in spite of the error, its number must not be used again.
+                let is_committed =
+                    directory::manifests(self.disk.as_ref())?.contains_key(&self.generation);
+                match self
+                    .discard()
+                    .and_then(|()| Ok(!is_committed && self.free(self.remaining_bytes.max(1))?))
+                {
+                    Ok(true) => Ok(()),
+                    Ok(false) | Err(_) => Err(error),
+                }
+            }
+            Error::Rejected(_) | Error::Disk(_) => Err(error),
         }
     }
 
-    fn connect(&mut self) -> Result<(), Error> {
-        self.leaders.push(self.network.connect(None)?);
-        let Response::Leaders(addresses) = self.call(0, &Request::Locate)? else {
-            return Err(unexpected());
-        };
-        let mut bootstrap = self.leaders.pop();
-        let connected = addresses.into_iter().try_for_each(|address| {
-            let connection = match bootstrap.take_if(|_| address.is_none()) {
-                Some(connection) => connection,
-                None => self.network.connect(address)?,
-            };
-            self.leaders.push(connection);
-            Ok(())
-        });
-        bootstrap
-            .into_iter()
-            .for_each(|connection| self.network.close(connection));
-        connected
+    fn attempt(&mut self) -> Result<Offer, Error> {
+        self.leaders.connect()?;
+        let mut limit = FIRST_ROUND;
+        let mut least_remaining = u64::MAX;
+        loop {
+            let holds = self.phase == Phase::Cut;
+            let offer = self.begin_round(holds)?;
+            match self.copy(&offer, if holds { Duration::MAX } else { limit })? {
+                // One journal is consistent at any position.
+                RoundEnd::Complete if holds || self.leaders.count() == 1 => return Ok(offer),
+                RoundEnd::Complete => self.phase = Phase::Cut,
+                RoundEnd::TimeUp { remaining } if remaining < least_remaining => {
+                    least_remaining = remaining
+                }
+                // The cluster changes faster than it is copied, so only a longer round can finish.
+                RoundEnd::TimeUp { .. } => limit = limit.saturating_mul(2),
+            }
+            self.save_progress()?;
+        }
     }
 
-    fn begin_round(&mut self, holds: bool) -> Result<Manifest, Error> {
-        let began = self.network.elapsed();
-        self.broadcast(&Request::Begin(holds))?;
+    fn begin_round(&mut self, holds: bool) -> Result<Offer, Error> {
+        let began = self.now();
+        self.leaders.broadcast(&Request::Begin(holds))?;
         // No shard may continue before all have stopped, because a client carries causality from a Produce on one shard to an EndTxn on
         // another. Each response also confirms that no other leader has served that shard meanwhile.
         if holds {
-            self.broadcast(&Request::Release)?;
-            self.pause = self.network.elapsed() - began;
+            self.leaders.broadcast(&Request::Release)?;
+            self.pause = self.now() - began;
         }
-        let offers = (0..self.leaders.len()).map(|shard| self.await_offer(shard));
-        let (points, checkpoints): (Vec<_>, Vec<_>) = offers.collect::<Result<_, _>>()?;
-        let manifest = Manifest::new(self.generation, points)
-            .ok_or_else(|| Error::Unavailable("the set of shards has changed".to_owned()))?;
-        let cluster = &manifest.shards[0].cluster_id;
-        if let Some(other) = self
-            .previous
-            .as_ref()
-            .map(|previous| &previous.shards[0].cluster_id)
-            .filter(|other| *other != cluster)
-        {
-            return Err(Error::Rejected(format!(
-                "the directory holds a backup of cluster {other:?}, not of {cluster:?}. Choose another directory"
-            )));
+        let offers = (0..self.leaders.count()).map(|shard| self.await_offer(shard));
+        let (points, states): (Vec<_>, Vec<_>) = offers.collect::<Result<_, _>>()?;
+        if !manifest::is_whole(&points) {
+            return Err(Error::Unavailable(
+                "the set of shards has changed".to_owned(),
+            ));
         }
-        for (shard, checkpoint) in checkpoints.into_iter().enumerate() {
-            if shard == self.imports.len() {
-                let previous = self
-                    .previous
-                    .as_ref()
-                    .map(|previous| manifest::directory(shard, previous.generation));
-                self.imports.push(backup::receive(
-                    self.disk,
-                    &manifest::directory(shard, self.generation),
-                    previous,
-                )?);
-            }
-            let inventory = self.imports[shard].begin_round(checkpoint)?;
-            self.call(shard, &Request::Transfer(Step::Skip(inventory)))?;
+        let offer = Offer { points, states };
+        self.check_descent(&offer)?;
+        self.open_receivers()?;
+        self.remaining_bytes = 0;
+        for (shard, state) in offer.states.iter().enumerate() {
+            let inventory = self.receivers[shard].begin_round(state)?;
+            let Response::Chunk(_, remaining) = self
+                .leaders
+                .call(shard, &Request::Transfer(Step::Skip(inventory)))?
+            else {
+                return Err(unexpected());
+            };
+            self.remaining_bytes += remaining;
         }
-        Ok(manifest)
+        Ok(offer)
     }
 
-    fn await_offer(&mut self, shard: usize) -> Result<(Point, Bytes), Error> {
-        let deadline = self.network.elapsed().saturating_add(self.timeout);
-        while self.network.elapsed() <= deadline {
-            match self.call(shard, &Request::Transfer(Step::Manifest))? {
-                Response::Manifest(point, checkpoint) => return Ok((point, checkpoint)),
-                Response::Pending => self.network.sleep(POLL),
+    fn await_offer(&mut self, shard: usize) -> Result<(Point, ShardState), Error> {
+        let deadline = self.now().saturating_add(self.timeout);
+        while self.now() <= deadline {
+            match self
+                .leaders
+                .call(shard, &Request::Transfer(Step::Manifest))?
+            {
+                Response::Manifest(point, checkpoint) => {
+                    let state = ShardState::decode(self.disk.as_ref(), checkpoint)
+                        .map_err(|_| unexpected())?;
+                    return Ok((point, state));
+                }
+                Response::Pending => self.leaders.network.sleep(POLL),
                 _ => return Err(unexpected()),
             }
         }
@@ -221,58 +278,137 @@ impl<N: Network> Copier<'_, N> {
         )))
     }
 
-    /// Returns the remaining bytes, unless the round is complete within `limit`.
-    fn copy(&mut self, limit: Duration) -> Result<Option<u64>, Error> {
-        let began = self.network.elapsed();
-        let mut unfinished = Vec::from_iter(0..self.leaders.len());
+    /// The generations of any other source would in time displace the only copy of this one's data.
+    fn check_descent(&self, offer: &Offer) -> Result<(), Error> {
+        let Some(previous) = &self.previous else {
+            return Ok(());
+        };
+        let cluster = &offer.points[0].cluster_id;
+        let other = &previous.shards[0].cluster_id;
+        if cluster != other {
+            return Err(Error::Rejected(format!(
+                "the directory holds a backup of cluster {other:?}, not of {cluster:?}. Choose another directory"
+            )));
+        }
+        for (shard, earlier) in self.previous_states.iter().enumerate() {
+            let Some(state) = offer.states.get(shard) else {
+                return Err(other_history(format!("it has no shard {shard}")));
+            };
+            state.check_descent(earlier).map_err(other_history)?;
+        }
+        Ok(())
+    }
+
+    fn open_receivers(&mut self) -> io::Result<()> {
+        if self.receivers.is_empty() {
+            directory::upgrade(self.disk, self.previous.as_mut())?;
+        }
+        for shard in self.receivers.len()..self.leaders.count() {
+            let index = self
+                .previous
+                .as_ref()
+                .and_then(|previous| previous.index(shard));
+            let previous = self.previous_states.get(shard).cloned().zip(index.cloned());
+            self.receivers
+                .push(Receiver::open(self.disk, shard, self.generation, previous)?);
+            // On a slow target, the leaders may have closed their idle connections meanwhile. The next attempt skips this work.
+            self.last_progress = self.now();
+        }
+        Ok(())
+    }
+
+    fn copy(&mut self, offer: &Offer, limit: Duration) -> Result<RoundEnd, Error> {
+        let began = self.now();
+        let smallest_shard = offer
+            .states
+            .iter()
+            .map(ShardState::bytes)
+            .min()
+            .unwrap_or(0);
+        let mut unfinished = Vec::from_iter(0..self.leaders.count());
         loop {
-            unfinished
-                .iter()
-                .try_for_each(|shard| self.send(*shard, &Request::Transfer(Step::Read)))?;
+            // Others may write to the volume too, so one check would not do.
+            self.make_room(smallest_shard)?;
+            for shard in &unfinished {
+                self.leaders.send(*shard, &Request::Transfer(Step::Read))?;
+            }
             let mut remaining = 0;
             for shard in std::mem::take(&mut unfinished) {
-                let Response::Chunk(chunk, rest) = self.receive(shard)? else {
+                let Response::Chunk(chunk, rest) = self.leaders.receive(shard)? else {
                     return Err(unexpected());
                 };
                 self.copied_bytes += chunk.len() as u64;
                 remaining += rest;
-                if !self.imports[shard].write(chunk)? {
-                    unfinished.push(shard);
+                match self.receivers[shard].write(chunk)? {
+                    Received::Partial => unfinished.push(shard),
+                    Received::Complete => {}
+                    Received::Conflict(reason) => return Err(other_history(reason)),
                 }
             }
-            self.deadline = self.network.elapsed().saturating_add(self.timeout);
-            self.network.progress(self.copied_bytes, remaining);
-            if unfinished.is_empty() || self.network.elapsed() - began >= limit {
-                return Ok((!unfinished.is_empty()).then_some(remaining));
+            self.remaining_bytes = remaining;
+            self.last_progress = self.now();
+            self.leaders.network.progress(self.copied_bytes, remaining);
+            if unfinished.is_empty() {
+                return Ok(RoundEnd::Complete);
+            }
+            if self.now() - began >= limit {
+                return Ok(RoundEnd::TimeUp { remaining });
             }
         }
     }
 
-    fn broadcast(&mut self, request: &Request) -> Result<(), Error> {
-        (0..self.leaders.len()).try_for_each(|shard| self.send(shard, request))?;
-        (0..self.leaders.len()).try_for_each(|shard| self.receive(shard).map(drop))
-    }
-
-    fn call(&mut self, shard: usize, request: &Request) -> Result<Response, Error> {
-        self.send(shard, request)?;
-        self.receive(shard)
-    }
-
-    fn send(&mut self, shard: usize, request: &Request) -> Result<(), Error> {
-        self.network
-            .send(&mut self.leaders[shard], request.encode())
-    }
-
-    fn receive(&mut self, shard: usize) -> Result<Response, Error> {
-        let printable = |reason: String| reason.replace(char::is_control, " ");
-        match Response::decode(self.network.receive(&mut self.leaders[shard])?) {
-            Ok(Response::Retry(reason)) => Err(Error::Unavailable(printable(reason))),
-            Ok(Response::Failed(reason)) => Err(Error::Rejected(printable(reason))),
-            response => response.map_err(|_| unexpected()),
+    fn make_room(&mut self, smallest_shard: u64) -> Result<(), Error> {
+        let shortfall = self.space.shortfall(self.remaining_bytes, smallest_shard)?;
+        if shortfall == 0 || self.free(shortfall)? {
+            return Ok(());
         }
+        self.discard()?;
+        Err(Error::Rejected(
+            self.space
+                .describe_shortfall(self.remaining_bytes, shortfall),
+        ))
+    }
+
+    fn free(&mut self, bytes: u64) -> io::Result<bool> {
+        let is_freed = self.space.free(bytes, &self.receivers, &mut |message| {
+            self.leaders.network.warn(message)
+        })?;
+        self.last_progress = self.now();
+        Ok(is_freed)
+    }
+
+    /// Deletes the unfinished generation, so that a backup which does not fit leaves no full volume behind.
+    fn discard(&mut self) -> io::Result<()> {
+        self.receivers.clear();
+        self.phase = Phase::Bulk;
+        self.disk.remove_dir(PROGRESS)?;
+        Pruner::open(self.disk)?.sweep(Paths::default())
+    }
+
+    fn save_progress(&mut self) -> io::Result<()> {
+        let began = self.now();
+        self.receivers
+            .iter_mut()
+            .try_for_each(Receiver::save_progress)?;
+        // The timeout is for the cluster, and not for a slow target.
+        self.last_progress += self.now() - began;
+        Ok(())
+    }
+
+    fn commit(&mut self, offer: Offer) -> Result<Manifest, Error> {
+        let mut files = Vec::new();
+        for (receiver, state) in self.receivers.drain(..).zip(&offer.states) {
+            let (index, bytes) = receiver.finish()?;
+            files.push(ShardFiles::new(state, index, bytes)?);
+        }
+        let manifest = Manifest::new(self.generation, offer.points, files)?;
+        directory::commit(self.disk.as_ref(), &manifest)?;
+        Ok(manifest)
     }
 }
 
-fn unexpected() -> Error {
-    Error::Rejected("the broker's response is not that of a backup".to_owned())
+fn other_history(reason: String) -> Error {
+    Error::Rejected(format!(
+        "the cluster does not descend from the one in this backup: {reason}. Restore the backup if the cluster has lost data. Choose another directory to back it up as it is"
+    ))
 }

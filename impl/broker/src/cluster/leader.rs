@@ -303,7 +303,11 @@ impl Leader {
         let notes = self.node.state().controller.notes.iter();
         notes.filter_map(|(note, text)| match note {
             Note::Progress(shard) => Some((*shard, Progress::from_text(text)?)),
-            Note::Unreported | Note::Listeners(_) | Note::Restoring | Note::Downtime => None,
+            Note::Unreported
+            | Note::Listeners(_)
+            | Note::Restoring
+            | Note::Downtime
+            | Note::LastBackup => None,
         })
     }
 

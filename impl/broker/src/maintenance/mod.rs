@@ -138,7 +138,14 @@ impl Scheduler {
         let is_old = self
             .backlog_since
             .is_some_and(|since| elapsed >= since + self.schedule.checkpoint_age);
+        let has_reclaimed = storage.reclaim_from_backups();
+        if has_reclaimed {
+            tracing::warn!(
+                "the disk is nearly full, so a slow backup no longer keeps deleted records; it must begin a new round"
+            );
+        }
         if is_old
+            || has_reclaimed
             || storage.has_export_request()
             || storage.new_bytes() >= self.schedule.checkpoint_bytes
         {

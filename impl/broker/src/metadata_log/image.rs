@@ -28,8 +28,8 @@ pub(crate) struct Image {
     sizes: Sizes,
     published: Option<CredentialStore>,
     end_offset: Offset,
-    /// Whether the log's topic existed at the start. A crash can keep its creation and lose its first batch.
-    pub(crate) is_recovered: bool,
+    /// Whether the log's topic exists even if the log is empty. A note creates it, and a crash can lose its first batch.
+    pub(crate) has_topic: bool,
 }
 
 impl Image {
@@ -44,7 +44,7 @@ impl Image {
             sizes: Sizes::default(),
             published: None,
             end_offset: Offset::ZERO,
-            is_recovered: false,
+            has_topic: false,
         }
     }
 

@@ -35,6 +35,8 @@ pub(crate) enum Note {
     Restoring,
     /// See [`Downtime`].
     Downtime,
+    /// The instant of the last complete backup, in Unix milliseconds.
+    LastBackup,
 }
 
 pub(crate) type Notes = BTreeMap<Note, String>;
@@ -47,6 +49,7 @@ impl Note {
             Self::Listeners(shard) => format!("shard.{shard}.listeners"),
             Self::Restoring => "restore.pending".to_owned(),
             Self::Downtime => Downtime::KEY.to_owned(),
+            Self::LastBackup => "backup.last".to_owned(),
             Self::Unreported => "unreported.since".to_owned(),
         }
     }
@@ -56,7 +59,12 @@ impl Note {
 pub(crate) fn notes(config: &Config) -> Notes {
     let all = (0..MAX_SHARDS)
         .flat_map(|shard| [Note::Progress(shard), Note::Listeners(shard)])
-        .chain([Note::Unreported, Note::Restoring, Note::Downtime]);
+        .chain([
+            Note::Unreported,
+            Note::Restoring,
+            Note::Downtime,
+            Note::LastBackup,
+        ]);
     all.filter_map(|note| Some((note, config.get(&note.key())?.clone())))
         .collect()
 }

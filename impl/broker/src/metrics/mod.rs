@@ -93,6 +93,7 @@ pub(crate) struct Metrics {
     usage: usage::UsageMetrics,
     denials: Family<Request, Counter>,
     journal_bytes: Gauge,
+    last_backup: Seconds,
     uptime: Seconds,
     memory: Gauge,
     cpu_wait: Counter<f64, AtomicU64>,
@@ -242,6 +243,12 @@ impl Metrics {
                 "Size of the journal files, including those awaiting reuse",
                 Gauge::default(),
             ),
+            last_backup: add(
+                all,
+                "fencepost_last_backup_timestamp_seconds",
+                "Unix time of the state that the last complete backup holds, or 0 if there is none",
+                Seconds::default(),
+            ),
             uptime: add(
                 all,
                 "fencepost_uptime_seconds",
@@ -349,6 +356,8 @@ impl Metrics {
         }
         let journal = self.journal.iter().map(|it| process::folder_bytes(it));
         self.journal_bytes.set(journal.chain(iter::once(0)).sum());
+        self.last_backup
+            .set(node.last_backup_ms.unwrap_or(0) as f64 / 1000.0);
         self.uptime.set(self.began.elapsed().as_secs_f64());
         self.memory.set(process::resident_bytes().unwrap_or(0));
         let waited = cpu_waits.sample(Path::new("/proc/self/task"));

@@ -10,6 +10,7 @@ use fencepost::group::{GroupCoordinator, GroupPhase};
 use fencepost::types::{Timestamp, TopicPartition};
 
 use super::usage::Usage;
+use crate::metadata_log::Note;
 use crate::state::State;
 use crate::state::budget::{Pool, transaction_bytes};
 use crate::state::rejections::Rejection;
@@ -45,6 +46,7 @@ pub(crate) struct Measured {
     pub(crate) groups: [(&'static str, usize); 6],
     pub(super) usage: Usage,
     pub(crate) acls: usize,
+    pub(super) last_backup_ms: Option<i64>,
     /// Denied operations by API key.
     pub(crate) denials: BTreeMap<i16, u64>,
     client_state: [usize; 3],
@@ -82,6 +84,11 @@ impl Measured {
             groups: groups_by_state(groups),
             usage: Usage::of(state),
             acls: state.metadata.authorizer().acls().len(),
+            last_backup_ms: state
+                .controller
+                .notes
+                .get(&Note::LastBackup)
+                .and_then(|text| text.parse().ok()),
             denials: state.config.denials.counts(),
             client_state: state.budget.measured(),
             max_client_state_bytes: state.config.max_client_state_bytes,

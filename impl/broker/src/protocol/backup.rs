@@ -19,6 +19,8 @@ pub(crate) enum Request {
     /// Ends the hold, and fails if that has expired.
     Release,
     Transfer(Step),
+    /// Reports a complete generation, with its number and [`Point::unix_ms`]. Earlier releases close the connection.
+    Complete(u64, i64),
 }
 
 #[derive(Clone, Debug)]
@@ -74,6 +76,7 @@ wire!(enum Request {
     1 => Begin(holds),
     2 => Release,
     3 => Transfer(step),
+    4 => Complete(generation, unix_ms),
 });
 wire!(enum Step {
     0 => Manifest,

@@ -112,9 +112,10 @@ impl Round {
             }
         };
         match read {
-            _ if export.is_outdated() => {
-                Response::Retry("a recovery has replaced a topic".to_owned())
-            }
+            _ if export.is_outdated() => Response::Retry(
+                "the leader has removed files during the copy, to free space or for a recovery"
+                    .to_owned(),
+            ),
             Ok(chunk) => Response::Chunk(chunk, export.remaining_bytes()),
             Err(error) => Response::Failed(format!(
                 "the leader cannot read {error}. If there is another voter, run `fencepost cluster transfer-leader`, repeat this command, and replace the former leader"

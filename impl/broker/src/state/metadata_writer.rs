@@ -69,7 +69,7 @@ impl MetadataWriter<'_> {
         if batch.records.is_empty() {
             return;
         }
-        if self.image.is_empty() && !self.image.is_recovered {
+        if self.image.is_empty() && !self.image.has_topic {
             self.store.record(creation());
         }
         let batch = batch.write().expect("the request limits bound the batch");

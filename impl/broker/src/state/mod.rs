@@ -232,6 +232,16 @@ impl State {
         }
     }
 
+    /// Records the time of a complete backup.
+    pub(crate) fn note_backup(&mut self, unix_ms: i64) {
+        // Notes are configs of the metadata topic, which a cluster without ACLs, credentials or shards does not have yet.
+        if self.metadata.is_empty() && !self.metadata.has_topic {
+            self.store.record(crate::metadata_log::creation());
+            self.metadata.has_topic = true;
+        }
+        self.note(Note::LastBackup, Some(unix_ms.to_string()));
+    }
+
     pub(crate) fn config_admin(&mut self) -> ConfigAdmin<'_> {
         ConfigAdmin {
             config: &mut self.config,

@@ -75,7 +75,7 @@ pub(crate) fn recover(state: &mut State, mut recovered: Recovered) -> Result<(),
         .recover(&recovered.metadata, state.config.topology.shard());
     // The metadata log stays out of the topic catalogue.
     let metadata_topic = recovered.metadata.topics.remove(&METADATA_PARTITION.topic);
-    state.metadata.is_recovered = metadata_topic.is_some();
+    state.metadata.has_topic = metadata_topic.is_some();
     if let Some((log, reader)) = recovered
         .partitions
         .get(&METADATA_PARTITION)

@@ -260,12 +260,22 @@ impl Fixture {
         self.step(Event::Wake);
     }
 
-    /// Uses a new connection, so that no request waits behind another.
-    pub fn submit(&mut self, request: node::Request) -> ConnectionId {
+    pub fn connect(&mut self) -> ConnectionId {
         self.connections += 1;
         let connection = ConnectionId(self.connections);
         let host = Ipv4Addr::LOCALHOST.into();
         self.step(Event::Opened { connection, host });
+        connection
+    }
+
+    /// Takes a response, and leaves its connection open.
+    pub fn take_reply(&mut self, connection: ConnectionId) -> Option<Reply> {
+        Some(self.responses.remove(&connection)?.reply)
+    }
+
+    /// Uses a new connection, so that no request waits behind another.
+    pub fn submit(&mut self, request: node::Request) -> ConnectionId {
+        let connection = self.connect();
         self.step(Event::Request {
             connection,
             request,

@@ -160,6 +160,11 @@ impl Backlog {
         Ok(is_low)
     }
 
+    /// Whether less than twice the space of [`Self::is_low_on_space`] is left.
+    pub(crate) fn is_nearly_low_on_space(&self, disk: &dyn Disk) -> io::Result<bool> {
+        Ok(disk.available()? / 2 < self.bytes() as u64 + 2 * self.journal_file_bytes)
+    }
+
     /// The last result of [`Self::is_low_on_space`].
     pub(crate) fn was_low_on_space(&self) -> bool {
         self.was_low_on_space.load(Ordering::Relaxed)

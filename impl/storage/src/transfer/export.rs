@@ -27,7 +27,7 @@ const MORE_FILES: usize = 16;
 #[derive(Debug)]
 struct Source {
     file: File,
-    /// `None` until the first part is sent. An open file is unaffected when a checkpoint replaces it.
+    /// An index that is partly sent. An open file is unaffected when a checkpoint replaces it.
     opened: Option<Arc<dyn DiskFile>>,
     offset: u64,
     /// Where the part that belongs to the checkpoint ends, as far as that is known.
@@ -89,6 +89,10 @@ impl Export {
         self.manifest.encode().into()
     }
 
+    pub(crate) fn checkpoint(&self) -> &Arc<Checkpoint> {
+        &self.manifest
+    }
+
     pub(crate) fn position(&self) -> Position {
         self.manifest.journal.applied
     }
@@ -112,7 +116,7 @@ impl Export {
                 let own = file.fingerprint(self.disk.as_ref(), prefix.length);
                 // A copy from an intact sender must not be deleted because this one is corrupt.
                 own.is_ok_and(|own| own != prefix.fingerprint)
-                    && Source::new(file.clone(), 0).is_intact(self.disk.as_ref())
+                    && verify(self.disk.as_ref(), file).is_ok()
             })
         });
         self.diverged = diverged.map(|(file, _)| file.at).collect();
@@ -183,6 +187,20 @@ impl Export {
     }
 }
 
+/// Fails unless the file has its full length, and passes the checks of a sender.
+pub(crate) fn verify(disk: &dyn Disk, file: &File) -> io::Result<()> {
+    let mut source = Source::new(file.clone(), 0);
+    if source.remaining() == 0 {
+        return Ok(());
+    }
+    let opened = source.open(disk)?;
+    while source.remaining() > 0 {
+        source.opened = Some(opened.clone());
+        source.read(disk, 1 << 20)?;
+    }
+    Ok(())
+}
+
 fn put_part(chunk: &mut Vec<u8>, path: &str, bytes: &[u8]) {
     put_bytes(chunk, path.as_bytes());
     put_bytes(chunk, bytes);
@@ -201,11 +219,6 @@ impl Source {
 
     fn remaining(&self) -> u64 {
         self.end.saturating_sub(self.offset)
-    }
-
-    fn is_intact(&mut self, disk: &dyn Disk) -> bool {
-        while self.remaining() > 0 && self.read(disk, 1 << 20).is_ok() {}
-        self.remaining() == 0
     }
 
     fn open(&self, disk: &dyn Disk) -> io::Result<Arc<dyn DiskFile>> {
@@ -246,7 +259,10 @@ impl Source {
             }
         }
         self.offset += bytes.len() as u64;
-        self.opened = Some(file);
+        // Nothing replaces a log during a round. If it stayed open, a stalled receiver would keep its space in use.
+        if *kind != Kind::Log {
+            self.opened = Some(file);
+        }
         Ok(bytes)
     }
 }

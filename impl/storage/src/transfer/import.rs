@@ -20,7 +20,7 @@ use crate::subdirectory::{Subdirectory, join};
 
 pub(crate) const PROGRESS: &str = "progress";
 /// Fewer files are fsynced individually, because a bulk sync also waits for other programs' writes.
-const BULK_THRESHOLD: usize = 32;
+pub(crate) const BULK_THRESHOLD: usize = 32;
 
 /// An older copy on the same disk, whose files need not be received.
 #[derive(Debug)]

@@ -13,7 +13,7 @@ use crate::segments::{self, EPOCHS, Kind, PARTITION_METADATA, Segment, StoredLog
 
 /// In place of a path, it makes the receiver delete its copy of the partition directory that the part names.
 pub(super) const DIVERGED: &str = "diverged";
-const FINGERPRINT_BYTES: u64 = 4096;
+pub(crate) const FINGERPRINT_BYTES: u64 = 4096;
 
 #[derive(Clone, Debug)]
 pub(super) enum Content {
@@ -26,13 +26,13 @@ pub(super) enum Content {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct File {
+pub(crate) struct File {
     pub(super) at: PartitionId,
     pub(super) content: Content,
 }
 
 /// Both sides list the files in this order, so an inventory needs no names.
-pub(super) fn files(manifest: &Checkpoint) -> impl Iterator<Item = File> {
+pub(crate) fn files(manifest: &Checkpoint) -> impl Iterator<Item = File> {
     manifest.partitions.iter().flat_map(|(&at, log)| {
         let mut snapshots = Vec::from_iter(log.segments.iter().map(|segment| segment.base));
         snapshots.extend(log.snapshot);
@@ -53,7 +53,7 @@ pub(crate) fn total_bytes(manifest: &Checkpoint) -> u64 {
 }
 
 impl File {
-    pub(super) fn path(&self) -> String {
+    pub(crate) fn path(&self) -> String {
         let name = match &self.content {
             Content::Segment(kind, segment) => kind.name(segment.base),
             Content::Producers(offset) => Kind::Snapshot.name(*offset),
@@ -63,12 +63,12 @@ impl File {
         format!("{}/{name}", segments::dir(self.at))
     }
 
-    pub(super) fn is_log(&self) -> bool {
+    pub(crate) fn is_log(&self) -> bool {
         matches!(self.content, Content::Segment(Kind::Log, _))
     }
 
     /// `None` for a file that is copied whole.
-    pub(super) fn length(&self) -> Option<u64> {
+    pub(crate) fn length(&self) -> Option<u64> {
         match &self.content {
             Content::Segment(kind, segment) => Some(segment.bytes(*kind)),
             Content::Producers(_) | Content::Epochs | Content::TopicId => None,
@@ -87,7 +87,7 @@ impl File {
     }
 
     /// Whether this file of `old` is the file of the same name in `new`, or a prefix of it.
-    pub(super) fn continues(&self, old: &Checkpoint, new: &Checkpoint) -> bool {
+    pub(crate) fn continues(&self, old: &Checkpoint, new: &Checkpoint) -> bool {
         let (old, Some(new)) = (&old.partitions[&self.at], new.partitions.get(&self.at)) else {
             return false;
         };
@@ -121,7 +121,7 @@ impl File {
 
     /// The checksum of the last bytes before `length`, or 0 for a file that is derived from a log. It tells apart two logs that
     /// have reused a leader epoch, as a broker does that is started on an old copy of its directory.
-    pub(super) fn fingerprint(&self, disk: &dyn Disk, length: u64) -> io::Result<u32> {
+    pub(crate) fn fingerprint(&self, disk: &dyn Disk, length: u64) -> io::Result<u32> {
         if !self.is_log() {
             return Ok(0);
         }
@@ -141,7 +141,7 @@ fn segment_at(log: &StoredLog, base: Offset) -> Option<&Segment> {
 }
 
 /// KIP-101: two logs have the same records as far as they have the same leader epochs.
-fn agree_below(old: &StoredLog, new: &StoredLog, end: Offset) -> bool {
+pub(crate) fn agree_below(old: &StoredLog, new: &StoredLog, end: Offset) -> bool {
     let [old, new] =
         [old, new].map(|log| &log.epochs[..log.epochs.partition_point(|(_, start)| *start < end)]);
     old == new
@@ -158,13 +158,13 @@ pub(super) fn txn_index_crc(disk: &dyn Disk, at: PartitionId, segment: &Segment)
 
 /// The prefix of a file that the receiver has.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Prefix {
-    pub(super) length: u64,
-    pub(super) fingerprint: u32,
+pub(crate) struct Prefix {
+    pub(crate) length: u64,
+    pub(crate) fingerprint: u32,
 }
 
 /// Appends one file's entry to an inventory.
-pub(super) fn put_prefix(out: &mut Vec<u8>, prefix: Option<Prefix>) {
+pub(crate) fn put_prefix(out: &mut Vec<u8>, prefix: Option<Prefix>) {
     out.put_u8(prefix.is_some().into());
     if let Some(prefix) = prefix {
         out.put_u64(prefix.length);

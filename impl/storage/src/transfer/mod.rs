@@ -14,8 +14,10 @@ mod part;
 mod requests;
 
 pub use export::Export;
+pub(crate) use export::verify;
 pub use import::Import;
-pub(crate) use import::{PROGRESS, Seed};
-pub(crate) use manifest::total_bytes;
+pub(crate) use import::{BULK_THRESHOLD, PROGRESS, Seed};
+pub(crate) use manifest::{FINGERPRINT_BYTES, Prefix, agree_below, files, put_prefix, total_bytes};
+pub(crate) use part::{Part, partition_dir};
 pub(crate) use requests::ExportRequests;
 pub use requests::PendingExport;

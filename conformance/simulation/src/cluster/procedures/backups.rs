@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fencepost_broker::backup::{self, API_KEY, API_VERSION, Error, Network};
+use fencepost_broker::backup::{self, API_KEY, API_VERSION, Error, Network, Options};
 use fencepost_broker::cluster::Input;
 use fencepost_broker::node::{ConnectionId, Event};
 use fencepost_broker::test_support::request_as;
@@ -19,24 +19,55 @@ use crate::history::{self, Kind, What};
 use crate::requests::init_producer;
 use crate::swarm::pick;
 
-/// It ends the run, because the restored cluster replaces the original.
-pub(super) fn back_up_and_restore(operator: &mut Operator) {
+/// What happens to the command's requests.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Delays {
+    /// Leaders also crash, and the target loses power.
+    Random,
+    /// The request after this many arrives later than a hold lasts, and no other is delayed.
+    #[cfg(test)]
+    OneAfter(u64),
+    #[cfg(test)]
+    None,
+}
+
+/// The restored cluster replaces the original. Returns the delays that have not happened.
+pub(super) fn back_up_and_restore(operator: &mut Operator, mut delays: Delays) -> Delays {
     operator.note("take consistent backups, and restore the last".to_owned());
     let Operator { cluster, load, .. } = operator;
     load.enable(cluster);
     let medium = SimDisk::new(cluster.random.number());
     let disk: Arc<dyn Disk> = Arc::new(medium.clone());
     let mut before = (0, load::Records::new());
-    for number in 0..=cluster.random.below(3) {
+    let is_random = delays == Delays::Random;
+    let repeats = if is_random {
+        cluster.random.below(3)
+    } else {
+        0
+    };
+    for number in 0..=repeats {
         let is_interrupted = number > 0 && cluster.random.chance(50);
         if is_interrupted {
-            medium.cut_power_at(medium.operations() + 1 + cluster.random.below(400));
+            medium.cut_power_at(medium.operations() + 1 + cluster.random.below(150));
         }
         let began = (events(cluster).len(), load::received(cluster));
         let timeout = cluster.bed.time_limit();
-        let crash_in = cluster.random.chance(40).then(|| cluster.random.below(60));
-        match backup::take(&mut Tool { cluster, crash_in }, &disk, timeout) {
-            Ok(_) => before = began,
+        let crash_in = (is_random && cluster.random.chance(40)).then(|| cluster.random.below(60));
+        let mut tool = Tool {
+            cluster,
+            crash_in,
+            delays,
+        };
+        // The third backup prunes the others.
+        let keep = (number == 2).then_some(Duration::ZERO);
+        let result = backup::take(&mut tool, &disk, Options { timeout, keep });
+        delays = tool.delays;
+        match result {
+            Ok(summary) => {
+                before = began;
+                // It may meet the crash.
+                let _ = backup::announce(&mut tool, &summary.manifest);
+            }
             Err(error) => assert!(medium.is_off(), "a backup fails: {error}"),
         }
         medium.lose_power();
@@ -66,6 +97,7 @@ pub(super) fn back_up_and_restore(operator: &mut Operator) {
     calls::await_recovery(cluster);
     load.apply(cluster);
     load.check(cluster);
+    delays
 }
 
 fn new_producer_id(cluster: &mut Deployment) -> i64 {
@@ -85,7 +117,7 @@ fn restore(cluster: &mut Deployment, disk: &Arc<dyn Disk>) {
         .all_hosts()
         .into_iter()
         .for_each(|host| cluster.bed.kill(host));
-    let verified = backup::verify(disk, false).expect("the backup is intact");
+    let verified = backup::verify(disk, None, false).expect("the backup is intact");
     let targets = Vec::from_iter(verified.manifest.shards.iter().map(|point| {
         let shard = usize::from(point.shard);
         let history = cluster.bed.monitor().history(shard);
@@ -155,9 +187,32 @@ struct Tool<'a> {
     cluster: &'a mut Deployment,
     /// The number of requests until a leader crashes.
     crash_in: Option<u64>,
+    delays: Delays,
 }
 
 impl Tool<'_> {
+    fn next_delay_ms(&mut self) -> u64 {
+        const LONGER_THAN_A_HOLD: u64 = 1200;
+        match self.delays {
+            Delays::Random => match self.cluster.random.below(100) {
+                0 => LONGER_THAN_A_HOLD,
+                _ => pick(&mut self.cluster.random, &[0, 1, 20, 250]),
+            },
+            #[cfg(test)]
+            Delays::OneAfter(0) => {
+                self.delays = Delays::None;
+                2 * LONGER_THAN_A_HOLD
+            }
+            #[cfg(test)]
+            Delays::OneAfter(count) => {
+                self.delays = Delays::OneAfter(count - 1);
+                0
+            }
+            #[cfg(test)]
+            Delays::None => 0,
+        }
+    }
+
     fn process(&self, host: i32) -> Option<u64> {
         self.cluster
             .bed
@@ -189,11 +244,7 @@ impl Network for Tool<'_> {
         (connection, process): &mut Self::Connection,
         body: Bytes,
     ) -> Result<(), Error> {
-        let delay = match self.cluster.random.below(100) {
-            // Longer than a hold.
-            0 => 1200,
-            _ => pick(&mut self.cluster.random, &[0, 1, 20, 250]),
-        };
+        let delay = self.next_delay_ms();
         self.sleep(Duration::from_millis(delay));
         if self.crash_in == Some(0) {
             self.cluster.bed.start(connection.0);
@@ -234,6 +285,9 @@ impl Network for Tool<'_> {
             .bed
             .input(host, Input::Client(Event::Closed { connection }));
     }
+
+    /// Pruning fails when the target loses power.
+    fn warn(&mut self, _: String) {}
 
     fn elapsed(&self) -> Duration {
         self.cluster.bed.now

@@ -135,7 +135,7 @@ pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violatio
         operator.conclude();
         if random.chance(30) {
             coverage.reach(Category::Fault, "consistent backup");
-            backups::back_up_and_restore(&mut operator);
+            backups::back_up_and_restore(&mut operator, backups::Delays::Random);
         }
     });
     result.map_err(|message| Violation {
@@ -149,6 +149,7 @@ pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violatio
 
 #[cfg(test)]
 mod tests {
+    use super::backups::Delays;
     use super::*;
 
     #[test]
@@ -157,8 +158,24 @@ mod tests {
             let plan = Plan::sharded(seed, 2 + seed as u8 % 2, if seed % 4 == 2 { 3 } else { 1 });
             let mut operator = Operator::new(&plan, Random::new(seed));
             operator.found();
-            backups::back_up_and_restore(&mut operator);
+            backups::back_up_and_restore(&mut operator, Delays::Random);
+            // A restored cluster is backed up and restored like any other.
+            if seed < 3 {
+                backups::back_up_and_restore(&mut operator, Delays::Random);
+            }
         }
+    }
+
+    #[test]
+    fn a_backup_is_consistent_whichever_request_is_late() {
+        let has_request = |count: &u64| {
+            let plan = Plan::sharded(3, 2, 1);
+            let mut operator = Operator::new(&plan, Random::new(3));
+            operator.found();
+            backups::back_up_and_restore(&mut operator, Delays::OneAfter(*count)) == Delays::None
+        };
+        // Two rounds on two shards take at least this many.
+        assert!((0..).take_while(has_request).count() >= 19);
     }
 
     #[test]

@@ -35,6 +35,7 @@ fn no_acl_grants_a_backup() {
         Request::Locate,
         Request::Begin(true),
         Request::Release,
+        Request::Complete(1, 1),
         Request::Transfer(Step::Read),
     ] {
         for principal in [ALICE, ADMIN] {
