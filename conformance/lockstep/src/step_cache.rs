@@ -47,6 +47,8 @@ enum Cached {
 struct Interner<T> {
     values: Vec<T>,
     ids: FingerprintMap<u32>,
+    /// Whether values with equal hashes are compared too. The uncached search must not share the cache's trust in `Hash`.
+    compares_values: bool,
 }
 
 pub(crate) struct StepCache<'a> {
@@ -69,7 +71,7 @@ impl<'a> StepCache<'a> {
         initial: Production,
         is_enabled: bool,
     ) -> (Self, MachineIds) {
-        let mut machines = Interner::new();
+        let mut machines = Interner::new(!is_enabled);
         let ids = initial.clone().into_machines();
         let ids = ids.map(|machine| machines.id(machine)).collect();
         let cache = Self {
@@ -79,7 +81,7 @@ impl<'a> StepCache<'a> {
             machines,
             steps: FingerprintMap::default(),
             requests: FingerprintMap::default(),
-            counters: Interner::new(),
+            counters: Interner::new(!is_enabled),
             occurrences: Vec::new(),
         };
         (cache, ids)
@@ -252,18 +254,44 @@ fn actors(state: &world::State) -> List<Fingerprint, 8> {
     actors
 }
 
-impl<T: Hash> Interner<T> {
-    fn new() -> Self {
+impl<T: Hash + Eq> Interner<T> {
+    fn new(compares_values: bool) -> Self {
         Self {
             values: Vec::new(),
             ids: FingerprintMap::default(),
+            compares_values,
         }
     }
 
     fn id(&mut self, value: T) -> u32 {
-        *self.ids.entry(Fingerprint::of(&value)).or_insert_with(|| {
+        let unused = self.values.len() as u32;
+        let id = *self.ids.entry(Fingerprint::of(&value)).or_insert(unused);
+        if id == unused {
             self.values.push(value);
-            self.values.len() as u32 - 1
-        })
+        } else if self.compares_values {
+            assert!(
+                self.values[id as usize] == value,
+                "two different states have the same hash"
+            );
+        }
+        id
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[should_panic(expected = "the same hash")]
+    fn the_uncached_search_notices_a_field_that_is_not_hashed() {
+        #[derive(PartialEq, Eq)]
+        struct Unhashed(u8);
+        impl Hash for Unhashed {
+            fn hash<H: std::hash::Hasher>(&self, _: &mut H) {}
+        }
+        let mut interner = Interner::new(true);
+        interner.id(Unhashed(1));
+        interner.id(Unhashed(2));
     }
 }

@@ -311,6 +311,41 @@ fn only_argument_handling_imports_clap() {
     }
 }
 
+/// Lockstep identifies a production state by its hash, and branches by cloning it. A field that `Hash` skips, or that two clones
+/// share, would make "bisimilar" false without a warning.
+#[test]
+fn state_machines_derive_hash_and_equality_and_have_no_interior_mutability() {
+    let derived = ["Hash", "PartialEq", "Eq", "PartialOrd", "Ord"];
+    let mutable = [
+        "Cell",
+        "RefCell",
+        "OnceCell",
+        "LazyCell",
+        "Mutex",
+        "RwLock",
+        "OnceLock",
+        "LazyLock",
+        "atomic",
+        "mpsc",
+        "thread_local",
+    ];
+    for path in ["impl/src", "conformance/lockstep/src/actors"]
+        .into_iter()
+        .flat_map(sources)
+    {
+        for line in imports::without_tests(&text(&path)).lines() {
+            let code = line.split("//").next().unwrap_or_default();
+            let words = code.split(|c: char| c != '_' && !c.is_alphanumeric());
+            let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
+            let is_by_hand = words
+                .windows(2)
+                .any(|pair| derived.contains(&pair[0]) && pair[1] == "for");
+            let is_mutable = words.iter().any(|word| mutable.contains(word));
+            assert!(!is_by_hand && !is_mutable, "{}: {line}", path.display());
+        }
+    }
+}
+
 /// A new state or request must break the build: decisions have no wildcard arm.
 #[test]
 fn transactional_decisions_have_no_wildcard() {

@@ -5,7 +5,7 @@ use crate::actors::{Broker, Client, Offsets, Replica};
 use std::sync::Arc;
 
 /// One state machine, with its driver's state.
-#[derive(Clone, Debug, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Machine {
     Broker(Arc<Broker>),
     Replica(Arc<Replica>),
