@@ -16,6 +16,7 @@ use fencepost_spec::coordinator::Stage;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::message::Message;
 use fencepost_spec::scenario::{Granularity, Scenario};
+use fencepost_spec::trace::Line;
 use fencepost_spec::types::TransactionalId;
 use fencepost_spec::world::{Action, State, World};
 
@@ -524,9 +525,21 @@ pub(super) fn same_messages(model: Vec<Message>, production: Vec<Message>) -> Re
     if model == production {
         return Ok(());
     }
-    let text = |messages: Vec<Message>| messages.iter().map(|it| format!("{it:?}")).collect();
+    let as_line: fn(&Message) -> String = |&message| {
+        Line::from(&Action::Deliver {
+            message,
+            broker: None,
+        })
+        .to_string()
+    };
+    // The syntax of traces omits some fields, and the difference may be in one of them.
+    let text = if model.iter().map(as_line).eq(production.iter().map(as_line)) {
+        |message: &Message| format!("{message:?}")
+    } else {
+        as_line
+    };
     Err(Mismatch::Sent {
-        model: text(model),
-        production: text(production),
+        model: model.iter().map(text).collect(),
+        production: production.iter().map(text).collect(),
     })
 }
