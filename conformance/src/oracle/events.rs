@@ -79,6 +79,13 @@ impl Oracle {
         }
     }
 
+    /// Chooses the model's name for the next producer ID that the broker assigns.
+    pub(crate) fn allocate_from(&mut self, id: ProducerId) {
+        for state in &mut self.states {
+            state.coordinators[0].next_producer_id = id;
+        }
+    }
+
     /// Times out the open transaction of `id`.
     pub(crate) fn time_out(&mut self, id: TransactionalId) {
         let action = Action::Timeout(BrokerId(0), id);

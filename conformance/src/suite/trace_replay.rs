@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use fencepost_spec::extended;
 use fencepost_spec::message::Message;
 use fencepost_spec::trace::TraceFile;
-use fencepost_spec::types::{TransactionVersion, TransactionalId};
+use fencepost_spec::types::{Identity, ProducerId, TransactionVersion, TransactionalId};
 use fencepost_spec::world::{Action, Seed};
 use fencepost_wire::Endpoint;
 
@@ -39,8 +39,15 @@ pub fn plan(file: &TraceFile) -> Result<Vec<Command>, NotDrivable> {
         why: why.to_owned(),
     };
     let world = file.world();
-    if world.scenario.seed != Seed::Fresh {
-        return Err(reject(0, "it starts from a seeded state"));
+    match world.scenario.seed {
+        Seed::Fresh => {}
+        Seed::Logged { identity, .. } if identity.producer_epoch.0 <= setup::LAST_EPOCH => {}
+        Seed::Logged { .. } | Seed::SequenceAt(_) | Seed::TakenOver { .. } => {
+            return Err(reject(
+                0,
+                "it starts from a state that epoch bumps do not reach",
+            ));
+        }
     }
     if world.scenario.partitions > 2 {
         return Err(reject(0, "it has more than two partitions"));
@@ -177,7 +184,7 @@ fn request(message: &Message) -> Result<Option<TraceRequest>, &'static str> {
     }))
 }
 
-const fn at(who: fencepost_spec::types::Identity, partition: u8) -> Target {
+const fn at(who: Identity, partition: u8) -> Target {
     Target { who, partition }
 }
 
@@ -221,25 +228,63 @@ pub fn replay_on(
     progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
     let tv2 = file.world().rules.transaction_version == TransactionVersion::Tv2;
+    let (level, script): (_, Box<dyn Script>) = match file.world().scenario.seed {
+        // The slow level has time for 32,766 epoch bumps.
+        Seed::Logged { identity, next } => (
+            Level::Slow,
+            Box::new(FromEpoch {
+                start: identity,
+                next,
+                commands,
+            }),
+        ),
+        Seed::Fresh | Seed::SequenceAt(_) | Seed::TakenOver { .. } => {
+            (Level::Full, Box::new(commands))
+        }
+    };
     // Leaks one short string and one plan per trace.
     let case = Case {
         id: "trace/01",
         name: file.scenario.name,
         requirement: Requirement::Should,
-        level: Level::Full,
+        level,
         needs: if tv2 { NEEDS_TV2 } else { NEEDS },
         source: "a trace of the model",
         title: Box::leak(file.story.clone().into_boxed_str()),
-        body: Body::Scripted(Box::leak(Box::new(commands))),
+        body: Body::Scripted(Box::leak(script)),
     };
     runner::run_cases(bootstrap.clone(), vec![case], options, None, 1, progress)
+}
+
+/// The requests of a trace whose first transactional ID already has a producer ID and epoch.
+#[derive(Debug)]
+struct FromEpoch {
+    start: Identity,
+    /// The trace's name for the next producer ID that is assigned.
+    next: ProducerId,
+    commands: Vec<Command>,
+}
+
+impl Script for FromEpoch {
+    fn execute(&self, s: &mut TestContext) -> Outcome {
+        s.oracle.allocate_from(self.start.producer_id);
+        setup::bump_to(s, self.start.producer_epoch.0)?;
+        s.oracle.allocate_from(self.next);
+        self.commands.execute(s)
+    }
 }
 
 impl Script for Vec<Command> {
     /// Runs the requests, then compares everything that can be read.
     fn execute(&self, s: &mut TestContext) -> Outcome {
         s.set_mode(SendMode::Once);
-        for command in self {
+        for (at, command) in self.iter().enumerate() {
+            // A retry that overtakes the markers only gets CONCURRENT_TRANSACTIONS. The last one waits for them, so that
+            // the broker has to recognize it.
+            let is_retry = matches!(command, Command::End(..)) && self[..at].contains(command);
+            if is_retry && !self[at + 1..].contains(command) {
+                setup::settle_if_busy(s)?;
+            }
             drive(s, *command)?;
         }
         s.set_mode(SendMode::Retrying);

@@ -109,21 +109,28 @@ pub(crate) fn empty(s: &mut TestContext, epoch: i16) -> Outcome {
 
 /// The ID is Empty at [`LAST_EPOCH`]. Only the first and the last bump are compared and reported.
 pub(crate) fn last_epoch(s: &mut TestContext) -> Outcome {
+    bump_to(s, LAST_EPOCH - 1)?;
+    coordinator::init(s).map(drop)
+}
+
+/// A new ID becomes Empty at `target`, by one InitProducerId for each epoch. Only the first is compared and reported.
+pub(crate) fn bump_to(s: &mut TestContext, target: i16) -> Outcome {
     coordinator::init(s)?;
     let id = s.producers.id();
     let mut epoch = 0;
-    while epoch < LAST_EPOCH - 1 {
+    while epoch < target {
         let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
         let response = coordinator.init_producer_id(3, InitProducerId::plain(&id))?;
         if response.error != ErrorCode::NONE {
             sleep(s, Duration::from_millis(5))?;
             s.router.reset();
         } else if std::mem::replace(&mut epoch, response.producer.epoch) >= epoch {
-            return Err(Stop::Skip(format!("epochs do not reach {LAST_EPOCH}")));
+            return Err(Stop::Skip(format!("epochs do not reach {target}")));
         }
     }
     s.oracle.set_epochs(epoch);
-    coordinator::init(s).map(drop)
+    s.producers.set_epochs(epoch);
+    Ok(())
 }
 
 /// The ID is Ongoing at `epoch`, with one record in the active partition.
