@@ -8,6 +8,7 @@ mod editable;
 mod extended;
 mod features;
 mod later;
+mod overflow;
 mod overrides;
 mod repairs;
 mod setting;
@@ -20,6 +21,7 @@ use crate::end_txn_table::{EndTxnCell, EndTxnRow};
 use crate::guard::EndTxnGuard;
 use crate::types::TransactionVersion;
 use features::FEATURES;
+use overflow::OVERFLOW;
 
 /// The rules of a whole run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -116,10 +118,10 @@ rules! {
         epoch_rule: EpochRule = "KAFKA-9600",
         /// TV2: EndTxn bumps the epoch. To see the bugs that KIP-890 fixed, also turn off `strict_marker_epoch`.
         bump_epoch_at_prepare: bool = "KIP-890",
-        /// TV2: the EndTxn response carries the producer ID and epoch for the next transaction.
+        /// TV2: the EndTxn response carries the producer ID and epoch for the next transaction: NextProducerId after an epoch overflow.
         answer_next_identity: bool = "KAFKA-18660",
         /// Overrides the response in one or more cells of EndTxn's decision table. In Rust, use `Setting::apply`: assigning
-        /// the field discards the `repair` and `later` rules.
+        /// the field discards the `overflow`, `repair` and `later` rules.
         cell: Option<(EndTxnCell, EndTxnRow)> = "KIP-98" => overrides,
         /// TV2: an EndTxn is a retry only if it has the same result.
         retry_needs_same_verb: bool = "KIP-890",
@@ -325,7 +327,8 @@ impl Rules {
     /// Every rule, grouped by component.
     pub fn all() -> impl Iterator<Item = &'static Rule> {
         [
-            FEATURES, INIT, ADD, END_TXN, MARKERS, LOG, PRODUCE, STORAGE, FETCH, GROUP, CLIENT,
+            FEATURES, INIT, ADD, END_TXN, OVERFLOW, MARKERS, LOG, PRODUCE, STORAGE, FETCH, GROUP,
+            CLIENT,
         ]
         .into_iter()
         .flatten()

@@ -84,10 +84,13 @@ pub struct TransactionMetadata {
     pub producer_epoch: ProducerEpoch,
     /// The epoch before the last bump: a retry with it is recognised (KIP-360, KAFKA-20357).
     pub last_producer_epoch: Option<ProducerEpoch>,
-    /// The producer ID in the request that caused the last transition (KIP-939).
+    /// Kafka's PrevProducerId, or PreviousProducerId in the log's schema: the producer ID in the request that caused the last
+    /// transition. After an epoch overflow, it identifies a retry of that request (KIP-890, KIP-939).
+    #[doc(alias("PrevProducerId", "PreviousProducerId"))]
     pub prev_producer_id: ProducerId,
-    /// The producer ID and epoch after completion, if they differ from the marker's (KIP-890, KIP-939). While Ongoing:
-    /// those of the client that took over a two-phase transaction.
+    /// Kafka's NextProducerId and NextProducerEpoch: the producer ID and epoch after completion, if they differ from the
+    /// marker's (KIP-890, KIP-939). While Ongoing: those of the client that took over a two-phase transaction.
+    #[doc(alias("NextProducerId", "NextProducerEpoch"))]
     pub next: Option<Identity>,
     /// The partitions of the transaction.
     pub partitions: PartitionSet,
@@ -227,9 +230,9 @@ pub struct Prepared {
     pub marker_epoch: ProducerEpoch,
     /// The epoch that the client used.
     pub last_producer_epoch: Option<ProducerEpoch>,
-    /// The producer id that the client used.
+    /// PrevProducerId: the producer ID that the client used.
     pub prev_producer_id: ProducerId,
-    /// The producer ID and epoch after completion, if they differ from the marker's.
+    /// NextProducerId and its epoch, if they differ from the marker's.
     pub next: Option<Identity>,
     /// The transaction version under which the transaction ends.
     pub version: TransactionVersion,

@@ -11,7 +11,7 @@ use fencepost_spec::journal;
 use fencepost_spec::offsets;
 use fencepost_spec::properties;
 use fencepost_spec::replicas;
-use fencepost_spec::scenario::{self, Entry, RuleSet, pairs};
+use fencepost_spec::scenario::{self, Entry, RuleSet, overflow, pairs};
 use fencepost_spec::shards;
 use std::path::Path;
 
@@ -27,6 +27,10 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
     }
     if name.contains(':') {
         return scenario::named(name).map_err(|error| Failure::Usage(error.to_string()));
+    }
+    if overflow::is_selected_by(name) {
+        let message = "`overflow` stands for several scenarios; name one, such as `rotation` or `zombie-overflow`";
+        return Err(Failure::Usage(message.to_owned()));
     }
     if journal::catalogue::find(name).is_some()
         || offsets::catalogue::find(name).is_some()
@@ -88,6 +92,10 @@ pub fn property(name: &str) -> Result<Id, Failure> {
 pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
     let mut runs = Vec::new();
     for name in names {
+        if overflow::is_selected_by(name) {
+            runs.extend(overflow::all().flat_map(|entry| runs_of(entry, rules)));
+            continue;
+        }
         // Some scenarios have the same name as a fault.
         let combinations = match scenario::find(name) {
             Some(_) => Vec::new(),
@@ -105,7 +113,9 @@ pub fn runs(names: &[String], rules: RulesArg) -> Result<Vec<Run>, Failure> {
 
 /// Whether the name matches a scenario or several: a fault has one scenario for each cast that it applies to.
 pub fn is_known(name: &str) -> bool {
-    scenario::find(name).is_some() || !pairs::named(name).is_empty()
+    overflow::is_selected_by(name)
+        || scenario::find(name).is_some()
+        || !pairs::named(name).is_empty()
 }
 
 /// The runs of one scenario under the selected rule sets. Fails if there are none.

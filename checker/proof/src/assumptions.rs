@@ -92,7 +92,7 @@ pub fn world(entry: &Entry, mutant: Option<&Mutant>) -> World {
     World::new(entry.scenario(RuleSet::Tv2), rules)
 }
 
-/// The scenarios of the protocol model that `fencepost check` searches under transaction version 2, except those without a
+/// The scenarios of the catalogue that `fencepost check` searches under transaction version 2, except those without a
 /// transactional ID, and those that lift the assumption `sender`.
 pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
     let has_tv2 = |entry: &Entry| entry.runs.iter().any(|(set, _)| *set == RuleSet::Tv2);

@@ -31,6 +31,7 @@ pub(crate) enum ConformProfile {
 ]))]
 pub(crate) struct Conform {
     /// Scenarios: names, files, or lines joined by `;`. With a broker or --list: case IDs, areas or glob patterns, such as 'end/1?' or 'tour/*'.
+    /// `overflow` selects those that reach the last epochs.
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
     /// Read a scenario from a file.
@@ -50,6 +51,9 @@ pub(crate) struct Conform {
     /// The scenario set of in-process runs.
     #[arg(long, ignore_case = true, default_value = "default")]
     pub profile: ConformProfile,
+    /// In the summary of in-process runs, list the deliberate differences from Kafka and what was not compared.
+    #[arg(long, conflicts_with_all = ["broker", "list", "probe", "kafka_classes"])]
+    pub verbose: bool,
     /// Execute only every Nth run or case, starting with the Ith, as in 1/4.
     #[arg(long, value_name = "I/N", conflicts_with_all = ["list", "probe", "walk"])]
     pub shard: Option<Shard>,

@@ -17,7 +17,7 @@ use fencepost_model::parallel::in_order;
 use fencepost_model::reports;
 use fencepost_model::select;
 use fencepost_model::traces;
-use fencepost_spec::scenario::pairs;
+use fencepost_spec::scenario::{overflow, pairs};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -72,6 +72,7 @@ impl Compared {
             kind,
             scenario: &run.scenario,
             coverage: self.coverage,
+            is_bisimilar: self.coverage == Coverage::Complete && run.differing_responses() == 0,
             states: run.model_states,
             reachable_states: self.reachable_states,
             transitions: run.edges,
@@ -155,8 +156,8 @@ fn dispatch(args: &Conform, json: bool) -> Result<Exit, Failure> {
 fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let (args, warnings) = &conform_scenarios::resolve(args)?;
     let comparisons = selected(args)?;
-    // A profile has hundreds of runs, so only those that fail are printed.
-    let is_profile = args.names.is_empty();
+    // A profile, like `overflow`, has many runs, so only those that fail are printed.
+    let is_profile = args.names.iter().all(|name| overflow::is_selected_by(name));
     let must_be_whole = is_profile && args.profile != ConformProfile::Pairs;
     let is_cut = |it: &Compared| must_be_whole && it.coverage == Coverage::Partial;
     let print = |outcome: &Outcome<Compared>| {
@@ -187,9 +188,9 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
         });
     let rows = Vec::from_iter(rows);
     if is_profile && !json {
-        print_text(&conform_summary::text(&rows))?;
+        print_text(&conform_summary::text(&rows, args.verbose))?;
     }
-    let covered = conform_summary::share(&rows);
+    let established = conform_summary::established(&rows);
     let (mut compared, mut journal) = (Vec::new(), Vec::new());
     for outcome in outcomes {
         match outcome {
@@ -255,7 +256,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             let (seed, steps) = (walks.seed, walks.steps);
             let verdict = strayed.map_or("agree".to_owned(), |found| format!("DIVERGED\n{found}"));
             print_text(&format!(
-                "random walks from seed {seed}, {steps} steps: {verdict}\n"
+                "Random walks from seed {seed}, {steps} steps: {verdict}\n"
             ))?;
         }
         if let Some(cases) = &cases {
@@ -266,8 +267,10 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             ))?;
         }
         let claim = match (is_profile, ok) {
-            (true, true) => format!("{covered}\nOK: the implementation agrees with the model."),
-            (true, false) => format!("FAILED: see above. {claim}"),
+            (true, true) => format!("{established}\nOK: the implementation agrees with the model."),
+            (true, false) => {
+                "\nFAILED: conformance is not established; see the runs above.".to_owned()
+            }
             (false, _) => claim,
         };
         print_text(&format!(

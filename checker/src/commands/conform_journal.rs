@@ -60,6 +60,8 @@ pub(super) fn row(kind: Kind, run: &Replay) -> Row<'_> {
         } else {
             Coverage::Partial
         },
+        // A replay reaches each state by some histories, not by all.
+        is_bisimilar: false,
         states: run.model_states as u64,
         reachable_states: run.reachable_states as u64,
         transitions: run.transitions as u64,

@@ -11,7 +11,7 @@ use fencepost_model::select;
 use fencepost_spec::fault::Fault;
 use fencepost_spec::properties::fair::FAIR_SCENARIOS;
 use fencepost_spec::scenario::pairs::{self, ClientSet, FaultCombination};
-use fencepost_spec::scenario::{Entry, Profile, RuleSet};
+use fencepost_spec::scenario::{Entry, Profile, RuleSet, overflow};
 
 /// No limit on the number of replayed paths.
 const EXHAUSTIVE: u64 = u64::MAX;
@@ -183,7 +183,11 @@ fn of_profile(profile: ConformProfile, rules: RulesArg) -> Result<Vec<Comparison
             let defaults = SCENARIOS.iter().filter(|it| it.profile == Profile::Default);
             let entries = defaults.filter_map(|scenario| scenario.entry());
             let retrying = entries.clone().filter_map(with_retriable_errors);
-            entries.chain(retrying).flat_map(runs_of).collect()
+            entries
+                .chain(retrying)
+                .chain(overflow::variants())
+                .flat_map(runs_of)
+                .collect()
         }
         ConformProfile::Pairs => {
             let pairs = pairs::all().iter();

@@ -2,6 +2,7 @@
 
 use fencepost_lockstep::Deviation;
 use fencepost_model::model::Kind;
+use fencepost_model::numbers::several;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
@@ -22,6 +23,8 @@ pub(super) struct Row<'a> {
     pub kind: Kind,
     pub scenario: &'a str,
     pub coverage: Coverage,
+    /// Whether lockstep compared every transition, and no response differed.
+    pub is_bisimilar: bool,
     pub states: u64,
     pub reachable_states: u64,
     pub transitions: u64,
@@ -30,24 +33,70 @@ pub(super) struct Row<'a> {
     pub exclusions: Vec<&'a str>,
 }
 
-pub(super) fn text(rows: &[Row<'_>]) -> String {
-    table(rows) + &left_out(rows) + &differences(rows)
+/// The counts, and the deliberate differences: in one line, unless `is_verbose`.
+pub(super) fn text(rows: &[Row<'_>], is_verbose: bool) -> String {
+    let mut deviations = Vec::from_iter(rows.iter().flat_map(|row| row.deviations).copied());
+    deviations.sort_by_key(|deviation| (deviation.reason, deviation.rule));
+    deviations.dedup();
+    let mut text = table(rows) + "\n";
+    if is_verbose {
+        text += &left_out(rows);
+        text += &differences(&deviations);
+    } else if !deviations.is_empty() {
+        let rules = several(deviations.len(), "rule");
+        let _ = writeln!(
+            text,
+            "Both sides deliberately differ from Kafka in {rules} (--verbose lists them)."
+        );
+    }
+    text
 }
 
-/// The share of the states that `check` explores, as a sentence.
-pub(super) fn share(rows: &[Row<'_>]) -> String {
+/// What the runs establish if none has failed.
+pub(super) fn established(rows: &[Row<'_>]) -> String {
+    let mut text = "\nEstablished, within the bounds of each scenario:\n".to_owned();
+    let claims = [
+        (
+            Coverage::Complete,
+            true,
+            "equivalent (bisimilar). In every reachable state, each step gives\n            both sides the same messages and the same next state.",
+        ),
+        (
+            Coverage::Complete,
+            false,
+            "agreement on every transition, but with a known difference in a\n            response, or by replaying paths on a whole broker.",
+        ),
+        (
+            Coverage::Excluded,
+            false,
+            "agreement up to a fault that Fencepost's design rules out.",
+        ),
+        (
+            Coverage::Partial,
+            false,
+            "agreement on a sample of the paths.",
+        ),
+    ];
+    for (coverage, is_bisimilar, claim) in claims {
+        let runs = rows
+            .iter()
+            .filter(|row| row.coverage == coverage && row.is_bisimilar == is_bisimilar)
+            .count();
+        if runs > 0 {
+            let _ = writeln!(text, "{:>10}: {claim}", several(runs, "run"));
+        }
+    }
     let compared: u64 = rows.iter().map(|row| row.states).sum();
     let reachable: u64 = rows.iter().map(|row| row.reachable_states).sum();
     // Rounded down, so that only all states are 100%.
     let percent = 100 * compared / reachable.max(1);
-    format!(
-        "Compared {percent}% of the states that `check` explores in these runs under Fencepost's rules."
-    )
+    text + &format!("That covers {percent}% of the model's reachable states in these runs.\n")
 }
 
 fn table(rows: &[Row<'_>]) -> String {
     let line = |model: &str, cells: [String; 6]| {
-        let cells = String::from_iter(cells.map(|cell| format!("{cell:>13}")));
+        let cells = cells.iter().zip([5, 10, 11, 11, 13, 14]);
+        let cells = String::from_iter(cells.map(|(cell, width)| format!("{cell:>width$}")));
         format!("{model:<15}{cells}\n")
     };
     let sums = |rows: &[Row<'_>]| {
@@ -103,20 +152,52 @@ fn left_out(rows: &[Row<'_>]) -> String {
     )
 }
 
-fn differences(rows: &[Row<'_>]) -> String {
-    let mut all = Vec::from_iter(rows.iter().flat_map(|row| row.deviations).copied());
-    all.sort_by_key(|deviation| (deviation.reason, deviation.rule));
-    all.dedup();
-    if all.is_empty() {
+fn differences(deviations: &[Deviation]) -> String {
+    if deviations.is_empty() {
         return String::new();
     }
     let mut text = "Deliberate differences, for which the model follows Fencepost:\n".to_owned();
-    for group in all.chunk_by(|one, other| one.reason == other.reason) {
-        let more = match group.len() - 1 {
-            0 => String::new(),
-            more => format!(" and {more} more"),
-        };
-        let _ = writeln!(text, "  {}{more}: {}", group[0].rule, group[0].reason);
+    for group in deviations.chunk_by(|one, other| one.reason == other.reason) {
+        let _ = writeln!(text, "  {}:", group[0].reason);
+        for deviation in group {
+            let _ = writeln!(text, "    {}", deviation.rule);
+        }
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_summary_fits_80_columns_and_counts_each_run_under_one_claim() {
+        let deviations = Vec::from_iter(Deviation::default_fixes());
+        let coverages = [
+            Coverage::Complete,
+            Coverage::Complete,
+            Coverage::Excluded,
+            Coverage::Partial,
+        ];
+        let rows = Vec::from_iter((0..400).map(|run| Row {
+            kind: Kind::ConsumerGroup,
+            scenario: "smoke",
+            coverage: coverages[run % 4],
+            is_bisimilar: run % 4 == 0,
+            states: 999_999,
+            reachable_states: 1_000_000,
+            transitions: 9_000_000,
+            crashes: 9_000_000,
+            deviations: &deviations,
+            exclusions: Vec::new(),
+        }));
+        let summary = text(&rows, false) + &established(&rows);
+        assert!(summary.lines().all(|line| line.len() <= 80), "{summary}");
+        assert_eq!(summary.matches("100 runs: ").count(), 4, "{summary}");
+        assert!(summary.contains(" 99% "), "{summary}");
+        for deviation in &deviations {
+            assert!(!summary.contains(deviation.rule));
+            assert!(text(&rows, true).contains(deviation.rule));
+        }
+    }
 }

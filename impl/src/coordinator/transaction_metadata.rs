@@ -41,9 +41,11 @@ impl TransactionTimeout {
 pub struct TransactionMetadata {
     /// The producer ID in use; an open transaction's records carry it.
     pub producer_id: ProducerId,
-    /// The producer ID before the last transition, used to recognise retries.
+    /// Kafka's PrevProducerId: the producer ID before the last transition, used to recognise retries.
+    #[doc(alias("PrevProducerId", "PreviousProducerId"))]
     pub previous_producer_id: Option<ProducerId>,
-    /// The producer ID that the client gets next: after an overflow, or for a resumed prepared transaction (KIP-939).
+    /// Kafka's NextProducerId: the producer ID that the client gets after an overflow, or for a resumed prepared transaction (KIP-939).
+    #[doc(alias = "NextProducerId")]
     pub next_producer_id: Option<ProducerId>,
     /// The epoch in use; `None` until the first InitProducerId is durable.
     pub producer_epoch: Option<ProducerEpoch>,

@@ -92,9 +92,11 @@ impl TransactionLogValueVersion {
 pub struct TransactionLogValue<P = Vec<TopicPartition>> {
     /// The producer ID in use.
     pub producer_id: ProducerId,
-    /// The producer ID that a client used for the last decision. Tag 0.
+    /// The producer ID that a client used for the last decision. Tag 0, PreviousProducerId.
+    #[doc(alias("PrevProducerId", "PreviousProducerId"))]
     pub previous_producer_id: Option<ProducerId>,
-    /// The producer ID that the client gets next. Tag 1.
+    /// The producer ID that the client gets next. Tag 1, NextProducerId.
+    #[doc(alias = "NextProducerId")]
     pub next_producer_id: Option<ProducerId>,
     /// The epoch in use; `None` before the first initialisation is logged, so never in a log that Kafka wrote.
     pub producer_epoch: Option<ProducerEpoch>,

@@ -117,7 +117,8 @@ impl Coordinator {
         let slot = &self.slots[usize::from(request.transactional_id.0)];
         let is_served = self.role == Role::Leader && slot.pending.is_none();
         let is_mistaken = |metadata: TransactionMetadata| {
-            wrong_producer_id(request, &metadata).is_none() && is_false_retry(&metadata, request)
+            wrong_producer_id(rules, request, &metadata).is_none()
+                && is_false_retry(&metadata, request)
         };
         is_served && slot.metadata.is_some_and(is_mistaken) && !rules.repairs().retry_needs_tv2
     }
@@ -148,10 +149,17 @@ impl Coordinator {
         } else {
             metadata.ghost
         };
-        let to = TransactionMetadata {
+        let mut to = TransactionMetadata {
             ghost,
             ..metadata.prepared(request.result, end)
         };
+        if let Some(next) = to.next
+            && !ctx.rules.overflow().defer_next_producer_id
+        {
+            // The injected bug: the markers will carry a producer ID that has written no record.
+            to.producer_id = next.producer_id;
+            to.producer_epoch = next.producer_epoch;
+        }
         self.begin_append(ctx, request.transactional_id, Some(to), then, out);
     }
 
@@ -277,15 +285,20 @@ fn rejection(
         (EndTxnGuard::SameProducerId | EndTxnGuard::CurrentEpoch, None) => {
             slot.unlogged_rejection(request.identity)
         }
-        (EndTxnGuard::SameProducerId, Some(m)) => wrong_producer_id(request, m),
+        (EndTxnGuard::SameProducerId, Some(m)) => wrong_producer_id(ctx.rules, request, m),
         (EndTxnGuard::CurrentEpoch, Some(m)) => wrong_epoch(ctx, request, m),
     }
 }
 
-fn wrong_producer_id(request: &EndTxn, metadata: &TransactionMetadata) -> Option<ErrorCode> {
+fn wrong_producer_id(
+    rules: &Rules,
+    request: &EndTxn,
+    metadata: &TransactionMetadata,
+) -> Option<ErrorCode> {
     let same = request.identity.producer_id == metadata.client_identity().producer_id;
-    let retry =
-        request.version == TransactionVersion::Tv2 && retry_on_overflow(metadata, request.identity);
+    let retry = request.version == TransactionVersion::Tv2
+        && retry_on_overflow(metadata, request.identity)
+        && rules.overflow().retry_by_prev_producer_id;
     (!same && !retry).then_some(ErrorCode::InvalidProducerIdMapping)
 }
 
@@ -346,7 +359,7 @@ fn retry_on_epoch_bump(metadata: &TransactionMetadata, identity: Identity) -> bo
     metadata.producer_epoch == identity.producer_epoch.next()
 }
 
-/// The producer id was rotated at 32766 since the request was sent.
+/// The request carries PrevProducerId at the last epoch, and no transaction has ended under the new producer ID.
 fn retry_on_overflow(metadata: &TransactionMetadata, identity: Identity) -> bool {
     metadata.prev_producer_id == identity.producer_id
         && identity.producer_epoch == ProducerEpoch::EXHAUSTED

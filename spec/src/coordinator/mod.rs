@@ -171,7 +171,7 @@ pub struct Coordinator {
     pub epoch: CoordinatorEpoch,
     /// The cache, by transactional id.
     pub slots: List<Slot, 2>,
-    /// The next producer id of this broker's block.
+    /// The first unused producer ID of this broker's block. Kafka's NextProducerId is [`TransactionMetadata::next`].
     pub next_producer_id: ProducerId,
     /// Its clock has stepped back behind the last update.
     pub clock_back: bool,

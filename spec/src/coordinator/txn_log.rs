@@ -266,12 +266,19 @@ pub(super) fn logged(
     ctx: &Context<'_>,
     value: Option<TransactionMetadata>,
 ) -> Option<TransactionMetadata> {
-    value.map(|m| TransactionMetadata {
-        last_producer_epoch: m
-            .last_producer_epoch
-            .filter(|_| ctx.rules.log.log_last_epoch),
-        ..m
-    })
+    let mut record = value?;
+    if !ctx.rules.log.log_last_epoch {
+        record.last_producer_epoch = None;
+    }
+    let overflow = ctx.rules.overflow();
+    if !overflow.log_prev_producer_id {
+        // The model has no -1. The current ID likewise matches no request from before an overflow.
+        record.prev_producer_id = record.producer_id;
+    }
+    if !overflow.log_next_producer_id {
+        record.next = None;
+    }
+    Some(record)
 }
 
 /// Maps an append error to the error returned to the caller.

@@ -25,6 +25,7 @@ const REPORTS: &[Reports] = &[
         "B19",
         &["KAFKA-19367", "KAFKA-20090", "KAFKA-18660", "KAFKA-5283"],
     ),
+    ("B19b", &["KAFKA-20310"]),
     ("B20", &["KAFKA-9666"]),
     ("B21", &["KAFKA-20357"]),
     ("B22", &["KAFKA-18019"]),

@@ -246,6 +246,10 @@ fn term(words: &[&str], left: Option<Term>) -> Option<Term> {
 /// Accepts Kafka's name of a field or its spelling in traces, such as `prev_producer_id`.
 fn field(word: &str) -> Option<MetadataField> {
     let word = word.replace('_', "");
+    // The schema of the log record spells it out, unlike the KIPs.
+    if word.eq_ignore_ascii_case("PreviousProducerId") {
+        return Some(MetadataField::PrevProducerId);
+    }
     let is_it = |field: &MetadataField| format!("{field:?}").eq_ignore_ascii_case(&word);
     MetadataField::ALL.into_iter().find(is_it)
 }

@@ -1,5 +1,5 @@
 //! Converts between [`EditableRules`] and the released [`Rules`], whose `end_txn.cell` holds only one override, and
-//! which has no field for a repair.
+//! which has no field for a repair or an overflow rule.
 //!
 //! `Rules` cannot gain a field, yet `Setting::apply` promises that settings accumulate in it. What does not fit is
 //! therefore interned for the life of the process, and the field holds its key: a cell that no request reaches, because
@@ -7,11 +7,12 @@
 //!
 //! Assigning that field discards the interned repairs, so only this module does. Other code calls `Setting::apply`.
 //!
-//! Rules with at most one override and no repair, which include every built-in scenario and mutant, never touch the interned
-//! tables. A table is written once, so other searches take no lock either.
+//! Rules with at most one override, no repair and Kafka's overflow rules, which include every built-in scenario, never touch
+//! the interned tables. A table is written once, so other searches take no lock either.
 
 use super::editable::EditableRules;
 use super::extended::ExtendedRules;
+use super::overflow::OverflowRules;
 use super::overrides::{Override, Overrides};
 use super::repairs::Repairs;
 use super::{EndTxnRules, Rules};
@@ -31,6 +32,7 @@ const KEYS: usize = TransactionState::ALL.len() * RESULTS.len() * ErrorCode::ALL
 struct Table {
     overrides: Overrides,
     repairs: Repairs,
+    overflow: OverflowRules,
 }
 
 /// In the order of [`keys`]. Equal tables share a key, so that equal rules compare equal.
@@ -45,7 +47,11 @@ impl From<&Rules> for EditableRules {
         let mut rules = rules.clone();
         let cell = rules.end_txn.cell.take();
         let interned = cell.and_then(interned).cloned();
-        let Table { overrides, repairs } = interned.unwrap_or_else(|| Table {
+        let Table {
+            overrides,
+            repairs,
+            overflow,
+        } = interned.unwrap_or_else(|| Table {
             overrides: Overrides::from_iter(cell),
             ..Table::default()
         });
@@ -53,6 +59,7 @@ impl From<&Rules> for EditableRules {
             rules,
             overrides,
             repairs,
+            overflow,
             extended: ExtendedRules::default(),
         }
     }
@@ -64,14 +71,21 @@ impl EditableRules {
             mut rules,
             mut overrides,
             repairs,
+            overflow,
             extended: _,
         } = self;
-        let fits =
-            overrides.len() <= 1 && !overrides.keys().any(is_key) && repairs == Repairs::default();
+        let fits = overrides.len() <= 1
+            && !overrides.keys().any(is_key)
+            && repairs == Repairs::default()
+            && overflow == OverflowRules::default();
         rules.end_txn.cell = if fits {
             overrides.pop_first()
         } else {
-            Some(intern(Table { overrides, repairs })?)
+            Some(intern(Table {
+                overrides,
+                repairs,
+                overflow,
+            })?)
         };
         Ok(rules)
     }
@@ -81,6 +95,18 @@ impl Rules {
     pub(crate) fn repairs(&self) -> Repairs {
         let table = self.end_txn.cell.and_then(interned);
         table.map_or_else(Repairs::default, |table| table.repairs)
+    }
+
+    pub(crate) fn overflow(&self) -> OverflowRules {
+        let table = self.end_txn.cell.and_then(interned);
+        table.map_or_else(OverflowRules::default, |table| table.overflow)
+    }
+
+    /// Applies a mutant's edit.
+    pub(crate) fn edit_overflow(&mut self, edit: fn(&mut OverflowRules)) {
+        let mut rules = EditableRules::from(&*self);
+        edit(&mut rules.overflow);
+        *self = rules.into_rules().expect("a free key");
     }
 
     /// Adds a mutant's override. Like `Setting::apply`, `Mutant::edit` cannot return an error.
@@ -134,18 +160,25 @@ fn keys() -> impl Iterator<Item = Override> {
 
 #[cfg(test)]
 mod tests {
-    use super::is_key;
+    use super::{OverflowRules, is_key};
     use crate::mutants::MUTANTS;
     use crate::scenario::CATALOGUE;
 
     #[test]
-    fn no_built_in_scenario_or_mutant_is_interned() {
+    fn of_built_in_scenarios_and_mutants_only_the_overflow_mutants_are_interned() {
         let mut overridden = 0;
         for (entry, mutant) in itertools::iproduct!(CATALOGUE, MUTANTS) {
             let mut rules = entry.rules(entry.runs[0].0);
             (mutant.edit)(&mut rules);
             if let Some((cell, _)) = rules.end_txn.cell {
-                assert!(!is_key(&cell), "{} in {}", mutant.id, entry.name);
+                let edits_overflow = rules.overflow() != OverflowRules::default();
+                assert_eq!(
+                    is_key(&cell),
+                    edits_overflow,
+                    "{} in {}",
+                    mutant.id,
+                    entry.name
+                );
                 overridden += 1;
             }
         }

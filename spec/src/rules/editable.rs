@@ -2,6 +2,7 @@
 
 use super::Rules;
 use super::extended::ExtendedRules;
+use super::overflow::OverflowRules;
 use super::overrides::Overrides;
 use super::repairs::Repairs;
 use super::value::Value;
@@ -14,6 +15,7 @@ pub(super) struct EditableRules {
     pub rules: Rules,
     pub overrides: Overrides,
     pub repairs: Repairs,
+    pub overflow: OverflowRules,
     pub extended: ExtendedRules,
 }
 
@@ -23,6 +25,7 @@ impl EditableRules {
             rules: Rules::kafka(TransactionVersion::Tv2),
             overrides: Overrides::new(),
             repairs: Repairs::default(),
+            overflow: OverflowRules::default(),
             extended: ExtendedRules::default(),
         }
     }

@@ -1,6 +1,7 @@
 //! Converts an owned [`Definition`] to the released [`Entry`], whose public fields are `&'static`.
 //!
-//! Entries are interned for the life of the process, once per distinct scenario. No other module extends a lifetime.
+//! Entries are interned for the life of the process, once per distinct scenario. No other module extends the lifetime of
+//! a user's input.
 
 use super::entry::{Build, Definition, Entry, Profile};
 use std::collections::BTreeMap;

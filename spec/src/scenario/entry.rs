@@ -4,6 +4,7 @@ use super::Scenario;
 use super::combination::FaultCombination;
 use super::fixes::Variant;
 pub use super::rule_set::RuleSet;
+use super::seed::Seed;
 use crate::fault::{AllBudgets, ExtendedBudgets, ExtendedFault, Fault};
 use crate::property_id::{Id, extended};
 use crate::rules::{ExtendedRules, Rules, Setting};
@@ -43,6 +44,8 @@ pub(super) enum Build {
     PausedSender(fn(RuleSet) -> Scenario),
     /// The catalogue, with faults or known violations of [`crate::extended`].
     Extended(fn(RuleSet) -> Scenario, &'static Extension),
+    /// A scenario of the catalogue from another initial state.
+    Seeded(&'static Entry, Seed),
     /// A scenario file or a fault combination.
     Defined(&'static Definition),
 }
@@ -87,6 +90,7 @@ impl Entry {
                 Build::Coded(build) | Build::PausedSender(build) | Build::Extended(build, _) => {
                     build(rules)
                 }
+                Build::Seeded(original, seed) => original.scenario(RuleSet::Tv2).from(seed),
                 Build::Defined(it) => it.scenario.clone(),
             }
         };
@@ -131,6 +135,7 @@ impl Entry {
             Build::Extended(_, extension) => {
                 extension.faults.iter().for_each(|it| budgets.set(*it, 1));
             }
+            Build::Seeded(original, _) => budgets = original.extended_faults(),
             Build::Defined(definition) => budgets = definition.extended_faults,
         }
         budgets
@@ -167,6 +172,10 @@ impl Entry {
                 let added = extension.violates.iter().filter(|(set, _)| *set == rules);
                 ids.extend(added.map(|(_, id)| *id));
             }
+            Build::Seeded(original, _) => {
+                let inherited = original.known_violations(rules).into_iter();
+                ids.extend(inherited.filter(|id| id.released().is_none()));
+            }
             Build::Defined(definition) => {
                 let run = definition.runs.iter().filter(|(set, _)| *set == rules);
                 ids = run.flat_map(|(_, ids)| ids).copied().collect();
@@ -177,7 +186,9 @@ impl Entry {
 
     pub(super) fn variant(&self) -> Variant {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => Variant::Release,
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
+                Variant::Release
+            }
             Build::Defined(definition) => definition.variant,
         }
     }
@@ -187,6 +198,7 @@ impl Entry {
         match self.build {
             Build::Coded(_) | Build::Extended(..) => false,
             Build::PausedSender(_) => true,
+            Build::Seeded(original, _) => original.sender_pauses(),
             Build::Defined(it) => it.sender_pauses,
         }
     }
@@ -215,7 +227,9 @@ impl Entry {
     /// Its rule changes.
     pub fn settings(&self) -> &'static [Setting] {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => &[],
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
+                &[]
+            }
             Build::Defined(it) => &it.settings,
         }
     }
@@ -223,7 +237,9 @@ impl Entry {
     /// The fault combination that generated it, if any.
     pub fn strike(&self) -> Option<FaultCombination> {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => None,
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
+                None
+            }
             Build::Defined(it) => it.combination,
         }
     }
@@ -231,7 +247,9 @@ impl Entry {
     /// Its key in traces and URLs: the name of a built-in scenario, or the whole text of a user-defined one.
     pub fn word(&self) -> &'static str {
         match self.build {
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) => self.name,
+            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Seeded(..) => {
+                self.name
+            }
             Build::Defined(it) => &it.key,
         }
     }
@@ -240,9 +258,11 @@ impl Entry {
     pub(super) fn origin(&self) -> Option<&'static str> {
         match self.build {
             Build::Defined(definition) if definition.combination.is_none() => definition.like,
-            Build::Coded(_) | Build::PausedSender(_) | Build::Extended(..) | Build::Defined(_) => {
-                Some(self.name)
-            }
+            Build::Coded(_)
+            | Build::PausedSender(_)
+            | Build::Extended(..)
+            | Build::Seeded(..)
+            | Build::Defined(_) => Some(self.name),
         }
     }
 

@@ -4,6 +4,7 @@
 use super::entry::{Entry, RuleSet};
 use super::fixes::TRUNK;
 use super::lookup::find;
+use super::overflow;
 use super::pairs::reasons;
 use crate::property_id::extended::Id::{self, *};
 
@@ -273,9 +274,31 @@ fn extended_cause(scenario: &str, rules: &str) -> Option<Cause> {
     })
 }
 
+/// The cause in an overflow variant, where it is not that of the original scenario.
+fn overflow_cause(scenario: &str, rules: RuleSet) -> Option<Cause> {
+    match (scenario, rules) {
+        ("eviction-overflow" | "offsets-only-overflow", RuleSet::Tv2) => Some(Cause {
+            says: "a deposed coordinator rejects NextProducerId",
+            reported: None,
+            remedy: Some(FAILED_COMPLETION),
+        }),
+        ("upgrade-retry-overflow", RuleSet::Upgrade) => Some(Cause {
+            says: "after a failover, NextProducerId is rejected or a retried epoch bump is fenced",
+            reported: Some("KAFKA-20357"),
+            remedy: Some(
+                "rule: log.log_last_epoch=on;rule: log.refused_completion_clears_pending=off",
+            ),
+        }),
+        _ => None,
+    }
+}
+
 /// The known violations under `trunk`, where they differ from those under TV2.
 pub(super) fn on_trunk(scenario: &str) -> Option<&'static [Id]> {
-    match scenario {
+    if overflow_cause(scenario, RuleSet::Tv2).is_some() {
+        return Some(&[]);
+    }
+    match overflow::original(scenario) {
         "sender-race" => Some(&[S1, S2, S4]),
         "late-load" => Some(&[L1, L2, L4]),
         "leaderless" | "bump-retry" | "uncommitted-load" | "uncommitted-add" => Some(&[]),
@@ -294,6 +317,10 @@ impl Entry {
         let name = self
             .origin()
             .or_else(|| Some(find(self.name).filter(is_copy)?.name))?;
+        if let Some(cause) = overflow_cause(name, rules) {
+            return Some(cause);
+        }
+        let name = overflow::original(name);
         extended_cause(name, self.rules_name(rules)).or_else(|| {
             let known = KnownBreak::of(name, rules)?;
             Some(Cause {
@@ -355,7 +382,12 @@ mod tests {
 
     #[test]
     fn every_known_violation_has_a_remedy() {
-        for entry in CATALOGUE.iter().chain(EXTENDED).chain(pairs::scenarios()) {
+        for entry in CATALOGUE
+            .iter()
+            .chain(EXTENDED)
+            .chain(overflow::variants())
+            .chain(pairs::scenarios())
+        {
             for (rules, _) in entry.runs.iter().filter(|(_, known)| !known.is_empty()) {
                 let remedy = entry.remedy(*rules).expect(entry.name);
                 let text = format!("like: {};{remedy}", entry.name);

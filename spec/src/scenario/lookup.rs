@@ -2,7 +2,7 @@
 
 use super::catalogue::{CATALOGUE, EXTENDED};
 use super::entry::Entry;
-use super::pairs;
+use super::{overflow, pairs};
 
 /// Every named scenario of the protocol model.
 #[doc(hidden)]
@@ -10,9 +10,11 @@ pub fn all() -> impl Iterator<Item = &'static Entry> + Clone {
     CATALOGUE.iter().chain(EXTENDED)
 }
 
-/// The scenario with this name, ignoring case: a catalogue entry or a combination of [faults](pairs).
+/// The scenario with this name, ignoring case: a catalogue entry, its `-overflow` variant, or a combination of [faults](pairs).
 pub fn find(name: &str) -> Option<&'static Entry> {
-    let known = all().find(|e| e.name.eq_ignore_ascii_case(name));
+    let known = all()
+        .chain(overflow::variants())
+        .find(|e| e.name.eq_ignore_ascii_case(name));
     known.or_else(|| match pairs::named(name).as_slice() {
         [one] => Some(one),
         _ => None,

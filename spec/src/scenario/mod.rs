@@ -9,6 +9,8 @@ mod file_format;
 mod fixes;
 mod known_violations;
 mod lookup;
+#[doc(hidden)]
+pub mod overflow;
 pub mod pairs;
 mod rule_set;
 pub(crate) mod seed;

@@ -1,6 +1,6 @@
 //! The initial state of a scenario, and the producer ID blocks that it leaves to the brokers.
 
-use crate::types::{Identity, ProducerId, Sequence};
+use crate::types::{Identity, ProducerEpoch, ProducerId, Sequence};
 
 /// What a scenario starts from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -40,6 +40,18 @@ fn reserves(block: ProducerId, id: ProducerId) -> bool {
 }
 
 impl Seed {
+    /// The first InitProducerId returns the last epoch, 42/32766. The next bump overflows to 73/0.
+    pub(crate) const LAST_EPOCH: Self = Self::Logged {
+        identity: Identity {
+            producer_id: ProducerId(42),
+            producer_epoch: ProducerEpoch(32765),
+        },
+        next: ProducerId(73),
+    };
+
+    /// The first batch has the last sequence, and the second wraps to 0.
+    pub(crate) const LAST_SEQUENCE: Self = Self::SequenceAt(Sequence(i32::MAX - 1));
+
     /// The producer IDs issued before the initial state, oldest first.
     pub(crate) fn issued(self) -> impl Iterator<Item = ProducerId> {
         let issued = match self {

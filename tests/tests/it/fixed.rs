@@ -25,7 +25,8 @@ fn the_default_profile_violates_only_what_is_waived() {
             "fsync-never-power-cut",
             "group-deleted-topic-by-name",
             "replicas-unclean",
-            "replicas-log-unclean"
+            "replicas-log-unclean",
+            "operator-overflow"
         ]
     );
 }

@@ -26,6 +26,7 @@ mod model_binary;
 mod modes;
 mod one_model;
 mod output;
+mod overflow;
 mod pairs;
 mod prove;
 mod queries;

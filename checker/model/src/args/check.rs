@@ -3,6 +3,7 @@
 use super::{Limits, RulesArg, Shard, UserInputs, help};
 use crate::program;
 use clap::{Args, ValueEnum};
+use fencepost_spec::scenario::overflow;
 use std::path::PathBuf;
 
 /// Which scenarios `fencepost check` runs where none is named.
@@ -68,7 +69,7 @@ pub enum Switch {
     ("Reports", "verbose junit traces"),
 ]))]
 pub struct Check {
-    /// Scenarios by name; by default those of the profile.
+    /// Scenarios by name, or `overflow` for all that reach the last epochs; by default those of the profile.
     #[arg(value_name = "SCENARIO")]
     pub scenarios: Vec<String>,
     /// The rule set.
@@ -131,7 +132,10 @@ pub struct Check {
 impl Check {
     /// Whether no scenario is named, so that all of the profile are searched.
     pub fn is_of_all(&self) -> bool {
-        self.scenarios.is_empty() && self.inputs.files.is_empty()
+        // `overflow` has as many runs as a profile, and is summarized like one.
+        let is_overflow =
+            |name: &String| overflow::is_selected_by(name) && self.profile == CheckProfile::Default;
+        self.scenarios.iter().all(is_overflow) && self.inputs.files.is_empty()
     }
 
     /// The search mode. Fault triples are too large for exhaustive search, so they use random walks.

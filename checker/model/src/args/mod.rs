@@ -203,7 +203,7 @@ pub struct Properties {
 /// `fencepost mutants`.
 #[derive(Debug, Args)]
 pub struct Mutants {
-    /// Mutants by id; by default all of them.
+    /// Mutants by ID, or by a word of their description such as PrevProducerId; by default all of them.
     #[arg(value_name = "ID")]
     pub ids: Vec<String>,
     /// Only list them.

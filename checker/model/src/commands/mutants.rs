@@ -39,10 +39,7 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
     }
     let mut mutants: Vec<_> = match args.ids.as_slice() {
         [] => MUTANTS.iter().collect(),
-        ids => ids
-            .iter()
-            .map(|id| model::mutant(id))
-            .collect::<Result<_, _>>()?,
+        words => selected(words)?,
     };
     mutants.sort_by_key(|mutant| mutant.kind);
     let plans = |mutant: &'static Mutant| mutant.plans.iter().map(move |plan| (mutant, plan));
@@ -75,6 +72,26 @@ pub(super) fn run(args: &Mutants, json: bool, progress: bool) -> Result<Exit, Fa
         guards,
     };
     print_report(json, ok, &report, summary)
+}
+
+/// Each word is a mutant's ID, or a word of some descriptions, such as PrevProducerId.
+fn selected(words: &[String]) -> Result<Vec<&'static Mutant>, Failure> {
+    let mut selected = Vec::new();
+    for word in words {
+        let mentions = |mutant: &&Mutant| {
+            let mut own = mutant
+                .description
+                .split(|c: char| !c.is_alphanumeric() && c != '_');
+            !word.is_empty() && own.any(|own| own.eq_ignore_ascii_case(word))
+        };
+        let mentioning = Vec::from_iter(MUTANTS.iter().filter(mentions));
+        match model::mutant(word) {
+            Ok(mutant) => selected.push(mutant),
+            Err(unknown) if mentioning.is_empty() => return Err(unknown),
+            Err(_) => selected.extend(mentioning),
+        }
+    }
+    Ok(selected)
 }
 
 /// Verifies by search the guard rows that claim no violation is possible.

@@ -3,10 +3,10 @@
 use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
-use crate::model::{self, Model, SCENARIOS, Target, with_model};
+use crate::model::{self, Model, SCENARIOS, Source, Target, with_model};
 use crate::output::{bold, print_json, print_text};
 use crate::wrap;
-use fencepost_spec::scenario::Profile;
+use fencepost_spec::scenario::{Profile, overflow};
 use serde::Serialize;
 use std::fmt::Write;
 
@@ -33,12 +33,14 @@ struct Run {
 
 /// Runs the command.
 pub(super) fn run(args: &Scenarios, json: bool) -> Result<Exit, Failure> {
-    if !args.names.is_empty() {
-        return files(&args.names, json);
-    }
-    let report = Report {
-        scenarios: SCENARIOS.iter().copied().map(listed).collect(),
+    let scenarios = match args.names.as_slice() {
+        [] => SCENARIOS.iter().copied().map(listed).collect(),
+        [name] if overflow::is_selected_by(name) => overflow::all()
+            .map(|entry| listed(Source::Protocol(entry).into()))
+            .collect(),
+        names => return files(names, json),
     };
+    let report = Report { scenarios };
     if json {
         print_json(true, &report)?;
     } else {

@@ -152,6 +152,10 @@ fn near(value: &Setting) -> BTreeSet<&'static str> {
 
 /// The cell that a value changes: its prefix in reports, the state, and Kafka's response.
 fn cell(value: &Setting) -> Option<Cell> {
+    // An overflow rule sets the field too, but to a key instead of a cell.
+    if value.rule.key != "end_txn.cell" {
+        return None;
+    }
     let mut rules = Rules::kafka(TransactionVersion::Tv2);
     value.apply(&mut rules);
     let (cell, _): (EndTxnCell, EndTxnRow) = rules.end_txn.cell?;

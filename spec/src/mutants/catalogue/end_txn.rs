@@ -162,7 +162,7 @@ pub(super) const M17_TV2: Mutant = Mutant {
 pub(super) const M19C: Mutant = Mutant {
     id: "M19c",
     bug: "B19",
-    says: "EndTxn at the last epoch returns the old producer ID.",
+    says: "At an epoch overflow, EndTxn returns the old producer ID instead of NextProducerId.",
     edit: |r| r.end_txn.answer_next_identity = false,
     plans: &[killed(Tv2, "exhaustion", S14)],
 };

@@ -10,6 +10,7 @@ mod group;
 mod init_producer_id;
 mod limits;
 mod log;
+mod overflow;
 mod partition;
 mod storage;
 
@@ -47,6 +48,10 @@ pub const MUTANTS: &[Mutant] = &[
     init_producer_id::M19B,
     end_txn::M19C,
     end_txn::M19D,
+    overflow::M19E,
+    overflow::M19F,
+    overflow::M19G,
+    overflow::M19H,
     init_producer_id::M20,
     limits::M21,
     client::M22,

@@ -40,10 +40,7 @@ pub(super) const ANY_CLIENT_LAST_EPOCH: Entry = Entry {
     build: Build::Extended(
         |_| {
             Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-                .from(Seed::Logged {
-                    identity: Identity::new(ProducerId(42), ProducerEpoch(32765)),
-                    next: ProducerId(73),
-                })
+                .from(Seed::LAST_EPOCH)
                 .fault(Fault::Stranger, 2)
                 .answering()
                 .eager()

@@ -7,7 +7,6 @@ use crate::fault::Fault;
 use crate::property_id::Id::*;
 use crate::scenario::Scenario;
 use crate::scenario::seed::Seed;
-use crate::types::Sequence;
 
 pub(super) const LATE: Entry = Entry {
     name: "late",
@@ -87,8 +86,20 @@ pub(super) const SEQUENCE_WRAP: Entry = Entry {
             vec![Workload::sending(&[0, 0, 0], 1).in_flight(3).idempotent()],
             1,
         )
-        .from(Seed::SequenceAt(Sequence(i32::MAX - 1)))
+        .from(Seed::LAST_SEQUENCE)
         .fault(Fault::ResendBatch, 1)
+    }),
+};
+
+pub(super) const IDEMPOTENT_WINDOW: Entry = Entry {
+    name: "idempotent-window",
+    says: "A batch is retried among seven, which is more than a partition remembers, and the broker restarts.",
+    profile: Profile::Default,
+    runs: &[(Tv1, &[]), (Tv2, &[])],
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0; 7], 1).idempotent()], 1)
+            .fault(Fault::ResendBatch, 1)
+            .fault(Fault::Restart, 1)
     }),
 };
 

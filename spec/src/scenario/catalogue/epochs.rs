@@ -11,7 +11,7 @@ use crate::types::{Identity, ProducerEpoch, ProducerId};
 
 pub(super) const EXHAUSTION: Entry = Entry {
     name: "exhaustion",
-    says: "Two instances of one transactional ID start at epoch 32764, with a timeout, so the producer ID rotates.",
+    says: "Two instances of one transactional ID start at epoch 32764, with a timeout, so the epoch overflows and NextProducerId takes over.",
     profile: Profile::Default,
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
@@ -28,16 +28,26 @@ pub(super) const EXHAUSTION: Entry = Entry {
 
 pub(super) const ROTATION: Entry = Entry {
     name: "rotation",
-    says: "One producer at the last epoch retries InitProducerId and EndTxn.",
+    says: "One producer at the last epoch retries InitProducerId and EndTxn. After the overflow, PrevProducerId identifies a retry.",
     profile: Profile::Default,
     runs: &[(Tv1, &[S2, S4, S7]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-            .from(Seed::Logged {
-                identity: Identity::new(ProducerId(42), ProducerEpoch(32765)),
-                next: ProducerId(73),
-            })
+            .from(Seed::LAST_EPOCH)
             .fault(Fault::ResendRequest, 1)
+    }),
+};
+
+pub(super) const ROTATION_RESTART: Entry = Entry {
+    name: "rotation-restart",
+    says: "The coordinator restarts twice during an epoch overflow, and must load PrevProducerId and NextProducerId from the log.",
+    profile: Profile::Named,
+    runs: &[(Tv2, &[])],
+    build: Build::Coded(|_| {
+        Scenario::plain(vec![Workload::sending(&[0], 1)], 1)
+            .from(Seed::LAST_EPOCH)
+            .fault(Fault::CoordinatorCrash, 2)
+            .eager()
     }),
 };
 
@@ -48,10 +58,7 @@ pub(super) const ROTATION_DELETED_TOPIC: Entry = Entry {
     runs: &[(Tv1, &[]), (Tv2, &[])],
     build: Build::Coded(|_| {
         Scenario::plain(vec![Workload::sending(&[0], 2)], 1)
-            .from(Seed::Logged {
-                identity: Identity::new(ProducerId(42), ProducerEpoch(32765)),
-                next: ProducerId(73),
-            })
+            .from(Seed::LAST_EPOCH)
             .fault(Fault::TopicDeletion, 1)
     }),
 };
@@ -78,7 +85,7 @@ pub(super) const TWO_PHASE: Entry = Entry {
 
 pub(super) const TWO_PHASE_ROTATION: Entry = Entry {
     name: "two-phase-rotation",
-    says: "A two-phase transaction at the last epoch; two instances crash before the third completes it.",
+    says: "A two-phase transaction at the last epoch; two instances crash before the third completes it under NextProducerId.",
     profile: Profile::Default,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {
@@ -90,10 +97,7 @@ pub(super) const TWO_PHASE_ROTATION: Entry = Entry {
             ],
             1,
         )
-        .from(Seed::Logged {
-            identity: Identity::new(ProducerId(42), ProducerEpoch(32765)),
-            next: ProducerId(73),
-        })
+        .from(Seed::LAST_EPOCH)
         .fault(Fault::ProducerCrash, 2)
         .fault(Fault::Timer, 1)
         .eager()
@@ -102,7 +106,7 @@ pub(super) const TWO_PHASE_ROTATION: Entry = Entry {
 
 pub(super) const TWO_PHASE_DOUBLE_OVERFLOW: Entry = Entry {
     name: "two-phase-double-overflow",
-    says: "Takeovers have exhausted the client's epoch too, so one EndTxn involves three producer IDs.",
+    says: "Takeovers have exhausted the client's epoch too, so one EndTxn involves three producer IDs: ProducerId, PrevProducerId and NextProducerId.",
     profile: Profile::Default,
     runs: &[(Tv2, &[])],
     build: Build::Coded(|_| {

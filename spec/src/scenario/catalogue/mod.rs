@@ -93,4 +93,6 @@ pub const CATALOGUE: &[Entry] = &[
     unverified::TIMER,
     batches::IDEMPOTENT_EXPIRY,
     requests::SENDER_RACE,
+    batches::IDEMPOTENT_WINDOW,
+    epochs::ROTATION_RESTART,
 ];

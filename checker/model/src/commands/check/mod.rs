@@ -18,7 +18,7 @@ use crate::parallel::in_order;
 use crate::plan::properties::searches;
 use crate::{run, traces};
 use fencepost_junit as junit;
-use fencepost_spec::scenario::{Profile, pairs};
+use fencepost_spec::scenario::{Profile, overflow, pairs};
 use report::{Report, RunReport};
 use std::time::Instant;
 use thread_allocation::ThreadAllocation;
@@ -81,7 +81,7 @@ fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
         let modified = target.with_settings(&settings)?.with_mutant(mutant)?;
         Ok((target, modified))
     };
-    if !args.is_of_all() {
+    if !named.is_empty() {
         return named.into_iter().map(modify).collect();
     }
     let targets = profile(args.profile)
@@ -100,14 +100,15 @@ fn select(args: &Check) -> Result<Vec<(Target, Target)>, Failure> {
 }
 
 fn profile(profile: CheckProfile) -> Vec<Scenario> {
+    let generated = |entry| Source::Protocol(entry).into();
     let up_to = |largest| {
         SCENARIOS
             .iter()
             .copied()
             .filter(|it| it.profile <= largest)
+            .chain(overflow::variants().iter().map(generated))
             .collect()
     };
-    let generated = |entry| Source::Protocol(entry).into();
     match profile {
         CheckProfile::Default => up_to(Profile::Default),
         CheckProfile::Nightly => up_to(Profile::Nightly),

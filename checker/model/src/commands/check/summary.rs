@@ -12,7 +12,7 @@ use crate::regression::baseline;
 use crate::traces::Cause;
 use crate::{idle, warnings, wrap};
 use fencepost_spec::extended::Id;
-use fencepost_spec::scenario::RuleSet;
+use fencepost_spec::scenario::{RuleSet, overflow};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
@@ -269,7 +269,11 @@ fn by_scenario(known: &[&Violation]) -> String {
         .into_iter()
         .find(|it| under(*it).next().is_some());
     let rules = newest.unwrap_or(RuleSet::Tv1);
-    let known: Vec<_> = under(rules).collect();
+    // An overflow variant adds nothing to the line of its original.
+    let listed = BTreeSet::from_iter(under(rules).map(|it| it.target().scenario.name));
+    let is_repeated =
+        |name| overflow::original(name) != name && listed.contains(overflow::original(name));
+    let known = Vec::from_iter(under(rules).filter(|it| !is_repeated(it.target().scenario.name)));
     let name = |it: &Violation| it.target().scenario.name;
     let width = known.iter().map(|it| name(it).len()).max().unwrap_or(0);
     let mut out = format!("\nKnown violations under {}:\n", long_name(rules));
