@@ -7,6 +7,23 @@
 //! | [`answers`] | responses recorded from Apache Kafka 4.4.0 |
 //!
 //! The first two need the `broker` feature. [`fencepost_lockstep`] compares the model with the state machines in process.
+//!
+//! # Example
+//!
+//! This runs two cases against Fencepost's own broker. Pass another address to test yours.
+//!
+//! ```
+//! # #[cfg(feature = "broker")] {
+//! use fencepost_broker::testing::TestBroker;
+//! use fencepost_conformance::suite::{self, Format, Options};
+//!
+//! let broker = TestBroker::start()?;
+//! let options = Options { globs: vec!["visible/01".into(), "visible/02".into()], ..Options::default() };
+//! let report = suite::run(broker.address(), &options, |case| println!("{}", case.line()))?;
+//! assert_eq!(report.passed, 2, "{}", report.render(Format::Text));
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 pub mod answers;
 

@@ -10,6 +10,23 @@
 //!
 //! Random walks also advance the clock with every step, compare timestamps and deadlines with the harness's own, and send each
 //! coordinator request in its other versions and forms.
+//!
+//! # Example
+//!
+//! The two sides agree on an epoch overflow. They diverge once the model ignores PrevProducerId.
+//!
+//! ```
+//! use fencepost_lockstep::{Options, run_case};
+//! use fencepost_spec::scenario::{RuleSet, named};
+//!
+//! let run = run_case(named("rotation")?, RuleSet::Tv2, Options::default());
+//! assert!(run.is_ok());
+//!
+//! let changed = named("like: rotation;rule: overflow.retry_by_prev_producer_id=off")?;
+//! let divergence = run_case(changed, RuleSet::Tv2, Options::default()).divergence;
+//! println!("{}", divergence.expect("the implementation accepts the retry"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 pub mod actors;
 pub mod map;
