@@ -9,6 +9,7 @@ mod bad_input;
 mod bench;
 mod browser;
 mod certificates;
+mod ci_job;
 mod clients;
 mod cluster;
 mod command_config;
