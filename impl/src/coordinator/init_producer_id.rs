@@ -313,7 +313,8 @@ impl Coordinator {
             let is_mapped =
                 |slot: &Slot| slot.pending().is_some() || slot.current().producer_epoch.is_some();
             let is_mapped = self.owner(id)?.get(id).is_some_and(is_mapped);
-            require(is_mapped, ErrorCode::InvalidProducerIdMapping)?;
+            // librdkafka would retry INVALID_PRODUCER_ID_MAPPING here for ever, and its abort would never return.
+            require(is_mapped, ErrorCode::ProducerFenced)?;
         }
         self.create_if_unknown(id, request.timeout(), now, effects)?;
         let slot = self

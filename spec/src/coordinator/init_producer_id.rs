@@ -371,7 +371,7 @@ fn rejection(
         }
         (InitGuard::SameProducerId, None) => {
             let rejects = request.expected.is_some() && ctx.rules.repairs().bump_needs_mapping;
-            rejects.then_some(ErrorCode::InvalidProducerIdMapping)
+            rejects.then_some(ErrorCode::ProducerFenced)
         }
         (InitGuard::NothingDecided, Some(m)) => {
             let decided = m.state.prepared();

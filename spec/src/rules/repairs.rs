@@ -34,7 +34,7 @@ pub(super) const REPAIRS: &[Rule] = &[
     },
     Rule {
         key: "repair.bump_needs_mapping",
-        description: "InitProducerId with an expected epoch gets INVALID_PRODUCER_ID_MAPPING if the transactional ID is unknown.",
+        description: "InitProducerId with an expected epoch gets PRODUCER_FENCED if the transactional ID is unknown.",
         source: "KAFKA-18019",
         field: |it| Box::new(&mut it.repairs.bump_needs_mapping),
     },
