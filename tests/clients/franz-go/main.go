@@ -26,6 +26,7 @@ func main() {
 		{"kip-848", transformByBroker},
 		{"isolation", isolation},
 		{"partitions", partitions},
+		{"recover", abortAndContinue},
 	}
 	cluster, named := newCluster(os.Args[1]), os.Args[2:]
 	for _, step := range steps {

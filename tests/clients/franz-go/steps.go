@@ -76,6 +76,20 @@ func timeout(c cluster) {
 	refused(idle.EndTransaction(c, kgo.TryCommit))
 }
 
+func abortAndContinue(c cluster) {
+	topic := c.topic("recover", 1)
+	producer := c.producer("recover")
+	defer producer.Close()
+	check(producer.BeginTransaction())
+	if c.send(producer, topic, "first") != nil || producer.EndTransaction(c, kgo.TryCommit) != nil {
+		// If the first attempt fails, the second releases the transaction.
+		if producer.EndTransaction(c, kgo.TryAbort) != nil {
+			check(producer.EndTransaction(c, kgo.TryAbort))
+		}
+	}
+	c.transaction(producer, kgo.TryCommit, topic, "second")
+}
+
 func isolation(c cluster) {
 	topic := c.topic("isolation", 1)
 	producer, plain, reader := c.producer("isolation"), c.client(), c.reader(topic, committed)

@@ -36,6 +36,7 @@ public final class Main {
         steps.put("kip-848", Transform::consumerProtocol);
         steps.put("isolation", Steps::isolation);
         steps.put("partitions", Steps::partitions);
+        steps.put("recover", Steps::recover);
         steps.put("tutorial", Steps::tutorial);
         steps.put("migration", Transform::migration);
         var cluster = new Cluster(arguments[0]);

@@ -86,6 +86,18 @@ final class Steps {
         }
     }
 
+    static void recover(Cluster cluster) throws Exception {
+        String topic = cluster.topic("recover", 1);
+        try (var producer = cluster.producer("recover")) {
+            try {
+                transaction(producer, topic, "first");
+            } catch (KafkaException problem) {
+                producer.abortTransaction();
+            }
+            transaction(producer, topic, "second");
+        }
+    }
+
     static void isolation(Cluster cluster) throws Exception {
         String topic = cluster.topic("isolation", 1);
         try (var producer = cluster.producer("isolation");

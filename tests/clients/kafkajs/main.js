@@ -1,11 +1,11 @@
 // Runs the steps, or the named ones, on a broker: node main.js HOST:PORT [STEP...] prints a line a step.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "./cluster.js";
-import { abort, commit, fence, init, isolation, partitions, timeout } from "./steps.js";
+import { abort, commit, fence, init, isolation, partitions, recover, timeout } from "./steps.js";
 import { transform } from "./transform.js";
 
 const STEP_MS = 60_000;
-const STEPS = { init, commit, abort, fence, timeout, transform, isolation, partitions };
+const STEPS = { init, commit, abort, fence, timeout, transform, isolation, partitions, recover };
 // The steps that kafkajs does not support.
 const CANNOT = { "kip-848": "it has the classic group protocol only" };
 

@@ -57,6 +57,19 @@ export async function timeout(cluster) {
   await rejects(idle.commit(), FENCED);
 }
 
+export async function recover(cluster) {
+  const topic = await cluster.topic("recover");
+  const producer = await cluster.producer("recover");
+  const first = await producer.transaction();
+  try {
+    await first.send({ topic, messages: [{ value: "first" }] });
+    await first.commit();
+  } catch {
+    await first.abort();
+  }
+  await (await open(producer, [topic, "second"])).commit();
+}
+
 export async function isolation(cluster) {
   const topic = await cluster.topic("isolation");
   const producer = await cluster.producer("isolation");

@@ -110,6 +110,16 @@ def partitions(cluster: Cluster) -> None:
         same([f"committed {partition}" for partition in range(10)], sorted(take(reader, 10)))
 
 
+def recover(cluster: Cluster) -> None:
+    topic = cluster.topic("recover")
+    with cluster.producer("recover") as producer:
+        try:
+            transaction(producer, (topic, "first"))
+        except Exception:
+            producer.abort()
+        transaction(producer, (topic, "second"))
+
+
 STEPS: dict[str, Callable[[Cluster], None]] = {
     "init": init,
     "commit": commit,
@@ -120,6 +130,7 @@ STEPS: dict[str, Callable[[Cluster], None]] = {
     "kip-848": by_broker,
     "isolation": isolation,
     "partitions": partitions,
+    "recover": recover,
 }
 
 

@@ -2,6 +2,9 @@
 //!
 //! A client whose runtime is absent is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
+mod proxy;
+mod rejections;
+
 use std::time::Duration;
 
 use fencepost_conformance::suite::kafka_server::StartError;

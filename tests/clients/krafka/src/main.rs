@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use cluster::Cluster;
 
 const STEP_WITHIN: Duration = Duration::from_secs(60);
-const STEPS: [&str; 9] = [
+const STEPS: [&str; 10] = [
     "init",
     "commit",
     "abort",
@@ -23,6 +23,7 @@ const STEPS: [&str; 9] = [
     "kip-848",
     "isolation",
     "partitions",
+    "recover",
 ];
 
 type Outcome<T = ()> = Result<T, Box<dyn Error + Send + Sync>>;
@@ -65,6 +66,7 @@ async fn run(step: &str, cluster: &Cluster) -> Outcome {
         "kip-848" => transform::transform(cluster, GroupProtocol::Consumer).await,
         "isolation" => steps::isolation(cluster).await,
         "partitions" => steps::partitions(cluster).await,
+        "recover" => steps::recover(cluster).await,
         other => Err(format!("there is no step {other}").into()),
     }
 }

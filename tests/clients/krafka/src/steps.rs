@@ -95,6 +95,17 @@ pub async fn time_out(cluster: &Cluster) -> Outcome {
     Ok(plain.close().await?)
 }
 
+pub async fn recover(cluster: &Cluster) -> Outcome {
+    let topic = cluster.topic("recover", 1).await?;
+    let producer = cluster.producer("recover").await?;
+    let first = transaction(&producer, End::Commit, &[(&topic, "first")]).await;
+    if first.is_err() {
+        producer.abort().await?;
+    }
+    transaction(&producer, End::Commit, &[(&topic, "second")]).await?;
+    Ok(producer.close().await?)
+}
+
 pub async fn isolation(cluster: &Cluster) -> Outcome {
     let topic = cluster.topic("isolation", 1).await?;
     let (producer, plain) = (cluster.producer("isolation").await?, cluster.plain().await?);
