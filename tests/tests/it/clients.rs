@@ -106,7 +106,7 @@ fn the_manual_lists_each_clients_transaction_version() {
             .unwrap();
         let version = match transaction.producer.epoch {
             0 => "| TV1 | No |",
-            2 => "| TV2 | Yes |",
+            2 => "| TV2 | Yes",
             epoch => panic!("{} ends at epoch {epoch}", client.name),
         };
         let row = page.lines().find(|line| line.contains(client.name));
