@@ -263,6 +263,14 @@ fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String 
             );
         }
     }
+    if matches!(happened, Outcome::Agreed(None) | Outcome::LeftOut(_)) {
+        for (step, unapplied) in trace_file(file).iter().flat_map(lockstep::unapplied_rules) {
+            text += &format!(
+                "  The replay does not apply our broker's rule {}, which changes step {step}: {}.\n",
+                unapplied.rule, unapplied.reason
+            );
+        }
+    }
     if let Outcome::Diverged(divergence) = happened {
         let comments = divergence.to_string();
         let comments = comments.lines().filter_map(|line| line.strip_prefix("# "));

@@ -206,6 +206,19 @@ pub fn deviations(entry: &Entry, rules: RuleSet) -> Vec<Deviation> {
     all.filter(is_missing).collect()
 }
 
+/// The rules of our broker that lockstep does not apply by default: one lies outside the state machines, and the others need the setting.
+pub(crate) fn outside_lockstep() -> impl Iterator<Item = Deviation> {
+    let deposed = Deviation {
+        rule: "repair.coordinator_confirms_leadership=on",
+        reason: "our coordinator responds only after a quorum has confirmed its leadership",
+    };
+    let optional = protocol_fixes::of_setting().map(|rule| Deviation {
+        rule,
+        reason: "`transaction.protocol.fixes.enable` selects it",
+    });
+    std::iter::once(deposed).chain(optional)
+}
+
 /// Whether a deviation may remove one of the run's known violations.
 pub(super) fn may_repair(entry: &Entry, rules: RuleSet) -> bool {
     let remedy = entry.cause(rules).and_then(|cause| cause.remedy);

@@ -86,7 +86,7 @@ pub use protocol_fixes::{
 pub use reachable::{reachable_offsets_states, reachable_states};
 pub use replay::{ReplayError, out_of_sight, replay};
 #[doc(hidden)]
-pub use replay::{deviation_at, disabled_fixes, trace_actions};
+pub use replay::{deviation_at, disabled_fixes, trace_actions, unapplied_rules};
 #[doc(hidden)]
 pub use replicas_model::{
     reachable_replicas_states, replay_replicas, replicas_deviations, run_replicas_case,

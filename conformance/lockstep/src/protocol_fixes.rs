@@ -53,14 +53,19 @@ pub fn enable_default_fixes(rules: &mut Rules) {
 #[doc(hidden)]
 pub fn enable_protocol_fixes(rules: &mut Rules) {
     enable_default_fixes(rules);
+    for rule in of_setting() {
+        setting(rule).apply(rules);
+    }
+}
+
+/// All that the setting adds.
+pub(crate) fn of_setting() -> impl Iterator<Item = &'static str> {
     let further = FURTHER.iter().map(|(rule, _)| *rule);
     let f2_and_f4 = [
         "log.refused_completion_clears_pending=off",
         GUARD_ONLY_FOR_TV1,
     ];
-    for rule in further.chain(f2_and_f4) {
-        setting(rule).apply(rules);
-    }
+    further.chain(f2_and_f4)
 }
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.

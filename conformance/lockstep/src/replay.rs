@@ -94,21 +94,35 @@ fn model_of(trace: &TraceFile) -> ExtendedWorld {
 /// The first step that the model disables or takes differently under one of Fencepost's rules. Production turns off
 /// the fixes that have a switch, and so follows the trace there.
 fn first_deviation(trace: &TraceFile, actions: &[Action]) -> Option<(usize, Deviation)> {
-    changed_steps(trace, actions)
+    changed_steps(trace, actions, deviations(trace.scenario, trace.rules))
         .filter(|(_, deviation)| !protocol_fixes::has_switch(deviation.rule))
         .min_by_key(|(step, _)| *step)
 }
 
 /// The fixes that production turns off to follow this trace, each with the first step that it would change.
 pub fn disabled_fixes(trace: &TraceFile) -> Vec<(usize, Deviation)> {
-    changed_steps(trace, &trace_actions(trace).unwrap_or_default())
+    let actions = trace_actions(trace).unwrap_or_default();
+    changed_steps(trace, &actions, deviations(trace.scenario, trace.rules))
         .filter(|(_, deviation)| protocol_fixes::has_switch(deviation.rule))
         .collect()
+}
+
+/// The rules of our broker that a replay does not apply, each with the first step of this trace that it would change.
+#[doc(hidden)]
+pub fn unapplied_rules(trace: &TraceFile) -> Vec<(usize, Deviation)> {
+    let actions = trace_actions(trace).unwrap_or_default();
+    changed_steps(
+        trace,
+        &actions,
+        crate::deviations::outside_lockstep().collect(),
+    )
+    .collect()
 }
 
 fn changed_steps(
     trace: &TraceFile,
     actions: &[Action],
+    candidates: Vec<Deviation>,
 ) -> impl Iterator<Item = (usize, Deviation)> {
     let first_step = move |deviation: Deviation| {
         let changed = TraceFile {
@@ -127,9 +141,7 @@ fn changed_steps(
         })?;
         Some((at + 1, deviation))
     };
-    deviations(trace.scenario, trace.rules)
-        .into_iter()
-        .filter_map(first_step)
+    candidates.into_iter().filter_map(first_step)
 }
 
 #[derive(Clone, Copy)]

@@ -137,6 +137,28 @@ fn a_deliberate_difference_ends_a_replay_without_a_finding() {
 }
 
 #[test]
+fn a_replay_names_the_rules_of_our_broker_that_it_does_not_apply() {
+    let cases = [
+        (
+            "L1_stale_coordinator_tv1.trace",
+            "coordinator_confirms_leadership",
+        ),
+        (
+            "L1_mixed_versions_upgrade.trace",
+            "entry_version_follows_epoch",
+        ),
+        ("S7_duplicate_marker_tv2.trace", "guard_only_for_tv1"),
+    ];
+    for (trace, expected) in cases {
+        let output = fencepost(&["replay", trace, "--on", "impl"]);
+        let text = String::from_utf8_lossy(&output.stdout);
+        for (_, rule) in cases {
+            assert_eq!(text.contains(rule), rule == expected, "{rule}: {text}");
+        }
+    }
+}
+
+#[test]
 fn a_mutants_trace_diverges_from_the_implementation() {
     let path = root().join("tests/traces/counterexample/S1_m01a_retry_tv2.trace");
     let path = path.to_str().expect("a UTF-8 path").to_owned();
