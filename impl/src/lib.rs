@@ -54,6 +54,8 @@
 
 pub mod batch;
 pub mod client;
+#[doc(hidden)]
+pub mod connection_fence;
 pub mod coordinator;
 pub mod error_code;
 pub mod group;

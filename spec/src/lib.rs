@@ -85,6 +85,8 @@ pub mod client;
 mod clone_in_place;
 pub mod cluster;
 mod compat;
+#[doc(hidden)]
+pub mod connections;
 pub mod consumer_group;
 pub mod coordinator;
 pub mod coverage;

@@ -2,6 +2,7 @@
 
 use fencepost_spec::client::{Item, Workload};
 use fencepost_spec::cluster;
+use fencepost_spec::connections;
 use fencepost_spec::consumer_group;
 use fencepost_spec::journal::{self, Fsync};
 use fencepost_spec::offsets;
@@ -238,6 +239,22 @@ impl Bounds {
         let inputs = count(scenario.inputs.iter().sum(), "input");
         let member = |i| format!("{}: shares {inputs}, {listener}", ProducerIndex(i));
         Self::of_members((0..scenario.members).map(member).collect(), faults)
+    }
+
+    /// The bounds of a scenario of the connections model.
+    pub fn of_connections(scenario: &connections::Scenario) -> Self {
+        let shards = scenario.shards as u8;
+        let producer = format!(
+            "P: {} with a record and an offset each, on {}, with {} in each pool",
+            count(scenario.transactions, "transaction"),
+            count(shards, "shard"),
+            count(scenario.pool_size, "connection"),
+        );
+        Self {
+            brokers: 2,
+            partitions: 1,
+            ..Self::of_members(vec![producer], scenario.faults().collect())
+        }
     }
 
     fn of_members(members: Vec<String>, faults: BTreeMap<&'static str, u8>) -> Self {

@@ -5,6 +5,7 @@ use crate::exit::Failure;
 use crate::file_kind::{is_scenario, scenario_hint};
 use crate::input;
 use fencepost_spec::cluster;
+use fencepost_spec::connections;
 use fencepost_spec::consumer_group;
 use fencepost_spec::extended::{Id, PROPERTIES};
 use fencepost_spec::journal;
@@ -38,6 +39,7 @@ pub fn scenario(name: &str) -> Result<&'static Entry, Failure> {
         || replicas::Entry::find(name).is_some()
         || shards::Entry::find(name).is_some()
         || consumer_group::Entry::find(name).is_some()
+        || connections::Entry::find(name).is_some()
     {
         return Err(Failure::Usage(format!(
             "this command needs a scenario of the protocol model, which `{name}` is not"

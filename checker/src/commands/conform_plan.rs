@@ -68,7 +68,7 @@ impl Comparison {
             Source::Replicas(entry) => {
                 Outcome::Lockstep(lockstep::run_replicas_case(entry, rules, options))
             }
-            Source::Offsets(_) | Source::ConsumerGroup(_) => {
+            Source::Offsets(_) | Source::ConsumerGroup(_) | Source::Connections(_) => {
                 Outcome::Lockstep(self.group_case().run(rules))
             }
             Source::Journal(entry) => Outcome::Replayed(replay(entry, rules, self.max_paths)),

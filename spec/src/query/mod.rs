@@ -7,6 +7,7 @@ mod cluster;
 mod compat;
 mod compile;
 mod condition;
+mod connections;
 mod consumer_group;
 mod consumers;
 mod diagnosis;

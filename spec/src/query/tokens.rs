@@ -8,7 +8,7 @@ use crate::error_code::ErrorCode;
 use crate::fault::Fault;
 use crate::properties::NAMES;
 use crate::trace::vocabulary::VERBS;
-use crate::{cluster, consumer_group, extended, journal, offsets, replicas, shards};
+use crate::{cluster, connections, consumer_group, extended, journal, offsets, replicas, shards};
 
 /// Phrases that form one token, as users write them and as printed traces show them.
 const PHRASES: &[(&[&str], &str)] = &[
@@ -162,6 +162,7 @@ pub(super) fn events() -> impl Iterator<Item = &'static str> {
         replicas::Replicas::WORDS,
         offsets::Group::WORDS,
         consumer_group::ConsumerGroup::WORDS,
+        connections::Connections::WORDS,
     ];
     let verbs = VERBS.iter().map(|verb| verb.word);
     verbs

@@ -3,7 +3,7 @@
 use fencepost_spec::extended::Id;
 use fencepost_spec::properties;
 use fencepost_spec::scenario::{Entry, Profile, RuleSet};
-use fencepost_spec::{cluster, consumer_group, journal, offsets, replicas, shards};
+use fencepost_spec::{cluster, connections, consumer_group, journal, offsets, replicas, shards};
 
 /// The models, in the order in which reports list them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,6 +15,7 @@ pub enum Kind {
     Replicas,
     ConsumerGroup,
     Shards,
+    Connections,
 }
 
 impl Kind {
@@ -27,6 +28,7 @@ impl Kind {
             Self::Replicas => "replicas",
             Self::ConsumerGroup => "consumer group",
             Self::Shards => "shards",
+            Self::Connections => "connections",
         }
     }
 }
@@ -41,6 +43,7 @@ pub enum Source {
     Replicas(&'static replicas::Entry),
     ConsumerGroup(&'static consumer_group::Entry),
     Shards(&'static shards::Entry),
+    Connections(&'static connections::Entry),
 }
 
 /// A bounded configuration of a model.
@@ -75,7 +78,13 @@ impl From<Source> for Scenario {
                 Profile::Default,
                 it.runs,
             ),
-
+            Source::Connections(it) => (
+                Kind::Connections,
+                it.name,
+                it.description,
+                it.profile,
+                it.runs,
+            ),
             Source::Shards(it) => (
                 Kind::Shards,
                 it.name,
@@ -120,6 +129,7 @@ impl Scenario {
             | Source::Cluster(_)
             | Source::Replicas(_)
             | Source::ConsumerGroup(_)
+            | Source::Connections(_)
             | Source::Shards(_) => None,
         }
     }

@@ -4,6 +4,7 @@
 
 mod catalogue;
 mod cluster;
+mod connections;
 mod consumer_group;
 mod interface;
 mod journal;

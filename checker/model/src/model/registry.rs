@@ -7,6 +7,7 @@ use crate::args::RulesArg;
 use crate::exit::Failure;
 use crate::select;
 use fencepost_spec::cluster::Cluster;
+use fencepost_spec::connections::Connections;
 use fencepost_spec::consumer_group::ConsumerGroup;
 use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::journal::Node;
@@ -48,6 +49,10 @@ macro_rules! with_model {
                 let $model = fencepost_spec::shards::Shards::build($entry, $target);
                 $body
             }
+            $crate::model::Source::Connections($entry) => {
+                let $model = fencepost_spec::connections::Connections::build($entry, $target);
+                $body
+            }
             $crate::model::Source::Offsets($entry) => {
                 let $model = fencepost_spec::offsets::Group::build($entry, $target);
                 $body
@@ -71,7 +76,7 @@ const fn catalogue<M: Model>() -> Catalogue {
     }
 }
 
-const MODELS: [Catalogue; 7] = [
+const MODELS: [Catalogue; 8] = [
     catalogue::<ExtendedWorld>(),
     catalogue::<Node>(),
     catalogue::<Group>(),
@@ -79,6 +84,7 @@ const MODELS: [Catalogue; 7] = [
     catalogue::<Replicas>(),
     catalogue::<ConsumerGroup>(),
     catalogue::<Shards>(),
+    catalogue::<Connections>(),
 ];
 
 pub static SCENARIOS: LazyLock<Vec<Scenario>> = LazyLock::new(|| {

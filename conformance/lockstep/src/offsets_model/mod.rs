@@ -1,6 +1,7 @@
 //! The offsets model and the consumer group model in lockstep with the group coordinator. The clients and the transaction
-//! coordinator are the model's.
+//! coordinator are the model's. The connections model runs on the same search, with the connection fence.
 
+mod connections;
 mod coordinator;
 mod driver;
 mod members;
@@ -10,7 +11,9 @@ use crate::deviations::{Deviation, LAGGING_MEMBER};
 use crate::path_replay::replay_path;
 use crate::reachable::{count, reachable_offsets_states};
 use crate::{ReplayError, Run};
+use connections::Fences;
 use coordinator::Coordinator;
+use fencepost_spec::connections::{self as connections_model, Connections};
 use fencepost_spec::consumer_group::{self, ConsumerGroup};
 use fencepost_spec::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::properties::Id;
@@ -26,7 +29,7 @@ pub fn run_offsets_case(entry: &Entry, rules: RuleSet) -> Run {
     search::run::<_, Coordinator>(&model, entry.name, rules, known)
 }
 
-/// A scenario of either model.
+/// A scenario of one of these models.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupCase {
     /// Its name.
@@ -40,6 +43,7 @@ pub struct GroupCase {
 enum Source {
     Offsets(&'static Entry),
     ConsumerGroup(&'static consumer_group::Entry),
+    Connections(&'static connections_model::Entry),
 }
 
 impl GroupCase {
@@ -49,8 +53,10 @@ impl GroupCase {
         let offsets = offsets.map(|it| (it.name, it.runs, Source::Offsets(it)));
         let groups = consumer_group::CATALOGUE.iter();
         let groups = groups.map(|it| (it.name, it.runs, Source::ConsumerGroup(it)));
+        let connections = connections_model::CATALOGUE.iter();
+        let connections = connections.map(|it| (it.name, it.runs, Source::Connections(it)));
         let case = |(name, runs, source)| Self { name, runs, source };
-        offsets.chain(groups).map(case)
+        offsets.chain(groups).chain(connections).map(case)
     }
 
     /// The scenario with this name, in either letter case.
@@ -62,6 +68,11 @@ impl GroupCase {
     pub fn run(self, rules: RuleSet) -> Run {
         match self.source {
             Source::Offsets(entry) => run_offsets_case(entry, rules),
+            Source::Connections(entry) => {
+                let known = entry.runs.iter().find(|(set, _)| *set == rules);
+                let known = known.map_or(&[][..], |(_, properties)| properties);
+                search::run::<_, Fences>(&Connections::new(entry, None), self.name, rules, known)
+            }
             Source::ConsumerGroup(entry) => {
                 // Production always has the fix for a member that revokes twice, under which every property holds.
                 let model = ConsumerGroup::new(entry, rules, None).fixed();
@@ -82,6 +93,12 @@ impl GroupCase {
                     search::follow::<_, Coordinator>(&model, path)
                 })
             }
+            Source::Connections(entry) => {
+                let model = Connections::new(entry, None);
+                replay_path(&model, None, choices, |path| {
+                    search::follow::<_, Fences>(&model, path)
+                })
+            }
             Source::ConsumerGroup(entry) => {
                 let kafka = || ConsumerGroup::new(entry, rules, None);
                 let fixed = kafka().fixed();
@@ -96,7 +113,7 @@ impl GroupCase {
     #[doc(hidden)]
     pub fn deviations(self) -> Vec<Deviation> {
         match self.source {
-            Source::Offsets(_) => Vec::new(),
+            Source::Offsets(_) | Source::Connections(_) => Vec::new(),
             Source::ConsumerGroup(_) => vec![LAGGING_MEMBER],
         }
     }
@@ -105,6 +122,7 @@ impl GroupCase {
     pub fn reachable_states(self, rules: RuleSet) -> u64 {
         match self.source {
             Source::Offsets(entry) => reachable_offsets_states(entry, rules),
+            Source::Connections(entry) => count(&Connections::new(entry, None)),
             Source::ConsumerGroup(entry) => count(&ConsumerGroup::new(entry, rules, None).fixed()),
         }
     }

@@ -1,4 +1,4 @@
-//! The search that both models of a group share.
+//! The search that the small models share.
 
 use crate::report::Properties;
 use crate::{Divergence, Mismatch, PropertyVerdicts, Run};

@@ -11,7 +11,7 @@ use crate::explorer::server::Explorer;
 use crate::support::{code, fencepost, json};
 use fastrand::Rng;
 use fencepost_tests::cpu;
-use subject::{MODELS, Subject};
+use subject::{CONNECTIONS, MODELS, Subject};
 
 /// Questions about a scenario of each model, and about generated ones of the protocol model.
 fn round(seed: u64, states: u64) {
@@ -33,6 +33,15 @@ fn round(seed: u64, states: u64) {
 #[test]
 fn generated_questions_have_one_verdict() {
     round(1, 4_500);
+}
+
+#[test]
+fn questions_about_connections_have_one_verdict() {
+    let _cores = cpu::reserve(1);
+    let (explorer, mut random) = (Explorer::start(&[]), Rng::with_seed(1));
+    let subject = Subject::built_in(&mut random, &[CONNECTIONS], 4_500);
+    properties::agree(&subject, &explorer);
+    conditions::agree(&subject, &explorer, &mut random);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::process::Output;
 use std::sync::LazyLock;
 
-/// The prefixes of each model's scenarios. The protocol model has all others.
+/// The prefixes of each model's scenarios. The protocol model has all others, except [`CONNECTIONS`].
 pub(super) const MODELS: [&[&str]; 7] = [
     &[],
     &["power-cut", "kill", "fsync-"],
@@ -19,6 +19,9 @@ pub(super) const MODELS: [&[&str]; 7] = [
     &["consumer-"],
     &["shards-"],
 ];
+
+/// The prefix of the only model that has no TV2 runs.
+pub(super) const CONNECTIONS: &str = "connections-";
 
 /// A run whose state space is small.
 pub(super) struct Subject {
@@ -74,7 +77,7 @@ impl Subject {
             Vec::from_iter(list(&SCENARIOS["scenarios"]).iter().filter(|scenario| {
                 let has_prefix = |prefix: &&str| text(&scenario["name"]).starts_with(prefix);
                 match prefixes {
-                    [] => !MODELS.concat().iter().any(has_prefix),
+                    [] => !MODELS.concat().iter().any(has_prefix) && !has_prefix(&CONNECTIONS),
                     _ => prefixes.iter().any(has_prefix),
                 }
             }));
@@ -178,6 +181,7 @@ impl Subject {
         !MODELS
             .concat()
             .iter()
+            .chain([&CONNECTIONS])
             .any(|prefix| self.scenario.starts_with(prefix))
     }
 

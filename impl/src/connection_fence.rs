@@ -1,0 +1,261 @@
+//! The connection fence: keeps a delayed TV1 request from acting on a later transaction (KAFKA-17754).
+//!
+//! A TV1 request does not name its transaction, but a broker can tell that it was sent after an earlier request in two cases: it
+//! follows that request on the same connection, or its connection was accepted later. Every other connection may have a request that
+//! the client has long since retried. The fence *retires* those connections, and the broker closes one instead of serving it.
+//!
+//! `docs/internals/connection-fence.md` explains each clause. N01 to N11 are their mutants in the model.
+
+use std::collections::BTreeMap;
+
+use crate::types::{
+    ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TransactionResult, TransactionalId,
+};
+
+/// The most memory for all producers together.
+const MAX_BYTES: usize = 64 << 20;
+/// An estimate for one producer, without its transactional ID.
+const ENTRY_BYTES: usize = 200;
+
+/// The position of a connection in the order of acceptance. The default precedes every connection.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ConnectionOrder(u64);
+
+/// The TV1 requests that act on a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequestKind {
+    /// AddPartitionsToTxn or AddOffsetsToTxn.
+    AddToTxn,
+    /// Produce with a transactional batch.
+    Produce,
+    /// TxnOffsetCommit.
+    TxnOffsetCommit,
+    /// EndTxn.
+    EndTxn(TransactionResult),
+}
+
+/// What the fence needs of a request, whose sender must be authorized for the transactional ID.
+#[derive(Clone, Copy, Debug)]
+pub struct Request<'a> {
+    /// The connection on which it arrived.
+    pub connection: ConnectionOrder,
+    /// Its transactional ID.
+    pub transactional_id: &'a TransactionalId,
+    /// Its producer ID and epoch.
+    pub producer: ProducerIdAndEpoch,
+    /// Its API.
+    pub kind: RequestKind,
+}
+
+/// What the broker does with a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub enum Verdict {
+    /// Pass it to the state machines.
+    Serve,
+    /// Close its connection, and apply nothing.
+    Close,
+}
+
+/// Retires all connections that were accepted up to some moment, except one. The default retires none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+struct Barrier {
+    first_later: ConnectionOrder,
+    except: Option<ConnectionOrder>,
+}
+
+impl Barrier {
+    fn retires(self, connection: ConnectionOrder) -> bool {
+        connection < self.first_later && Some(connection) != self.except
+    }
+}
+
+/// The barriers of one producer epoch. There are three, because a client may use a connection for each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Entry {
+    epoch: ProducerEpoch,
+    /// Until the first EndTxn it retires nothing, and only remembers the connection of the first request.
+    coordinator: Barrier,
+    offsets: Barrier,
+    records: Barrier,
+    last_used: Timestamp,
+}
+
+impl Entry {
+    fn new(epoch: ProducerEpoch, now: Timestamp) -> Self {
+        Self {
+            epoch,
+            coordinator: Barrier::default(),
+            offsets: Barrier::default(),
+            records: Barrier::default(),
+            last_used: now,
+        }
+    }
+
+    fn barrier(&self, kind: RequestKind) -> Barrier {
+        match kind {
+            RequestKind::AddToTxn | RequestKind::EndTxn(_) => self.coordinator,
+            RequestKind::TxnOffsetCommit => self.offsets,
+            RequestKind::Produce => self.records,
+        }
+    }
+
+    /// `barrier` retires every connection but the request's own.
+    fn record(&mut self, kind: RequestKind, barrier: Barrier) {
+        match kind {
+            // Sequence numbers already make the late copy of a retried batch harmless.
+            RequestKind::Produce => {}
+            RequestKind::AddToTxn => {
+                self.coordinator.except = self.coordinator.except.or(barrier.except);
+            }
+            RequestKind::TxnOffsetCommit => self.offsets = barrier,
+            RequestKind::EndTxn(TransactionResult::Commit) => self.coordinator = barrier,
+            RequestKind::EndTxn(TransactionResult::Abort) => {
+                // The producer may have abandoned a write with its previous connection (N05). Without that sign, this would
+                // disconnect librdkafka after each abort (N06).
+                if self.coordinator.except != barrier.except {
+                    self.offsets = barrier;
+                    self.records = barrier;
+                }
+                self.coordinator = barrier;
+            }
+        }
+    }
+}
+
+/// The fence of one leader in one term. It is neither stored nor replicated.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct ConnectionFence {
+    accepted: u64,
+    /// Applies to every producer.
+    common: Barrier,
+    /// Clients are authorized by transactional ID, so the producer ID alone would let one retire another's connections.
+    producers: BTreeMap<(ProducerId, TransactionalId), Entry>,
+    bytes: usize,
+}
+
+impl ConnectionFence {
+    /// Numbers a connection. Call it when the connection opens, and not at its first transactional request, which may be late.
+    pub fn accept(&mut self) -> ConnectionOrder {
+        self.accepted += 1;
+        ConnectionOrder(self.accepted)
+    }
+
+    /// Retires every connection so far for every producer. A new leader does this, because another may have served a retry (N07).
+    pub fn retire_all(&mut self) {
+        self.common = self.barrier(None);
+        self.producers.clear();
+        self.bytes = 0;
+    }
+
+    /// Decides whether a request is served and, if so, retires the connections that it supersedes.
+    pub fn admit(&mut self, request: Request<'_>, now: Timestamp) -> Verdict {
+        if self.bytes > MAX_BYTES {
+            // Evicting a producer would admit its late requests. This costs each one a reconnect instead.
+            self.retire_all();
+        }
+        if self.common.retires(request.connection) {
+            return Verdict::Close;
+        }
+        let barrier = self.barrier(Some(request.connection));
+        let epoch = request.producer.producer_epoch;
+        let key = (
+            request.producer.producer_id,
+            request.transactional_id.clone(),
+        );
+        let entry = match self.producers.get_mut(&key) {
+            // The epoch fences it, and its sender should receive that error (N10).
+            Some(entry) if epoch < entry.epoch => return Verdict::Serve,
+            Some(entry) if epoch == entry.epoch => entry,
+            Some(_) | None if request.kind == RequestKind::Produce => return Verdict::Serve,
+            // Flink begins each epoch on a pooled producer's old connection (N09).
+            Some(entry) => {
+                *entry = Entry::new(epoch, now);
+                entry
+            }
+            None => {
+                self.bytes += size(request.transactional_id);
+                self.producers.entry(key).or_insert(Entry::new(epoch, now))
+            }
+        };
+        if entry.barrier(request.kind).retires(request.connection) {
+            return Verdict::Close;
+        }
+        entry.record(request.kind, barrier);
+        entry.last_used = now;
+        Verdict::Serve
+    }
+
+    /// Removes the producers that have been idle for longer than `max_idle_ms`, which no request's delay may exceed.
+    pub fn expire(&mut self, max_idle_ms: i64, now: Timestamp) {
+        self.producers
+            .retain(|_, entry| now.millis_since(entry.last_used) <= max_idle_ms);
+        self.bytes = self.producers.keys().map(|(_, id)| size(id)).sum();
+    }
+
+    fn barrier(&self, except: Option<ConnectionOrder>) -> Barrier {
+        Barrier {
+            first_later: ConnectionOrder(self.accepted + 1),
+            except,
+        }
+    }
+}
+
+fn size(id: &TransactionalId) -> usize {
+    ENTRY_BYTES + id.as_str().len()
+}
+
+/// Lockstep compares the rule with the model's. These test what the model lacks: several producers, and the limits.
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn commit(
+        fence: &mut ConnectionFence,
+        connection: ConnectionOrder,
+        id: &TransactionalId,
+        producer_id: i64,
+    ) -> Verdict {
+        let request = Request {
+            connection,
+            transactional_id: id,
+            producer: ProducerIdAndEpoch {
+                producer_id: ProducerId::new(producer_id),
+                producer_epoch: ProducerEpoch::ZERO,
+            },
+            kind: RequestKind::EndTxn(TransactionResult::Commit),
+        };
+        fence.admit(request, Timestamp::from_millis(0))
+    }
+
+    #[test]
+    fn a_connection_is_retired_for_one_producer_until_that_expires() {
+        let mut fence = ConnectionFence::default();
+        let (first, second) = (fence.accept(), fence.accept());
+        let [id, other] = ["a", "b"].map(TransactionalId::new);
+        assert_eq!(commit(&mut fence, first, &id, 1), Verdict::Serve);
+        assert_eq!(commit(&mut fence, second, &other, 1), Verdict::Serve);
+        assert_eq!(commit(&mut fence, second, &id, 2), Verdict::Serve);
+        fence.expire(10, Timestamp::from_millis(10));
+        assert_eq!(commit(&mut fence, second, &id, 1), Verdict::Close);
+        fence.expire(10, Timestamp::from_millis(11));
+        assert_eq!((fence.producers.len(), fence.bytes), (0, 0));
+    }
+
+    #[test]
+    fn a_full_table_shrinks_without_admitting_a_late_request() {
+        let mut fence = ConnectionFence::default();
+        let late = fence.accept();
+        let id = TransactionalId::new(&"x".repeat(32_000));
+        let capacity = MAX_BYTES / size(&id);
+        for producer_id in 0..2 * capacity as i64 {
+            let is_served = (0..2).any(|_| {
+                let connection = fence.accept();
+                commit(&mut fence, connection, &id, producer_id) == Verdict::Serve
+            });
+            assert!(is_served, "one reconnect suffices");
+            assert!(fence.producers.len() <= capacity + 1);
+        }
+        assert_eq!(commit(&mut fence, late, &id, 0), Verdict::Close);
+    }
+}

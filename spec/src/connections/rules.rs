@@ -1,0 +1,64 @@
+//! The clauses of the fence. A [mutant](super::Mutant) is an edit of them.
+
+/// Which connections a request retires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Retires {
+    /// All others that the node has accepted so far.
+    Others,
+    /// Those that the node accepted before the request's own.
+    Older,
+}
+
+/// When a clause applies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum When {
+    Never,
+    /// If there is a sign that a request may be late.
+    Suspected,
+    Always,
+}
+
+impl When {
+    pub(super) fn applies(self, is_suspected: bool) -> bool {
+        match self {
+            Self::Never => false,
+            Self::Suspected => is_suspected,
+            Self::Always => true,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rules {
+    pub retires: Retires,
+    /// EndTxn retires connections for coordinator requests.
+    pub end_retires: bool,
+    /// Those include AddPartitionsToTxn and AddOffsetsToTxn.
+    pub fences_additions: bool,
+    /// TxnOffsetCommit retires connections for offsets.
+    pub offsets_retire: bool,
+    /// An abort retires connections for offsets and records. The sign is that the producer has changed its connection.
+    pub abort_retires_writes: When,
+    /// A new leader retires all its connections. The sign is that it may have led before.
+    pub election_retires: When,
+    /// What one epoch has retired, the next may use.
+    pub new_epoch_resets: bool,
+    /// A request with an earlier epoch changes nothing in the fence.
+    pub ignores_old_epochs: bool,
+    /// A follower redirects a transactional request, instead of forwarding it.
+    pub follower_redirects: bool,
+}
+
+impl Rules {
+    pub(super) const FENCEPOST: Self = Self {
+        retires: Retires::Others,
+        end_retires: true,
+        fences_additions: true,
+        offsets_retire: true,
+        abort_retires_writes: When::Suspected,
+        election_retires: When::Suspected,
+        new_epoch_resets: true,
+        ignores_old_epochs: true,
+        follower_redirects: true,
+    };
+}
