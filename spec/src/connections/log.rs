@@ -5,7 +5,7 @@ use crate::types::TransactionResult;
 
 /// Records are sets of transactions, as bit masks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Log {
+pub struct Log {
     pub epoch: u8,
     has_partition: bool,
     has_group: bool,
@@ -19,7 +19,7 @@ pub(super) struct Log {
 }
 
 impl Log {
-    pub(super) fn is_ongoing(&self) -> bool {
+    pub fn is_ongoing(&self) -> bool {
         self.has_partition || self.has_group
     }
 

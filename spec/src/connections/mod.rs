@@ -20,6 +20,7 @@ mod step;
 
 pub use action::Action;
 pub use catalogue::{CATALOGUE, Entry, Scenario};
+pub use log::Log;
 pub use mutants::{MUTANTS, Mutant};
 pub use request::{Api, Request};
 pub use state::{Connection, Node, State};

@@ -48,7 +48,8 @@ impl Api {
         }
     }
 
-    pub(super) fn name(self) -> &'static str {
+    /// Kafka's name for it.
+    pub fn name(self) -> &'static str {
         match self {
             Self::AddPartitionsToTxn => "AddPartitionsToTxn",
             Self::Produce => "Produce",
@@ -68,5 +69,5 @@ pub struct Request {
     /// The producer's epoch.
     pub epoch: u8,
     /// The transaction that sent it, which is also the content of a write. The fence never reads it.
-    pub(super) transaction: u8,
+    pub transaction: u8,
 }

@@ -74,7 +74,7 @@ pub struct State {
     pub connections: Vec<Connection>,
     pub(super) shards: [Shard; 2],
     pub(super) producer: Producer,
-    pub(super) log: Log,
+    pub log: Log,
     pub(super) faults: Faults,
     pub(super) is_finished: bool,
 }
@@ -119,6 +119,11 @@ impl State {
         self.shards[node.shard].has_led[node.replica]
     }
 
+    /// Whether the producer has received an error.
+    pub fn is_rejected(&self) -> bool {
+        self.producer.is_rejected
+    }
+
     /// The producer's current epoch.
     pub fn epoch(&self) -> u8 {
         self.log.epoch
@@ -145,8 +150,10 @@ impl State {
     }
 
     /// What an application would observe in a state that violates a property, in one sentence.
-    pub fn symptom(&self) -> Option<&'static str> {
-        self.anomalies().next().map(|(_, symptom)| symptom)
+    pub fn symptom(&self, property: Id) -> Option<&'static str> {
+        self.anomalies()
+            .find(|(id, _)| *id == property)
+            .map(|(_, symptom)| symptom)
     }
 
     fn anomalies(&self) -> impl Iterator<Item = (Id, &'static str)> + use<> {
@@ -232,6 +239,11 @@ impl State {
 }
 
 impl Connection {
+    /// Whether the client has left it.
+    pub fn is_abandoned(&self) -> bool {
+        self.pool.is_none()
+    }
+
     fn describe(&self) -> String {
         let mut text = format!("to {}", self.node);
         for class in Class::ALL {

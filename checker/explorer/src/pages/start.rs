@@ -6,13 +6,15 @@ use crate::tour::STOPS;
 use axum::response::Html;
 use fencepost_model::address::{self, encode};
 use fencepost_model::defects::{DEFECTS, HARMS, SUMMARIES, Summary};
-use fencepost_model::model::{Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Target};
+use fencepost_model::model::{
+    Expected, MUTANTS, Mutant, MutantPlan, SCENARIOS, Scenario, Source, Target,
+};
 use fencepost_model::program;
 use fencepost_model::traces::Cause;
 use fencepost_spec::extended::{Expect, PROPERTIES, Row};
 use fencepost_spec::scenario::CROWDS;
-use fencepost_spec::scenario::Profile;
 use fencepost_spec::scenario::pairs::Faults;
+use fencepost_spec::scenario::{Profile, overflow};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
@@ -137,7 +139,10 @@ fn scenarios() -> Markup {
                 "and opens its shortest counterexample." }
             table {
                 thead { tr { th { "Scenario" } th { "Description" } th { "Rules" } th { "Profile" } } }
-                tbody { @for entry in SCENARIOS.iter() { (scenario_row(entry, &stops)) } }
+                tbody {
+                    @for entry in SCENARIOS.iter() { (scenario_row(entry, &stops)) }
+                    @for entry in overflow::variants() { (scenario_row(&Source::Protocol(entry).into(), &stops)) }
+                }
             }
         }
     }

@@ -4,12 +4,24 @@ use super::catalogue::{Kind, Mutant, MutantPlan, Source};
 use super::interface::{Model, split_line};
 use super::target::Target;
 use crate::bounds::Bounds;
-use fencepost_spec::connections::{self, Action, CATALOGUE, Connections, Entry, MUTANTS, State};
+use crate::harm::{Harm, History};
+use crate::notation::{Actor, Event, Meaning, Row, nth_transaction};
+use fencepost_spec::connections::{
+    self, Action, CATALOGUE, Connections, Entry, Log, MUTANTS, Request, State,
+};
+use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::types::ProducerIndex;
+
+const PRODUCER: ProducerIndex = ProducerIndex(0);
 
 impl Model for Connections {
     type Entry = Entry;
+
+    const SETTING: Option<&str> = Some(
+        "P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. The broker's connection fence retires the connections that may hold a late request, and closes one instead of serving it.",
+    );
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Connections).collect()
@@ -52,8 +64,90 @@ impl Model for Connections {
         split_line(&action.to_string())
     }
 
-    fn sentence(action: &Action, _: bool) -> String {
+    fn sentence(action: &Action) -> String {
         action.sentence()
+    }
+
+    fn headline(&self, action: &Action) -> Row {
+        let producer = Actor::Producer(PRODUCER);
+        let message = |id, request: Request| format!("{} on connection {id}", request.api.name());
+        match *action {
+            Action::Send(id, request) => Row::at(
+                producer,
+                format!("sends {}", message(id, request)),
+                Meaning::Internal,
+            ),
+            Action::Receive(id, request) => {
+                Row::message(producer, broker(), message(id, request), Meaning::Landmark)
+            }
+            Action::TimeOut(id) => Row::at(
+                producer,
+                format!("times out on connection {id}, and will retry"),
+                Meaning::Landmark,
+            ),
+            Action::Abandon(id) => Row::at(
+                producer,
+                format!("gives up its write on connection {id}, and will abort"),
+                Meaning::Landmark,
+            ),
+            Action::Elect(node) => Row::at(
+                broker(),
+                format!("{node} becomes the leader"),
+                Meaning::Landmark,
+            ),
+            Action::Restart(node) => {
+                Row::at(broker(), format!("{node} restarts"), Meaning::Landmark)
+            }
+        }
+    }
+
+    fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
+        let mut event = Event {
+            headline: self.headline(action),
+            effects: stored(&before.log, &after.log),
+        };
+        let Action::Receive(id, request) = *action else {
+            return event;
+        };
+        let index = before.index_of(id).expect("the action is enabled");
+        let connection = before.connections[index];
+        if connection.is_abandoned() {
+            event.headline.text += &format!(
+                " (delayed, from {})",
+                nth_transaction(PRODUCER, request.transaction)
+            );
+        }
+        let is_leader = connection.node == before.leader(connection.node.shard);
+        if !is_leader {
+            event.headline.text += &format!(", to the follower {}", connection.node);
+        } else if !self.admits(before, index, request.api, request.epoch) {
+            event.effects.push(Row::at(
+                broker(),
+                format!("closes connection {id}"),
+                Meaning::Landmark,
+            ));
+        } else if !connection.is_abandoned() {
+            let is_error = after.is_rejected();
+            let text = if is_error { "INVALID_TXN_STATE" } else { "OK" };
+            event.effects.push(Row::message(
+                broker(),
+                Actor::Producer(PRODUCER),
+                text,
+                Meaning::OtherResponse { is_error },
+            ));
+        }
+        if after.epoch() != before.epoch() {
+            event.effects.push(Row::at(
+                Actor::Producer(PRODUCER),
+                format!("bumps its epoch to {}", after.epoch()),
+                Meaning::Landmark,
+            ));
+        }
+        event
+    }
+
+    fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
+        run.last().symptom(property.released()?).map(Harm::new)
     }
 
     fn facts(state: &State) -> Vec<Fact> {
@@ -63,4 +157,42 @@ impl Model for Connections {
     fn faults_left(state: &State) -> u32 {
         state.faults().map(|(_, budget)| u32::from(budget)).sum()
     }
+}
+
+fn broker() -> Actor {
+    Actor::named("broker")
+}
+
+/// What a step does to the records and the offsets.
+fn stored(old: &Log, new: &Log) -> Vec<Row> {
+    let mut texts = Vec::new();
+    if new.is_ongoing() && !old.is_ongoing() {
+        texts.push("begins a transaction".to_owned());
+    }
+    for number in 0..4 {
+        let has = |records: u8| records & (1 << number) != 0;
+        let verb = match (has(old.pending_records), has(new.pending_records)) {
+            (false, true) => "appends",
+            (true, false) if has(new.committed_records) => "commits",
+            (true, false) => "aborts",
+            (true, true) | (false, false) => continue,
+        };
+        texts.push(format!(
+            "{verb} the record of {}",
+            nth_transaction(PRODUCER, number)
+        ));
+    }
+    if new.pending_offset != old.pending_offset {
+        texts.extend(
+            new.pending_offset
+                .map(|offset| format!("pending offset {offset}")),
+        );
+    }
+    if new.committed_offset != old.committed_offset {
+        texts.push(format!("committed offset {}", new.committed_offset));
+    }
+    texts
+        .into_iter()
+        .map(|text| Row::at(broker(), text, Meaning::Landmark))
+        .collect()
 }

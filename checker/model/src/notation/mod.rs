@@ -12,5 +12,5 @@ mod row;
 
 pub(crate) use actions::{event, headline};
 pub use names::Actor;
-pub(crate) use names::Names;
+pub(crate) use names::{Names, nth_transaction};
 pub use row::{Event, Meaning, Response, Row};

@@ -53,6 +53,11 @@ impl fmt::Display for Actor {
     }
 }
 
+pub(crate) fn nth_transaction(producer: ProducerIndex, number: u8) -> String {
+    let ordinal = ["first", "second", "third", "fourth"][usize::from(number)];
+    format!("{producer}'s {ordinal} transaction")
+}
+
 /// Names that depend on the scenario, such as "P's transaction" if it has only one.
 pub(crate) trait Names {
     fn coordinator(&self, broker: BrokerId) -> Actor;
@@ -92,8 +97,7 @@ impl Names for World {
         };
         let workload = self.scenario.workloads.get(usize::from(producer.0));
         if workload.is_some_and(|workload| workload.transactions > 1) {
-            let ordinal = ["first", "second", "third", "fourth"][usize::from(number)];
-            return format!("{producer}'s {ordinal} transaction");
+            return nth_transaction(producer, number);
         }
         format!("{producer}'s transaction")
     }

@@ -3,6 +3,7 @@
 use super::execution::Execution;
 use crate::model::{Mutant, Target};
 use fencepost_spec::extended::Id;
+use fencepost_spec::scenario::overflow;
 use fencepost_spec::scenario::pairs::reasons;
 use std::fmt;
 
@@ -43,9 +44,11 @@ impl Cause {
         if !target.known_violations().contains(&property) {
             return None;
         }
+        let of_scenario = |name| {
+            mechanism(&format!("{name} {}", target.rules.name())).or_else(|| mechanism(name))
+        };
         let name = target.scenario.key();
-        let mechanism =
-            mechanism(&format!("{name} {}", target.rules.name())).or_else(|| mechanism(name));
+        let mechanism = of_scenario(name).or_else(|| of_scenario(overflow::original(name)));
         let Some((entry, rules)) = target.entry() else {
             return Some(Self {
                 mechanism,
