@@ -1,5 +1,6 @@
 //! `fencepost conform --bootstrap`, `--probe` and `--list`: tests any broker's transactions, rule by rule.
 
+use super::replay_verdict;
 use crate::args::{ClientArgs, Conform};
 use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable};
 use crate::failure;
@@ -14,6 +15,7 @@ use fencepost_model::input;
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::Pace;
 use fencepost_model::traces;
+use fencepost_model::wrap;
 use fencepost_spec::trace::TraceFile;
 use fencepost_wire::{ApiVersionsAnswer, Connection, Endpoint};
 use std::env;
@@ -274,8 +276,8 @@ pub(crate) fn replay(
     };
     let options = Options::default();
     let address = endpoint(bootstrap, client)?;
-    let mut report =
-        cases::replay_on(&address, file, commands, &options, |_| {}).map_err(failure)?;
+    let (mut report, observation) =
+        cases::observe_replay(&address, file, commands, &options, |_| {}).map_err(failure)?;
     for case in &mut report.cases {
         // A trace is not a case of the suite, so it is reproduced from its file.
         case.reproduce = format!("fencepost replay {} --bootstrap {address}", path.display());
@@ -284,11 +286,24 @@ pub(crate) fn replay(
     let exit = conclude(&mut report);
     if json {
         print_text(&report.render(Format::Json))?;
+        return Ok(exit);
+    }
+    if exit == Exit::AsExpected && observation.is_some() {
+        let checks: usize = report.cases.iter().map(|case| case.steps).sum();
+        print_text(&format!(
+            "The broker agreed with the model of Kafka in all {checks} responses.\n{}",
+            wrap::lines(&report.leftovers())
+        ))?;
     } else {
         let lines = report.cases.iter().map(|case| format!("{}\n", case.line()));
-        print_text(&lines.collect::<String>())?;
-        print_text(&report.told())?;
+        print_text(&(lines.collect::<String>() + &report.told()))?;
     }
+    let trace = traces::Trace::read(path)?;
+    print_text(&replay_verdict::text(
+        &trace,
+        &traces::replay(&trace)?,
+        observation.as_ref(),
+    ))?;
     Ok(exit)
 }
 

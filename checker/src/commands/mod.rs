@@ -18,6 +18,7 @@ mod replay;
 mod replay_impl;
 mod replay_list;
 mod replay_shards;
+mod replay_verdict;
 mod restore;
 mod serve;
 pub(crate) mod simulate;

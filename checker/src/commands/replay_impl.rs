@@ -118,7 +118,11 @@ fn of_another_model(trace: &Trace) -> Result<(Outcome, Vec<String>), Failure> {
             )));
         }
     };
-    let steps = run.execution.steps.into_iter().map(|step| step.sentence);
+    let steps = run
+        .execution
+        .steps
+        .into_iter()
+        .map(|step| step.event.headline.to_string());
     Ok((outcome(result, None), steps.collect()))
 }
 

@@ -20,6 +20,7 @@ mod in_process;
 mod known_failures;
 mod listing;
 pub mod loopback;
+mod observation;
 mod parallel;
 mod prefix;
 mod probe;
@@ -59,6 +60,8 @@ pub use runner::{Options, assess, other_levels, run, run_concurrently, run_on, s
 pub use tour::{Command, UNDRIVEN, Undriven, is_toured};
 pub use trace_replay::{NotDrivable, plan, replay, replay_on};
 pub use walk::Walks;
+#[doc(hidden)]
+pub use {observation::Observation, trace_replay::observe_replay};
 
 // Names of earlier releases.
 pub use self::{

@@ -2,6 +2,7 @@
 //! client can cause cannot be replayed.
 
 use std::net::SocketAddr;
+use std::sync::OnceLock;
 
 use fencepost_spec::extended;
 use fencepost_spec::message::Message;
@@ -13,6 +14,7 @@ use fencepost_wire::Endpoint;
 use super::case::{Body, Case, Level, Need, Requirement, Script};
 use super::context::{Outcome, SendMode, TestContext};
 use super::error::SuiteError;
+use super::observation::{Observation, Observed};
 use super::result::{CaseResult, Report};
 use super::runner::{self, Options};
 use super::steps::{compare, setup};
@@ -227,6 +229,20 @@ pub fn replay_on(
     options: &Options,
     progress: impl FnMut(&CaseResult),
 ) -> Result<Report, SuiteError> {
+    observe_replay(bootstrap, file, commands, options, progress).map(|(report, _)| report)
+}
+
+/// As [`replay_on`]. If the broker agrees with the model, it also returns what the broker did.
+///
+/// # Errors
+/// As [`replay`].
+pub fn observe_replay(
+    bootstrap: &Endpoint,
+    file: &TraceFile,
+    commands: Vec<Command>,
+    options: &Options,
+    progress: impl FnMut(&CaseResult),
+) -> Result<(Report, Option<Observation>), SuiteError> {
     let tv2 = file.world().rules.transaction_version == TransactionVersion::Tv2;
     let (level, script): (_, Box<dyn Script>) = match file.world().scenario.seed {
         // The slow level has time for 32,766 epoch bumps.
@@ -243,6 +259,10 @@ pub fn replay_on(
         }
     };
     // Leaks one short string and one plan per trace.
+    let observed: &Observed = Box::leak(Box::new(Observed {
+        script,
+        observation: OnceLock::new(),
+    }));
     let case = Case {
         id: "trace/01",
         name: file.scenario.name,
@@ -251,9 +271,10 @@ pub fn replay_on(
         needs: if tv2 { NEEDS_TV2 } else { NEEDS },
         source: "a trace of the model",
         title: Box::leak(file.story.clone().into_boxed_str()),
-        body: Body::Scripted(Box::leak(script)),
+        body: Body::Scripted(observed),
     };
-    runner::run_cases(bootstrap.clone(), vec![case], options, None, 1, progress)
+    let report = runner::run_cases(bootstrap.clone(), vec![case], options, None, 1, progress)?;
+    Ok((report, observed.observation.get().cloned()))
 }
 
 /// The requests of a trace whose first transactional ID already has a producer ID and epoch.

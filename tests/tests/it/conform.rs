@@ -205,7 +205,7 @@ fn levels_that_were_not_run_are_named() {
     assert!(!printed.contains("--level"), "{printed}");
 }
 
-/// The README's `replay --bootstrap` example passes as written.
+/// The README's `replay --bootstrap` example runs as written.
 #[test]
 fn the_readmes_trace_replays_against_a_broker() {
     let readme = std::fs::read_to_string(root().join("README.md")).expect("the file exists");
@@ -221,7 +221,32 @@ fn the_readmes_trace_replays_against_a_broker() {
         let output = fencepost(&["replay", trace, "--bootstrap", &address]);
         let printed = stdout(&output);
         assert_eq!(code(&output), 0, "{printed}");
-        assert!(printed.contains("1 passed"), "{printed}");
+        assert!(printed.contains("The violation OCCURRED"), "{printed}");
+    }
+}
+
+/// The broker agrees with the model in each of these, so the exit code is 0.
+#[test]
+fn a_replay_says_whether_the_violation_occurred() {
+    let broker = right();
+    let address = broker.address().to_string();
+    for (trace, verdict) in [
+        (
+            "delayed_commit_tv1.trace",
+            "Harm: A read_committed consumer",
+        ),
+        ("delayed_commit_tv2.trace", "has no violation"),
+        ("S2_m01b_retry_tv2.trace", "did not occur"),
+        ("S7_m17-tv2_retry_once_tv2.trace", "did not occur"),
+        ("S2_m36d_reader_tv2.trace", "was not observed"),
+    ] {
+        let output = fencepost(&["replay", trace, "--bootstrap", &address]);
+        let printed = stdout(&output);
+        assert_eq!(code(&output), 0, "{trace}: {printed}");
+        assert!(
+            printed.contains(verdict) && !printed.contains("pass"),
+            "{trace}: {printed}"
+        );
     }
 }
 

@@ -25,7 +25,7 @@ use fencepost_spec::types::{Identity, ProducerEpoch};
 use fencepost_spec::world::State;
 use fencepost_wire::{ErrorCode, Producer, Router, WireError, timed_out};
 
-use crate::oracle::{Allowed, Oracle};
+use crate::oracle::{Allowed, ModelResponse, Oracle};
 use crate::suite::guarantees::History;
 use faults::Faults;
 use features::Features;
@@ -61,6 +61,8 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(250);
 pub(super) struct TestContext {
     pub router: Router,
     pub oracle: Oracle,
+    /// The responses that the oracle has accepted.
+    pub responses: Vec<ModelResponse>,
     pub features: Features,
     pub producers: Producers,
     pub topics: Topics,
@@ -115,6 +117,7 @@ impl TestContext {
             difference: None,
             is_comparing: true,
             mode: SendMode::Retrying,
+            responses: Vec::new(),
             cells: BTreeSet::new(),
         }
     }
@@ -339,7 +342,8 @@ impl TestContext {
             if let Some(identity) = first.and_then(|response| response.identity) {
                 self.oracle.name(identity.producer_id, observed.producer.id);
             }
-            if first.is_some() {
+            if let Some(response) = first {
+                self.responses.push(response);
                 self.oracle.observe(matching.into_iter());
             }
             if again {
