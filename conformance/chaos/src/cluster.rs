@@ -30,7 +30,7 @@ const PRODUCE_VERSION: i16 = 9;
 const BATCH_BYTES: usize = 256 << 10;
 const UPSTREAM: &str = "fencepost-upstream";
 
-const SETTINGS: [&str; 8] = [
+const SETTINGS: [&str; 9] = [
     "listeners=127.0.0.1:0",
     "accept.any.replication.factor=true",
     "group.initial.rebalance.delay.ms=0",
@@ -40,6 +40,8 @@ const SETTINGS: [&str; 8] = [
     "transaction.state.log.num.partitions=1",
     // Output may have any timestamp, and must not expire before it is compared.
     "log.retention.ms=-1",
+    // The verdict must hold on Kafka, which applies a late request.
+    "transaction.connection.fence.enable=false",
 ];
 
 pub(crate) struct Cluster {

@@ -256,6 +256,7 @@ fn node(settings: &Settings, address: SocketAddr) -> NodeConfig {
     node.max_client_state_bytes = settings.max_client_state_bytes;
     node.any_replication_factor = settings.any_replication_factor;
     node.protocol_fixes = settings.protocol_fixes;
+    node.connection_fence = settings.connection_fence;
     node.min_insync_replicas = settings.cluster.min_insync_replicas();
     node.delete_topics = settings.delete_topics;
     node.group_limits = settings.group_limits;

@@ -2,6 +2,7 @@
 //!
 //! A client whose runtime is absent is reported as `SKIPPED`; with `FENCEPOST_REQUIRE_ALL=1` that fails.
 
+mod late_requests;
 mod proxy;
 mod rejections;
 

@@ -246,6 +246,10 @@ fn serve(directory: &TempDir, is_secured: bool) -> Broker {
         settings
             .read_properties(file.as_bytes(), "secured.properties")
             .expect("valid settings");
+        // Two principals send the requests of one producer, each on its own connection and without retries.
+        settings
+            .set_pair("transaction.connection.fence.enable=false", "--set")
+            .expect("a valid setting");
     }
     settings.data_dir = Some(directory.path().into());
     Broker::start(&settings).expect("Fencepost starts")

@@ -1,10 +1,10 @@
 //! AddPartitionsToTxn, from clients (KIP-98) and from brokers (KIP-890).
 
+use fencepost::connection_fence::RequestKind;
 use fencepost::coordinator::{
     AddPartitionsToTxn, AddPartitionsToTxnForm as Form, PartitionAccess, Request,
 };
 use fencepost::types::TransactionalId;
-use itertools::Itertools;
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use kafka_protocol::messages::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
@@ -14,6 +14,7 @@ use kafka_protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResp
 use super::context::{Handled, RequestContext, limit_repeats};
 use super::convert::{TopicIndexes, claim, codes_by_topic, topic_partitions};
 use super::verdicts::Verdicts;
+use crate::protocol::rejection::RequestError;
 use crate::security::authorization::acl::Resource;
 use crate::state::pending::Outcome;
 use crate::state::replicas::Replicas;
@@ -31,7 +32,7 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
             .with_producer_id(request.v3_and_below_producer_id)
             .with_producer_epoch(request.v3_and_below_producer_epoch)
             .with_topics(request.v3_and_below_topics);
-        let topics = submit(&mut cx, replicas, transaction);
+        let topics = submit(&mut cx, replicas, transaction)?;
         return cx.respond_to_one(|outcome| {
             response.with_results_by_topic_v3_and_below(results(topics, &outcome))
         });
@@ -43,8 +44,8 @@ pub(super) fn handle(mut cx: RequestContext<'_>, replicas: &Replicas) -> Handled
     let transactions = request
         .transactions
         .into_iter()
-        .map(|it| (it.transactional_id.clone(), submit(&mut cx, replicas, it)))
-        .collect_vec();
+        .map(|it| Ok((it.transactional_id.clone(), submit(&mut cx, replicas, it)?)))
+        .collect::<Result<Vec<_>, RequestError>>()?;
     cx.respond_to_all(|outcomes| {
         let transactions = transactions
             .into_iter()
@@ -62,7 +63,7 @@ fn submit(
     cx: &mut RequestContext<'_>,
     replicas: &Replicas,
     transaction: AddPartitionsToTxnTransaction,
-) -> TopicIndexes {
+) -> Result<TopicIndexes, RequestError> {
     let version = cx.version();
     let is_client = version < BATCHED_VERSION;
     let topics = transaction
@@ -92,18 +93,23 @@ fn submit(
         };
         (at, access)
     });
+    let transactional_id = TransactionalId::new(&transaction.transactional_id);
+    let claim = claim(transaction.producer_id.0, transaction.producer_epoch);
+    if is_client && verdict.is_ok() {
+        cx.admit_tv1(&transactional_id, claim, RequestKind::AddToTxn)?;
+    }
     cx.submit_to_coordinator(Request::AddPartitionsToTxn(AddPartitionsToTxn {
         form: match (is_client, transaction.verify_only) {
             (true, _) => Form::Client { version },
             (false, true) => Form::VerifyOnly,
             (false, false) => Form::Broker,
         },
-        transactional_id: TransactionalId::new(&transaction.transactional_id),
-        claim: claim(transaction.producer_id.0, transaction.producer_epoch),
+        transactional_id,
+        claim,
         partitions: partitions.collect(),
         authorization: cx.authorization(verdict),
     }));
-    topics
+    Ok(topics)
 }
 
 fn results(topics: TopicIndexes, outcome: &Outcome) -> Vec<AddPartitionsToTxnTopicResult> {

@@ -6,9 +6,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use fencepost::coordinator::{self, Authorization, Correlation, partition_for};
+use fencepost::connection_fence::RequestKind;
+use fencepost::coordinator::{self, Authorization, Claim, Correlation, partition_for};
 use fencepost::group;
-use fencepost::types::{GroupId, RequestId, Timestamp, TopicPartition};
+use fencepost::types::{GroupId, RequestId, Timestamp, TopicPartition, TransactionalId};
 use itertools::Itertools;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::BrokerId;
@@ -21,6 +22,7 @@ use crate::security::authorization::access::{Access, Verdict};
 use crate::security::session::{Endpoint, Session};
 use crate::state::checks::ValidatedProduce;
 use crate::state::config::NodeConfig;
+use crate::state::fence::RequestFence;
 use crate::state::fetches::Fetch;
 use crate::state::hooks::{Hooks, Rights};
 use crate::state::lookups::Lookup;
@@ -45,6 +47,7 @@ pub(super) type Handled = Result<Response, RequestError>;
 pub(super) struct RequestContext<'a> {
     pub(super) head: &'a Head,
     pub(super) host: Option<IpAddr>,
+    pub(super) fence: Option<RequestFence<'a>>,
     pub(super) lookup: Lookup,
     pub(super) session: Arc<Session>,
     pub(super) access: Access,
@@ -100,6 +103,19 @@ impl RequestContext<'_> {
     /// A verdict for the transaction coordinator, which decides its precedence among other errors.
     pub(super) fn authorization(&self, verdict: Verdict) -> Authorization {
         verdict.map_or(Authorization::Denied, |()| self.rights().all)
+    }
+
+    /// Passes an authorized TV1 request through the connection fence. Call it before submitting any operation.
+    pub(super) fn admit_tv1(
+        &mut self,
+        id: &TransactionalId,
+        claim: Claim,
+        kind: RequestKind,
+    ) -> Result<(), RequestError> {
+        match &mut self.fence {
+            Some(fence) => fence.admit(id, claim, kind, self.now),
+            None => Ok(()),
+        }
     }
 
     /// The ID, host and port of each live broker that has the client's listener.

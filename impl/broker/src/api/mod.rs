@@ -85,6 +85,7 @@ use crate::state::config::NodeConfig;
 use crate::state::config_admin::ConfigAdmin;
 use crate::state::connections::ConnectionId;
 use crate::state::controller::Controller;
+use crate::state::fence::RequestFence;
 use crate::state::hooks::Hooks;
 use crate::state::ids::IdGenerator;
 use crate::state::jobs::Job;
@@ -126,9 +127,17 @@ pub(crate) fn handle(
                 api.check(head.version, &body)?;
             }
             let offsets_partitions = state.replicas.groups.partition_count();
+            // A follower applies no transactional request, and its client needs the redirect.
+            let has_fence = state.config.connection_fence && state.replicas.topics.is_leader;
             let cx = RequestContext {
                 head: &head,
                 host: state.connections.host(connection),
+                fence: has_fence.then(|| RequestFence {
+                    connection: state.connections.order(connection),
+                    fence: &mut state.connections.fence,
+                    coordinator: &state.coordinator,
+                    fenced: state.config.fenced_requests.clone(),
+                }),
                 lookup: request.lookup,
                 access: Access::new(
                     state.metadata.authorizer(),

@@ -1,5 +1,7 @@
 //! Produce. Its records are validated before the request reaches the node, in `state::checks`.
 
+use fencepost::connection_fence::RequestKind;
+use fencepost::coordinator::Claim;
 use fencepost::error_code::ErrorCode;
 use fencepost::partition::{Acks, CheckedRecords, Event, ProduceBatch, TransactionSupport};
 use fencepost::types::{ProducerEpoch, ProducerId, Timestamp, TopicPartition, TransactionalId};
@@ -82,6 +84,17 @@ pub(super) fn handle(
 
     let transactional_id = request.transactional_id.map(|id| TransactionalId::new(&id));
     let support = TransactionSupport::of_produce(cx.version());
+    if !support.supports_epoch_bump()
+        && let Some(id) = &transactional_id
+        && let Some((producer_id, epoch)) =
+            batches.iter().flatten().find_map(transactional_producer)
+    {
+        let claim = Claim {
+            producer_id: Some(producer_id),
+            producer_epoch: Some(epoch),
+        };
+        cx.admit_tv1(id, claim, RequestKind::Produce)?;
+    }
     let rejections = batches.into_iter().map(|batch| match batch {
         Ok(Admitted { at, acks, records }) => {
             cx.submit(Some(&at), |id| {

@@ -1,6 +1,8 @@
 //! TxnOffsetCommit (KIP-98, KIP-447, KIP-1319).
 
+use fencepost::connection_fence::RequestKind;
 use fencepost::group::{Event, TxnOffsetCommit};
+use fencepost::partition::TransactionSupport;
 use fencepost::types::{ProducerIdAndEpoch, TopicName, TopicPartition, TransactionalId};
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::txn_offset_commit_response::{
@@ -68,11 +70,17 @@ pub(super) fn handle(
         (_, None, _) => cx.reject(ResponseError::InvalidProducerIdMapping),
         (_, _, None) => cx.reject(ResponseError::InvalidProducerEpoch),
         (Ok(()), Some(producer_id), Some(producer_epoch)) => {
+            let transactional_id = TransactionalId::new(&request.transactional_id);
+            if verdict.is_ok()
+                && !TransactionSupport::of_txn_offset_commit(version).supports_epoch_bump()
+            {
+                cx.admit_tv1(&transactional_id, producer, RequestKind::TxnOffsetCommit)?;
+            }
             cx.submit_to_group(&request.group_id, |id, group| {
                 let commit = TxnOffsetCommit {
                     request: id,
                     version,
-                    transactional_id: TransactionalId::new(&request.transactional_id),
+                    transactional_id,
                     producer: ProducerIdAndEpoch {
                         producer_id,
                         producer_epoch,

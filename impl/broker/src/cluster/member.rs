@@ -42,6 +42,8 @@ pub struct Member {
     shards: ShardLinks,
     commands: Commands,
     clients: Clients,
+    /// Whether this node has led, or could have before its restart. Otherwise no client was ever directed to it.
+    may_have_led: bool,
     forwarded: ForwardedRequests,
     outputs: Vec<Output>,
 }
@@ -58,8 +60,10 @@ impl Member {
         config.topology = Topology::member(identity, timeouts.unreachable_after());
         config.credentials.set_may_be_stale(true);
         let node = config.topology.node;
+        let follower = Node::follower(config.clone(), clock, state)?;
         Ok(Self {
-            nodes: Nodes::new(Node::follower(config.clone(), clock, state)?),
+            may_have_led: follower.state().controller.is_founded(),
+            nodes: Nodes::new(follower),
             membership: Membership::new(node, config.endpoints(), timeouts, clock.elapsed),
             shards: ShardLinks::new(&identity.sharding, &timeouts),
             ids: Random::new(config.seed),
@@ -286,6 +290,11 @@ impl Member {
         for event in self.clients.opened() {
             leader.step(event, self.clock);
         }
+        // One of them may still deliver a request whose retry another leader has served (mutants N07 and N08).
+        if self.may_have_led {
+            leader.node.retire_connections();
+        }
+        self.may_have_led = true;
         self.nodes.leader = Some(leader);
         self.shards.elected(&mut self.nodes, self.clock.elapsed);
         info!(

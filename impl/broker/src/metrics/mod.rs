@@ -92,6 +92,7 @@ pub(crate) struct Metrics {
     quorum: quorum::QuorumMetrics,
     usage: usage::UsageMetrics,
     denials: Family<Request, Counter>,
+    fenced_requests: Counter,
     journal_bytes: Gauge,
     last_backup: Seconds,
     uptime: Seconds,
@@ -237,6 +238,12 @@ impl Metrics {
                 "Denied operations, one per resource; filtered listings do not count",
                 Family::default(),
             ),
+            fenced_requests: add(
+                all,
+                "fencepost_fenced_connections",
+                "Connections that were closed because their TV1 request may have belonged to an earlier transaction",
+                Counter::default(),
+            ),
             journal_bytes: add(
                 all,
                 "fencepost_journal_bytes",
@@ -333,6 +340,8 @@ impl Metrics {
         self.topics.set(gauge(node.topics));
         self.partitions.set(gauge(node.partitions));
         self.acls.set(gauge(node.acls));
+        let fenced = &self.fenced_requests;
+        fenced.inc_by(node.fenced_requests.saturating_sub(fenced.get()));
         for (api, total) in &node.denials {
             let counter = self.denials.get_or_create(&Request(*api));
             counter.inc_by(total.saturating_sub(counter.get()));

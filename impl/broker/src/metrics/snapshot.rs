@@ -49,6 +49,7 @@ pub(crate) struct Measured {
     pub(super) last_backup_ms: Option<i64>,
     /// Denied operations by API key.
     pub(crate) denials: BTreeMap<i16, u64>,
+    pub(crate) fenced_requests: u64,
     client_state: [usize; 3],
     pub(super) max_client_state_bytes: usize,
     now: Timestamp,
@@ -90,6 +91,7 @@ impl Measured {
                 .get(&Note::LastBackup)
                 .and_then(|text| text.parse().ok()),
             denials: state.config.denials.counts(),
+            fenced_requests: state.config.fenced_requests.count(),
             client_state: state.budget.measured(),
             max_client_state_bytes: state.config.max_client_state_bytes,
             now: state.timers.now(),

@@ -55,6 +55,10 @@ pub(crate) enum RequestError {
     Unencodable(String),
     #[error("Produce with acks=0 failed: {0}")]
     UnacknowledgedProduce(ResponseError),
+    #[error(
+        "the request may be late, because producer {0} has since used another connection or leader (transaction.connection.fence.enable)"
+    )]
+    RetiredConnection(i64),
     #[error("injected fault")]
     Injected,
 }

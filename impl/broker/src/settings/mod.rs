@@ -197,6 +197,8 @@ pub struct Settings {
     pub(crate) authorizer: AuthorizerConfig,
     /// `transaction.protocol.fixes.enable`.
     pub(crate) protocol_fixes: bool,
+    /// `transaction.connection.fence.enable`.
+    pub(crate) connection_fence: bool,
     pub(crate) any_replication_factor: bool,
     pub(crate) cluster: cluster::ClusterSettings,
     pub(crate) quorum: quorum::QuorumSettings,
@@ -255,6 +257,7 @@ impl Default for Settings {
             group_limits: dynamic::GroupLimits::default(),
             authorizer: AuthorizerConfig::default(),
             protocol_fixes: false,
+            connection_fence: true,
             any_replication_factor: false,
             cluster: cluster::ClusterSettings::default(),
             quorum: quorum::QuorumSettings::default(),

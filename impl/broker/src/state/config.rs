@@ -12,6 +12,7 @@ use fencepost_cluster::ShardId;
 use fencepost_storage::Config;
 
 use super::bounds::Bounds;
+use super::fence::FencedRequests;
 use super::topology::{Cluster, Topology};
 use crate::compat::Tamper;
 use crate::metadata_log::image::Image;
@@ -94,6 +95,9 @@ pub struct NodeConfig {
     pub(crate) delete_topics: bool,
     /// `transaction.protocol.fixes.enable`.
     pub(crate) protocol_fixes: bool,
+    /// `transaction.connection.fence.enable`.
+    pub(crate) connection_fence: bool,
+    pub(crate) fenced_requests: FencedRequests,
     /// Where the node publishes the SCRAM credentials for its connections.
     pub(crate) credentials: CredentialStore,
     /// The SCRAM credentials of a cluster that has none.
@@ -147,6 +151,8 @@ impl NodeConfig {
             denials: Denials::default(),
             delete_topics: true,
             protocol_fixes: false,
+            connection_fence: false,
+            fenced_requests: FencedRequests::default(),
             credentials: CredentialStore::default(),
             initial_credentials: ScramUsers::new(),
             any_replication_factor: false,
@@ -158,6 +164,12 @@ impl NodeConfig {
                 ("unclean.leader.election.enable", "false"),
             ]),
         }
+    }
+
+    /// For tests that run a node without `Settings`, in which it is the default: `transaction.connection.fence.enable`.
+    #[doc(hidden)]
+    pub fn enable_connection_fence(&mut self) {
+        self.connection_fence = true;
     }
 
     /// For tests that run a node without `Settings`: enables ACLs, with one super user.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 
 use bytes::Bytes;
+use fencepost::connection_fence::{ConnectionFence, ConnectionOrder};
 use fencepost_storage::Position;
 
 use super::checks::Request;
@@ -85,6 +86,7 @@ impl From<Output> for Outgoing {
 #[derive(Debug, Default)]
 struct Connection {
     host: Option<IpAddr>,
+    order: ConnectionOrder,
     is_busy: bool,
     /// Requests that still arrive are discarded.
     is_closing: bool,
@@ -99,11 +101,14 @@ pub(crate) struct Connections {
     /// Connections whose next request may start.
     ready: VecDeque<ConnectionId>,
     outputs: Vec<Output>,
+    pub(crate) fence: ConnectionFence,
 }
 
 impl Connections {
     pub(crate) fn opened(&mut self, id: ConnectionId, host: IpAddr) {
-        self.open.entry(id).or_default().host = Some(host);
+        let connection = self.open.entry(id).or_default();
+        connection.host = Some(host);
+        connection.order = self.fence.accept();
     }
 
     pub(crate) fn closed(&mut self, id: ConnectionId) {
@@ -112,6 +117,14 @@ impl Connections {
 
     pub(crate) fn host(&self, id: ConnectionId) -> Option<IpAddr> {
         self.open.get(&id)?.host
+    }
+
+    /// A connection that closed while its batch was being validated counts as the oldest.
+    pub(crate) fn order(&self, id: ConnectionId) -> ConnectionOrder {
+        let connection = self.open.get(&id);
+        connection
+            .map(|connection| connection.order)
+            .unwrap_or_default()
     }
 
     pub(crate) fn enqueue(&mut self, id: ConnectionId, request: Request) {

@@ -9,6 +9,7 @@ pub(crate) mod config_admin;
 pub(crate) mod connections;
 pub(crate) mod controller;
 pub(crate) mod data_loss;
+pub(crate) mod fence;
 pub(crate) mod fetches;
 pub(crate) mod following;
 mod former_placements;

@@ -19,7 +19,7 @@ use super::queue::Work;
 use super::shard_message::{Marker, ShardMessage, Transaction};
 use super::timers::Due;
 use super::topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use super::{State, group_log, txn_events, verification};
+use super::{State, fence, group_log, txn_events, verification};
 use crate::protocol::ResponseFrame;
 use crate::protocol::rejection::{RequestError, response_error};
 
@@ -66,6 +66,7 @@ impl<'a> Router<'a> {
     pub(crate) fn tick(&mut self, due: Due) {
         self.stop_waiting_for_shards();
         let State {
+            connections,
             queue,
             replicas,
             timers,
@@ -77,6 +78,7 @@ impl<'a> Router<'a> {
         queue.push(Input::RetryCompletions);
         if due.transactional_id_expiry {
             queue.push(Input::RemoveExpiredTransactionalIds);
+            connections.fence.expire(fence::MAX_IDLE_MS, timers.now());
         }
         if due.producer_expiry {
             for replica in replicas.topics.partitions_mut() {

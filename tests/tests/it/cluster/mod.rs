@@ -1,6 +1,7 @@
 //! Clusters of real processes, tested from outside. `.ci/nightly cluster` runs the ignored tests.
 
 pub(crate) mod clients;
+mod connection_fence;
 mod degraded;
 mod divergence;
 pub(crate) mod faults;

@@ -26,6 +26,12 @@ pub(super) const ALL: &[Definition] = &[
         "interval between checks for timed-out transactions"
     ),
     field!(
+        "transaction.connection.fence.enable",
+        BOOLEAN,
+        connection_fence,
+        "whether to close a connection whose TV1 request may belong to an earlier transaction; Kafka applies such a request"
+    ),
+    field!(
         "transaction.max.timeout.ms",
         INT_FROM_1,
         coordinator.transaction_max_timeout_ms,

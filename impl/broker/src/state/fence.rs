@@ -1,0 +1,87 @@
+//! Applies the [connection fence](fencepost::connection_fence) to the TV1 requests of a node.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use fencepost::connection_fence::{
+    ConnectionFence, ConnectionOrder, Request, RequestKind, Verdict,
+};
+use fencepost::coordinator::{Claim, Coordinator};
+use fencepost::types::{ProducerIdAndEpoch, Timestamp, TransactionalId};
+
+use crate::protocol::rejection::RequestError;
+
+/// How long the fence remembers an idle producer. TCP gives up on a stalled connection long before that.
+pub(super) const MAX_IDLE_MS: i64 = 24 * 60 * 60 * 1000;
+
+/// Counts the requests that the fence has stopped. Clones share the count, so it survives a change of leader.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct FencedRequests(Arc<AtomicU64>);
+
+impl FencedRequests {
+    pub(crate) fn count(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+}
+
+/// The fence, borrowed for one request.
+pub(crate) struct RequestFence<'a> {
+    pub(crate) fence: &'a mut ConnectionFence,
+    pub(crate) connection: ConnectionOrder,
+    pub(crate) coordinator: &'a Coordinator,
+    pub(crate) fenced: FencedRequests,
+}
+
+impl RequestFence<'_> {
+    /// Fails if the request may belong to an earlier transaction.
+    pub(crate) fn admit(
+        &mut self,
+        id: &TransactionalId,
+        claim: Claim,
+        kind: RequestKind,
+        now: Timestamp,
+    ) -> Result<(), RequestError> {
+        let (Some(producer_id), Some(producer_epoch)) = (claim.producer_id, claim.producer_epoch)
+        else {
+            return Ok(());
+        };
+        let producer = ProducerIdAndEpoch {
+            producer_id,
+            producer_epoch,
+        };
+        // Such a request gets Kafka's error, and must neither use memory nor displace the real epoch.
+        if !self.may_be_current(id, producer, kind) {
+            return Ok(());
+        }
+        let request = Request {
+            connection: self.connection,
+            transactional_id: id,
+            producer,
+            kind,
+        };
+        match self.fence.admit(request, now) {
+            Verdict::Serve => Ok(()),
+            Verdict::Close => {
+                self.fenced.0.fetch_add(1, Ordering::Relaxed);
+                Err(RequestError::RetiredConnection(producer_id.get()))
+            }
+        }
+    }
+
+    fn may_be_current(
+        &self,
+        id: &TransactionalId,
+        producer: ProducerIdAndEpoch,
+        kind: RequestKind,
+    ) -> bool {
+        let Ok(partition) = self.coordinator.owner(id) else {
+            // Another shard has the coordinator, and verifies a write later.
+            return matches!(kind, RequestKind::Produce | RequestKind::TxnOffsetCommit);
+        };
+        partition.get(id).is_some_and(|slot| {
+            let stored = slot.current();
+            stored.producer_id == producer.producer_id
+                && stored.producer_epoch == Some(producer.producer_epoch)
+        })
+    }
+}
