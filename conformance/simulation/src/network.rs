@@ -30,6 +30,8 @@ struct Link {
     responses: VecDeque<Bytes>,
     /// Whether the client still considers it open.
     is_open: bool,
+    /// Whether the client has received a response on it.
+    has_responded: bool,
     /// Whether it still delivers requests and responses, respectively.
     carries: (bool, bool),
     /// The arrival time of the last frame in each direction: to the broker, and to the client.
@@ -43,7 +45,7 @@ pub(crate) struct Network {
     next: u64,
     random: Random,
     /// Whether a request may arrive after its client has closed the connection and retried on another. Before
-    /// `transaction.version` 2, such a duplicate can end the wrong transaction, whatever the broker does.
+    /// `transaction.version` 2, that is safe only on a connection that the broker has accepted, so it is left to [`Self::stall`].
     late_copies: bool,
     /// The additional one-way delay, and the time per byte.
     link: (Duration, Duration),
@@ -86,6 +88,7 @@ impl Network {
             process: None,
             responses: VecDeque::new(),
             is_open: true,
+            has_responded: false,
             carries: (true, true),
             last: (arrives, arrives),
         };
@@ -162,7 +165,10 @@ impl Network {
             return None;
         }
         match reply {
-            Reply::Frame(bytes) => link.responses.push_back(bytes),
+            Reply::Frame(bytes) => {
+                link.has_responded = true;
+                link.responses.push_back(bytes);
+            }
             Reply::Nothing => return None,
             Reply::Close => (link.is_open, link.carries.1) = (false, false),
         }
@@ -205,6 +211,20 @@ impl Network {
                     ScheduledEvent::ClosedByBroker(*id),
                 );
             }
+        }
+    }
+
+    /// Sometimes disconnects the client at once, and delays the request that it is about to send.
+    pub(crate) fn stall(&mut self, id: ConnectionId, queue: &mut EventQueue) {
+        // A real client has exchanged ApiVersions, so the broker has accepted its connection.
+        if let Some(link) = self.links.get_mut(&id)
+            && link.has_responded
+            && self.random.chance(10)
+        {
+            let delay = Duration::from_micros(self.random.below(MAX_QUEUED_LATENCY));
+            link.last.0 = link.last.0.max(queue.now() + delay);
+            link.carries.1 = false;
+            queue.after(Duration::from_micros(1), ScheduledEvent::ClosedByBroker(id));
         }
     }
 

@@ -10,6 +10,8 @@ use crate::threads::Threads;
 
 /// One seed in this many runs the basic workload unchanged.
 const BASIC_EVERY: u64 = 5;
+/// One in four of those seeds also stalls TV1 requests.
+const STALLS_EVERY: u64 = 4 * BASIC_EVERY;
 
 /// What a seed adds to its [`Plan`]. The default adds nothing.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +31,8 @@ pub(crate) struct Swarm {
     pub bounds: Option<u64>,
     /// Whether a member of a cluster takes several inputs before it sends anything, as it does under load.
     pub batches_inputs: bool,
+    /// Whether some TV1 requests arrive long after their retry, where only the connection fence stops them.
+    pub stalls_requests: bool,
     pub threads: Threads,
 }
 
@@ -97,7 +101,10 @@ impl Swarm {
     /// The choices of the plan's seed. Removes from the plan what they replace or contradict.
     pub(crate) fn new(plan: &mut Plan) -> Self {
         if plan.seed.is_multiple_of(BASIC_EVERY) {
-            return Self::default();
+            return Self {
+                stalls_requests: plan.seed % STALLS_EVERY == STALLS_EVERY - BASIC_EVERY,
+                ..Self::default()
+            };
         }
         let random = &mut plan.random(6);
         let roles = [
@@ -119,6 +126,7 @@ impl Swarm {
         let internal = &mut plan.random(12);
         let mut swarm = Self {
             is_enabled: true,
+            stalls_requests: false,
             bounds: internal.chance(40).then(|| internal.number()),
             batches_inputs: internal.chance(35),
             threads: Threads {

@@ -35,6 +35,7 @@ impl Settings {
         node.producer_id_block = 3;
         node.held_bytes = plan.held_bytes;
         node.tamper = plan.tamper;
+        node.enable_connection_fence();
         node.set_bounds(swarm.bounds());
         if swarm.has(Role::SecurityAdministrator) {
             node.enable_authorizer("User:ANONYMOUS");

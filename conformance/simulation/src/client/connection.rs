@@ -121,6 +121,14 @@ impl Connection {
         }
     }
 
+    /// In a run that stalls TV1 requests, the next one may arrive after its retry.
+    pub(super) fn may_stall(&self) {
+        let shared = &mut *self.context.shared.borrow_mut();
+        if shared.swarm.stalls_requests && !self.context.version.supports_epoch_bump() {
+            shared.network.stall(self.id, &mut shared.queue);
+        }
+    }
+
     /// Waits for the response to the oldest in-flight request.
     pub(crate) async fn receive_response<R: Request>(
         &self,

@@ -287,11 +287,12 @@ impl Session {
         if let Some(version) = version {
             frame = frame.map(|it| with_version(&it, version));
         }
-        let sent = self
-            .connections
-            .to(&self.coordinator(&request))
-            .await
-            .send(frame);
+        let connection = self.connections.to(&self.coordinator(&request)).await;
+        // The late copy of a first InitProducerId fences its sender, as on Kafka.
+        if !matches!(request, Request::InitProducerId { .. }) {
+            connection.may_stall();
+        }
+        let sent = connection.send(frame);
         InFlight::Request(request, sent)
     }
 
@@ -305,10 +306,9 @@ impl Session {
         };
         compress(&mut request, batch.batch.0 + u64::from(self.process));
         let version = wire::produce_version(batch.version);
-        self.connections
-            .to(&leader(batch))
-            .await
-            .send_request(version, &request)
+        let connection = self.connections.to(&leader(batch)).await;
+        connection.may_stall();
+        connection.send_request(version, &request)
     }
 
     /// Waits for a response, and converts it to an input of the `TransactionManager`.
