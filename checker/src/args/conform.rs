@@ -23,7 +23,7 @@ pub(crate) enum ConformProfile {
 /// `fencepost conform`.
 #[derive(Clone, Debug, Args)]
 #[command(mut_args = help::grouped(&[
-    ("Compare our state machines with the model", "scenario rules profile traces"),
+    ("Compare our state machines with the model", "scenario rules profile traces verbose"),
     ("Compare Kafka's coordinator with the model", "kafka-classes rule"),
     ("Test a broker over the wire", "bootstrap command-config kafka serve transaction-version probe"),
     ("Select a broker's cases", "walk seed parallel level list"),
