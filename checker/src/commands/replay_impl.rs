@@ -2,9 +2,10 @@
 
 use fencepost_lockstep::{self as lockstep, Divergence, GroupCase, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::Source;
+use fencepost_model::model::{Model, Source};
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::traces::{self, Trace};
+use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::mutants;
 use fencepost_spec::trace::{Expect, Line, TraceFile};
 use serde::Serialize;
@@ -200,10 +201,13 @@ fn sentence(file: &Trace, happened: &Outcome) -> String {
 /// A sentence for each step, up to one that the model does not enable.
 fn sentences(file: &TraceFile) -> Vec<String> {
     match lockstep::trace_actions(file) {
-        Ok(actions) => actions
-            .iter()
-            .map(|action| action.sentence(false))
-            .collect(),
+        Ok(actions) => {
+            let model = ExtendedWorld::new(file.scenario, file.rules);
+            actions
+                .iter()
+                .map(|action| model.headline(action).to_string())
+                .collect()
+        }
         Err(disabled) => sentences(&TraceFile {
             lines: file.lines[..disabled.step - 1].to_vec(),
             ..file.clone()

@@ -28,7 +28,7 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
         }
         div.sequence { (PreEscaped(svg(&Chart::excerpt(run, &shown), "Key steps", "cause"))) }
         @if let Some(mechanism) = cause.as_ref().and_then(|cause| cause.mechanism) { p { b { "Why: " } (mechanism) } }
-        @if let Some(setting) = run.setting { p { b { "Setting: " } (setting) } }
+        @if let Some(setting) = &run.setting { p { b { "Setting: " } (setting) } }
         p { b { "Property: " } (row.says) }
     })
 }

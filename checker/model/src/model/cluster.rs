@@ -8,7 +8,7 @@ use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
 use crate::notation::{self, Actor, Event, Meaning, Row};
-use fencepost_spec::cluster::{self, Action, CATALOGUE, Cluster, Entry, MUTANTS, State};
+use fencepost_spec::cluster::{self, Action, CATALOGUE, Cluster, Election, Entry, MUTANTS, State};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::journal::Node;
@@ -23,9 +23,9 @@ impl Model for Cluster {
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
-    const SETTING: Option<&str> = Some(
-        "One broker, the Raft leader, is the coordinator and leads every partition. A write is committed once a majority of the replicas has it, and each replica applies it to its own logs later. A term is one leader's time in office. One step may take a transaction from its decision to its completion.",
-    );
+    fn setting(&self) -> Option<String> {
+        Some("One broker, the Raft leader, is the coordinator and leads every partition. A write is committed once a majority of the replicas has it, and each replica applies it to its own logs later. A term is one leader's time in office. If a step logs several entries, only the last is shown.".to_owned())
+    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Cluster).collect()
@@ -92,6 +92,22 @@ impl Model for Cluster {
                 format!("replicates {records} write(s) to a majority"),
                 Meaning::Landmark,
             ),
+            Action::Elect(election, records) => {
+                let change = match election {
+                    Election::Partition => {
+                        "the leader is cut off, and does not know that it is replaced"
+                    }
+                    Election::Rejoin => "the deposed leader is elected again",
+                    _ => "the leader stops or resigns",
+                };
+                Row::at(
+                    Actor::named("Raft"),
+                    format!(
+                        "{change}; the new leader has {records} of the writes that were under way"
+                    ),
+                    Meaning::Landmark,
+                )
+            }
             Action::Apply | Action::CommitTerm => {
                 Row::at(Actor::named("Raft"), action.description(), Meaning::Routine)
             }

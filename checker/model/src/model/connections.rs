@@ -19,9 +19,9 @@ const PRODUCER: ProducerIndex = ProducerIndex(0);
 impl Model for Connections {
     type Entry = Entry;
 
-    const SETTING: Option<&str> = Some(
-        "P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. The broker's connection fence retires the connections that may hold a late request, and closes one instead of serving it.",
-    );
+    fn setting(&self) -> Option<String> {
+        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. The broker's connection fence retires the connections that may hold a late request, and closes one instead of serving it.".to_owned())
+    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Connections).collect()

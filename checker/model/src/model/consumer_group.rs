@@ -17,9 +17,9 @@ use fencepost_spec::types::ProducerIndex;
 impl Model for ConsumerGroup {
     type Entry = Entry;
 
-    const SETTING: Option<&str> = Some(
-        "P, Q and R are members of one consumer group, and p0 and p1 are its input. A heartbeat returns a member's partitions and its member epoch, by which the group recognizes outdated offset commits (KIP-848).",
-    );
+    fn setting(&self) -> Option<String> {
+        Some("P, Q and R are members of one consumer group, and p0 and p1 are its input. A heartbeat returns a member's partitions and its member epoch, by which the group recognizes outdated offset commits (KIP-848).".to_owned())
+    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::ConsumerGroup).collect()

@@ -37,7 +37,7 @@ pub trait Model:
     const PROPERTIES: &[&str] = NAMES;
 
     /// What a reader who knows only Kafka's protocol needs in order to follow its steps.
-    const SETTING: Option<&str> = None;
+    fn setting(&self) -> Option<String>;
 
     fn scenarios() -> Vec<Source>;
 

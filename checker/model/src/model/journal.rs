@@ -7,12 +7,12 @@ use super::world::Inner;
 use crate::bounds::Bounds;
 use crate::harm::{self, Harm, History};
 use crate::modes::Codec;
-use crate::notation::{self, Actor, Event, Meaning, Row};
+use crate::notation::{self, Actor, Event, Meaning, Names, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::journal::mutants::{self, Expect, MUTANTS};
-use fencepost_spec::journal::{Action, Node, State, facts};
+use fencepost_spec::journal::{Action, Node, Record, State, facts};
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::trace::{Fact, Line};
@@ -23,9 +23,9 @@ impl Model for Node {
 
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
-    const SETTING: Option<&str> = Some(
-        "One broker is the coordinator and leads every partition. It appends each write to one file, its journal. A power loss keeps only what was fsynced. One step may take a transaction from its decision to its completion.",
-    );
+    fn setting(&self) -> Option<String> {
+        Some("One broker is the coordinator and leads every partition. It appends each write to one file, its journal. A power loss keeps only what was fsynced. If a step logs several entries, only the last is shown.".to_owned())
+    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Journal).collect()
@@ -134,12 +134,20 @@ impl Model for Node {
     }
 
     fn event(&self, action: &Action, [before, after]: [&State; 2]) -> Event {
-        journal_event(
-            &self.world,
-            self.headline(action),
-            [before, after],
-            "fsynced",
-        )
+        let mut headline = self.headline(action);
+        if let Action::Flush(count) = *action {
+            let flushed = before
+                .journal
+                .unflushed
+                .iter()
+                .take(count.into())
+                .map(|record| match record {
+                    Record::Transaction(_, entry) => self.world.entry(entry.as_ref()),
+                    other => other.to_string(),
+                });
+            headline.text = format!("fsyncs {}", Vec::from_iter(flushed).join("; "));
+        }
+        journal_event(&self.world, headline, [before, after], "fsynced")
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
@@ -193,6 +201,25 @@ pub(super) fn journal_event(
             text,
             Meaning::Internal,
         ));
+    }
+    for waiting in &before.journal.waiting {
+        let is_held = after
+            .journal
+            .waiting
+            .iter()
+            .any(|held| held.answer == waiting.answer);
+        if !is_held && after.world.network.contains(&waiting.answer) {
+            let response = notation::delivery(world, waiting.answer);
+            let text = format!(
+                "sends the \"{}\" that it has held for {}",
+                response.text, response.actor
+            );
+            event.effects.extend(
+                response
+                    .sender
+                    .map(|sender| Row::at(sender, text, Meaning::Internal)),
+            );
+        }
     }
     event
 }

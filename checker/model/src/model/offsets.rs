@@ -18,9 +18,9 @@ const MEMBER: Actor = Actor::Producer(ProducerIndex(0));
 impl Model for Group {
     type Entry = Entry;
 
-    const SETTING: Option<&str> = Some(
-        "P consumes topics as a member of a group. Each transaction processes the next record of each topic, and commits the offsets after them.",
-    );
+    fn setting(&self) -> Option<String> {
+        Some("P consumes topics as a member of a group. Each transaction processes the next record of each topic, and commits the offsets after them.".to_owned())
+    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Offsets).collect()

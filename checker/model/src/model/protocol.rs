@@ -29,6 +29,13 @@ impl Model for ExtendedWorld {
 
     const PROPERTIES: &[&str] = NAMES;
 
+    fn setting(&self) -> Option<String> {
+        if self.world.rules.verification {
+            return None;
+        }
+        Some("Verification is off: under TV1, a leader appends a batch without asking the coordinator.".to_owned())
+    }
+
     fn scenarios() -> Vec<Source> {
         scenario::all().map(Source::Protocol).collect()
     }

@@ -22,9 +22,9 @@ use fencepost_spec::world::{self, World};
 impl Model for Replicas {
     type Entry = Entry;
 
-    const SETTING: Option<&str> = Some(
-        "One partition has several replicas, and replica 0 leads first. The ISR is the set of replicas that are in sync. Compaction keeps only the last record of each key, and all records here have the same key.",
-    );
+    fn setting(&self) -> Option<String> {
+        Some("One partition has several replicas, and replica 0 leads first. The ISR is the set of replicas that are in sync. Compaction keeps only the last record of each key, and all records here have the same key.".to_owned())
+    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Replicas).collect()

@@ -18,9 +18,16 @@ use fencepost_spec::world::{self, World};
 impl Model for Shards {
     type Entry = Entry;
 
-    const SETTING: Option<&str> = Some(
-        "The cluster has two shards. A shard is a group of replicas with its own leader and its own partitions. Shard 0 also has the coordinator. The controller creates and deletes topics, and each shard copies that metadata later.",
-    );
+    fn setting(&self) -> Option<String> {
+        let shards = self.assignment(&self.initial()).into_iter().enumerate();
+        let placement = Vec::from_iter(
+            shards.map(|(partition, shard)| format!("p{partition} on shard {shard}")),
+        );
+        Some(format!(
+            "A shard is a group of replicas with its own leader and partitions. The coordinator is on shard 0, {}. Messages from one shard to the other arrive in order. A controller creates and deletes topics, and each shard learns of that later.",
+            placement.join(", ")
+        ))
+    }
 
     fn scenarios() -> Vec<Source> {
         CATALOGUE.iter().map(Source::Shards).collect()
@@ -100,15 +107,7 @@ impl Model for Shards {
     }
 
     fn headline(&self, action: &Action) -> Row {
-        let delivery = |message| {
-            notation::headline(
-                &self.world,
-                &world::Action::Deliver {
-                    message,
-                    broker: None,
-                },
-            )
-        };
+        let delivery = |message| notation::delivery(&self.world, message);
         let controller = |text| Row::at(Actor::named("controller"), text, Meaning::Landmark);
         match *action {
             Action::Step(step) => notation::headline(&self.world, &step),
@@ -130,6 +129,11 @@ impl Model for Shards {
             Action::Shard(number, shards::Event::ElectUpToDate) => Row::at(
                 shard(number),
                 "elects a leader that also has the unreplicated writes",
+                Meaning::Landmark,
+            ),
+            Action::Shard(number, shards::Event::FenceProducers) => Row::at(
+                shard(number),
+                "fences the producers from before the recovery",
                 Meaning::Landmark,
             ),
             Action::Shard(number, event) => {
@@ -156,6 +160,11 @@ impl Model for Shards {
             [&before.world, &after.world],
             &responses,
         );
+        for number in 0..2 {
+            event
+                .effects
+                .extend(traffic(&self.world, number, action, [before, after]));
+        }
         if before.consumer_offsets() != after.consumer_offsets() {
             let (committed, position) = after.consumer_offsets();
             let text = format!(
@@ -222,6 +231,38 @@ impl Model for Shards {
 
 fn shard(number: u8) -> Actor {
     Actor::named(format!("shard {number}"))
+}
+
+/// The messages to a shard that a step sends or loses.
+fn traffic(world: &World, to: u8, action: &Action, states: [&State; 2]) -> Vec<Row> {
+    let [mut lost, queued] =
+        states.map(|state| Vec::from_iter(state.in_flight(to.into()).map(|(message, _)| message)));
+    if let Action::Receive(received, _) = action
+        && let Some(at) = lost.iter().position(|message| message == received)
+    {
+        lost.remove(at);
+    }
+    let label = |message| notation::delivery(world, message).text;
+    let mut rows = Vec::new();
+    for (position, message) in queued.iter().enumerate() {
+        if let Some(at) = lost.iter().position(|old| old == message) {
+            lost.remove(at);
+            continue;
+        }
+        let mut text = format!("sends \"{}\" to shard {to}", label(*message));
+        if position > 0 {
+            text += &format!(", behind \"{}\"", label(queued[position - 1]));
+        }
+        rows.push(Row::at(shard(1 - to), text, Meaning::Routine));
+    }
+    for message in lost {
+        rows.push(Row::at(
+            shard(to),
+            format!("never receives \"{}\"", label(message)),
+            Meaning::Landmark,
+        ));
+    }
+    rows
 }
 
 /// In the scenarios with a backup, each transaction writes to every partition.

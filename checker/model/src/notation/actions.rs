@@ -165,6 +165,11 @@ pub(crate) fn headline(world: &World, action: &Action) -> Row {
     }
 }
 
+/// The headline of a message's arrival.
+pub(crate) fn delivery(world: &World, message: Message) -> Row {
+    messages::row(world, message, Actor::Coordinator(None))
+}
+
 /// Completes a headline with what the states before and after its step show. `sent` are the messages that leave in the step.
 pub(crate) fn event(
     world: &World,

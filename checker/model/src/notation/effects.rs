@@ -137,6 +137,9 @@ impl Effects<'_> {
                         Internal,
                     );
                 }
+                Some(Stage::WritingMarkers { awaiting, .. }) if awaiting.is_empty() => {
+                    self.add(&actor, "has a response to every marker", Internal)
+                }
                 Some(Stage::WritingMarkers { awaiting, .. }) => self.add(
                     &actor,
                     format!(
@@ -146,7 +149,7 @@ impl Effects<'_> {
                     Internal,
                 ),
                 Some(Stage::Abandoned) => {
-                    self.add(&actor, "leaves its change of state unfinished", Routine)
+                    self.add(&actor, format!("stops its work on {entry}"), Routine)
                 }
                 None if was.metadata == is.metadata && !has_loaded => {
                     self.add(&actor, "cancels its change of state", Routine)

@@ -111,7 +111,7 @@ impl Names for World {
                 format!("pending offset {} of {transaction}", record.payload.0)
             }
             RecordKind::Data if record.ghost == Ghost::NONE => format!(
-                "record {} of producer ID {}",
+                "non-transactional record {} of producer ID {}",
                 record.payload.0, record.identity.producer_id.0
             ),
             RecordKind::Data if record.transactional => format!("record of {transaction}"),

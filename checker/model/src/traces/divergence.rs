@@ -28,7 +28,9 @@ pub(super) fn divergence<M: Model>(
         ));
     }
     let Some(next) = next else {
-        return Some(format!("without {change}, this step could not happen now"));
+        return Some(format!(
+            "without {change}, this step would not be allowed here"
+        ));
     };
     let actual = model.event(&action, [before, after]);
     let correct = unmodified.event(&action, [before, &next]);
@@ -40,6 +42,26 @@ pub(super) fn divergence<M: Model>(
             (None, None) => format!("{change} takes effect here"),
         },
     )
+}
+
+/// For a change that only removes steps: the last step of the run after which the unmodified model has one more, and that one.
+pub(super) fn missing_step<M: Model>(
+    model: &M,
+    unmodified: &M,
+    states: &[M::State],
+) -> Option<(usize, Row)> {
+    states[1..]
+        .iter()
+        .enumerate()
+        .rev()
+        .find_map(|(at, state)| {
+            let possible = model.successors(state);
+            let (action, _) = unmodified
+                .successors(state)
+                .into_iter()
+                .find(|(action, _)| possible.iter().all(|(other, _)| other != action))?;
+            Some((at, unmodified.headline(&action)))
+        })
 }
 
 /// Rows of `event` that `other` lacks. Bookkeeping counts only if nothing else differs.

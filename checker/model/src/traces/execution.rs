@@ -10,8 +10,8 @@ use fencepost_spec::trace::{Change, Fact, Line, changes};
 use fencepost_spec::world;
 
 pub struct Execution {
-    /// [`Model::SETTING`].
-    pub setting: Option<&'static str>,
+    /// [`Model::setting`].
+    pub setting: Option<String>,
     pub steps: Vec<Step>,
     /// The initial state, then the state after each step.
     pub states: Vec<Vec<Fact>>,
@@ -41,13 +41,10 @@ pub struct Step {
     pub divergence: Option<String>,
     /// The parts of a `find` condition that it makes true.
     pub satisfies: Vec<String>,
-    /// The indexes of the earlier steps that determine its outcome, latest first. Only a replay computes them.
-    pub(super) depends_on: Vec<usize>,
     /// Whether its message was overtaken: had it arrived earlier, the outcome would have differed.
     pub(super) is_overtaken: bool,
-    /// The index of the step that violates an invariant, if this is the last to determine that step's outcome.
-    pub(super) decides: Option<usize>,
-    /// What a repair of the scenario's known violations would change, in the first and the last step that it affects.
+    /// What a repair of the scenario's known violations would change, in the first and the last step that it affects. Or the
+    /// step that a mutant keeps from following this one.
     pub(super) defect: Option<String>,
 }
 
@@ -68,9 +65,7 @@ impl Execution {
             violates: Id::in_mask(masks[at + 1] & !masks[at]).collect(),
             divergence: None,
             satisfies: Vec::new(),
-            depends_on: Vec::new(),
             is_overtaken: false,
-            decides: None,
             defect: None,
         };
         let violated: Vec<_> = Id::in_mask(masks[actions.len()]).collect();
@@ -88,7 +83,7 @@ impl Execution {
             actors: states.iter().filter_map(M::actors).cloned().collect(),
             harms: Vec::new(),
             sought: None,
-            setting: M::SETTING,
+            setting: model.setting(),
             blamed: blamed.collect(),
             states: facts,
             violated,
@@ -149,10 +144,7 @@ impl Step {
         let Event { headline, effects } = &self.event;
         let mut rows = Vec::from_iter(effects.iter().filter(|row| !row.is_internal()));
         if rows.is_empty()
-            && (self.divergence.is_some()
-                || self.defect.is_some()
-                || self.decides.is_some()
-                || !self.violates.is_empty())
+            && (self.divergence.is_some() || self.defect.is_some() || !self.violates.is_empty())
         {
             rows.extend(
                 effects
@@ -170,15 +162,6 @@ impl Step {
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::from_iter(self.divergence.clone());
         remarks.extend(self.defect.clone());
-        if let Some(decided) = self.decides
-            && remarks.is_empty()
-            && !self.is_visible()
-        {
-            remarks.push(format!(
-                "this determines the outcome of step {}",
-                decided + 1
-            ));
-        }
         remarks.extend(
             self.satisfies
                 .iter()

@@ -69,7 +69,6 @@ impl Selection<'_> {
     fn is_unusual(&self, at: usize) -> bool {
         let steps = &self.run.steps;
         let step = &steps[at];
-        let violates = |step: &Step| self.property.is_none_or(|id| step.violates.contains(&id));
         // A liveness property is violated by the whole last state, not by the step that happens to come last.
         let is_liveness = self
             .property
@@ -86,9 +85,6 @@ impl Selection<'_> {
             || is_late
             || step.defect.is_some()
             || !step.satisfies.is_empty()
-            || step
-                .decides
-                .is_some_and(|decided| violates(&steps[decided]))
             || [
                 steps.iter().position(diverges),
                 steps.iter().rposition(diverges),

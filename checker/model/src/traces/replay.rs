@@ -1,7 +1,7 @@
 //! Runs a trace on its model.
 
-use super::causality::trace_dependencies;
-use super::divergence::divergence;
+use super::causality::mark_overtaken;
+use super::divergence::{divergence, missing_step};
 use super::execution::Execution;
 use super::file::Trace;
 use crate::exit::Failure;
@@ -71,7 +71,7 @@ fn replay_on<M: Model>(
         states.push(state);
     }
     let mut execution = Execution::of(model, &actions, &states);
-    trace_dependencies(model, &actions, &states, &mut execution);
+    mark_overtaken(model, &actions, &states, &mut execution);
     if let Some(modification) = trace.target.modification() {
         let unmodified = M::unmodified(entry, trace.target);
         for (at, step) in execution.steps.iter_mut().enumerate() {
@@ -82,6 +82,12 @@ fn replay_on<M: Model>(
                 actions[at],
                 [&states[at], &states[at + 1]],
             );
+        }
+        if !execution.diverges()
+            && let Some((at, row)) = missing_step(model, &unmodified, &states)
+        {
+            execution.steps[at].defect =
+                Some(format!("without {modification}, this could follow: {row}"));
         }
     } else if !execution.violated.is_empty() {
         let mut mark = |remark: &dyn Fn(usize) -> Option<String>| {

@@ -76,7 +76,7 @@ pub fn brief(run: &Execution, property: Option<Id>) -> String {
 }
 
 fn setting(run: &Execution) -> String {
-    run.setting.map_or_else(String::new, |setting| {
+    run.setting.as_ref().map_or_else(String::new, |setting| {
         wrap::after("  Setting: ", setting) + "\n"
     })
 }

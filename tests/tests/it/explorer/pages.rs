@@ -94,7 +94,7 @@ fn a_mutant_opens_at_the_last_step_of_its_counterexample_in_every_process() {
     );
     let chart = chosen["svg"].as_str().expect("a chart");
     assert_eq!(chart.matches("data-step=").count() as u64, steps);
-    assert!(chart.contains("last_stable_offset") && chart.contains("class=\"step marker\""));
+    assert!(chart.contains("last stable ") && chart.contains("class=\"step marker\""));
 
     let again = Explorer::start(&["late", "--rules", "tv1", "--mutant", "M08", "--at", "S1"]);
     assert_eq!(url(&again), opened);
