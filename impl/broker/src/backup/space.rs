@@ -84,7 +84,8 @@ impl<'a> Space<'a> {
         let Some(allowed) = stored_bytes(disk, &needed)?.checked_sub(bytes) else {
             return Ok(false);
         };
-        let mut oldest = pruner.generations().to_vec().into_iter();
+        let generations = pruner.generations().to_vec();
+        let mut oldest = generations.iter();
         loop {
             pruner.sweep(needed.clone())?;
             if stored_bytes(disk, &needed)? <= allowed {

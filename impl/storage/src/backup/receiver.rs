@@ -183,7 +183,8 @@ impl Receiver {
         {
             self.close_piece()?;
         }
-        if !self.index.0.contains_key(&file) {
+        let is_first_part = !self.index.0.contains_key(&file);
+        if is_first_part {
             // The sender splits only large files, so a small first part is the whole file. Only a log can grow later.
             if bytes.len() <= MAX_INLINE_BYTES && !is_log(&file) {
                 self.index.0.insert(file, Stored::Inline(bytes.into()));

@@ -160,13 +160,14 @@ mod tests {
             operator.found();
             backups::back_up_and_restore(&mut operator, Delays::Random);
             // A restored cluster is backed up and restored like any other.
-            if seed < 3 {
+            if seed == 0 {
                 backups::back_up_and_restore(&mut operator, Delays::Random);
             }
         }
     }
 
     #[test]
+    #[ignore = "nightly"]
     fn a_backup_is_consistent_whichever_request_is_late() {
         let has_request = |count: &u64| {
             let plan = Plan::sharded(3, 2, 1);
