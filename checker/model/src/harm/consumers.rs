@@ -208,7 +208,9 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
             format!("The group commits {name}, {reason}. The next owner of the input will skip an input record.")
         } else if was_received {
             format!("A read_committed consumer has received the {name}, {reason}.")
-        } else {
+        } else if !is_visible(run, &write) {
+ format!("Once the last stable offset has passed it, a read_committed consumer will receive the {name}, {reason}.")
+ } else {
             format!("A read_committed consumer would now receive the {name}, {reason}.")
         };
         Some(Harm::to(&[ghost], text))

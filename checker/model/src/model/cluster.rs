@@ -24,7 +24,7 @@ impl Model for Cluster {
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
     fn setting(&self) -> Option<String> {
-        Some("One broker, the Raft leader, is the coordinator and leads every partition. A write is committed once a majority of the replicas has it, and each replica applies it to its own logs later. A term is one leader's time in office. If a step logs several entries, only the last is shown.".to_owned())
+        Some("One broker, the Raft leader, is the coordinator and leads every partition. A write is safe, which Raft calls committed, once a majority of the replicas has it, and each replica applies it to its own logs later. A term is one leader's time in office. If a step logs several entries, only the last is shown.".to_owned())
     }
 
     fn scenarios() -> Vec<Source> {
@@ -102,12 +102,20 @@ impl Model for Cluster {
                 };
                 Row::at(
                     Actor::named("Raft"),
-                    format!(
-                        "{change}; the new leader has {records} of the writes that were under way"
-                    ),
+                    format!("{change}; the new leader inherits {records} pending write(s)"),
                     Meaning::Landmark,
                 )
             }
+            Action::FallBehind => Row::at(
+                Actor::named("Raft"),
+                "the replica that will lead next falls behind, and must later install a snapshot of the leader's data",
+                Meaning::Landmark,
+            ),
+            Action::Load => Row::at(
+                Actor::named("Raft"),
+                "the new leader starts to serve from its own logs",
+                Meaning::Landmark,
+            ),
             Action::Apply | Action::CommitTerm => {
                 Row::at(Actor::named("Raft"), action.description(), Meaning::Routine)
             }

@@ -7,7 +7,7 @@ use crate::bounds::Bounds;
 use crate::harm::{Harm, History};
 use crate::notation::{Actor, Event, Meaning, Row, nth_transaction};
 use fencepost_spec::connections::{
-    self, Action, CATALOGUE, Connections, Entry, Log, MUTANTS, Request, State,
+    self, Action, Api, CATALOGUE, Connections, Entry, Log, MUTANTS, Request, State,
 };
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
@@ -20,7 +20,7 @@ impl Model for Connections {
     type Entry = Entry;
 
     fn setting(&self) -> Option<String> {
-        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. The broker's connection fence retires the connections that may hold a late request, and closes one instead of serving it.".to_owned())
+        Some("P uses TV1, and each of its transactions writes one record and one consumer offset. A connection delivers in order, even after P has left it. This broker has a connection fence, which Kafka lacks. It retires each connection that may hold a late request. If a request arrives on a retired connection, the broker closes that connection and applies nothing.".to_owned())
     }
 
     fn scenarios() -> Vec<Source> {
@@ -106,6 +106,28 @@ impl Model for Connections {
             headline: self.headline(action),
             effects: stored(&before.log, &after.log),
         };
+        if let Action::TimeOut(id) | Action::Abandon(id) = *action {
+            for (next, _) in self.successors(before) {
+                if let Action::Receive(connection, request) = next
+                    && connection == id
+                {
+                    let text = format!("leaves {} in flight there", request.api.name());
+                    event
+                        .effects
+                        .push(Row::at(Actor::Producer(PRODUCER), text, Meaning::Landmark));
+                }
+            }
+        }
+        if let Action::Send(id, _) = *action
+            && before.index_of(id).is_none()
+        {
+            event.effects.push(Row::at(
+                Actor::Producer(PRODUCER),
+                format!("opens a new connection {id}"),
+                Meaning::Landmark,
+            ));
+        }
+        event.effects.extend(retirements(self, [before, after]));
         let Action::Receive(id, request) = *action else {
             return event;
         };
@@ -161,6 +183,40 @@ impl Model for Connections {
 
 fn broker() -> Actor {
     Actor::named("broker")
+}
+
+/// The connections that the fence retires in a step.
+fn retirements(model: &Connections, [before, after]: [&State; 2]) -> Vec<Row> {
+    let kinds = [
+        (Api::AddPartitionsToTxn, "coordinator requests"),
+        (Api::TxnOffsetCommit, "offsets"),
+        (Api::Produce, "records"),
+    ];
+    let mut rows = Vec::new();
+    for id in after.connections.iter().map(|connection| connection.id) {
+        let is_retired = |state: &State, api| {
+            state
+                .index_of(id)
+                .is_some_and(|index| !model.admits(state, index, api, state.epoch()))
+        };
+        for (verb, [old, new]) in [
+            ("retires", [before, after]),
+            ("no longer retires", [after, before]),
+        ] {
+            let changed = kinds
+                .iter()
+                .filter(|(api, _)| is_retired(new, *api) && !is_retired(old, *api));
+            let names = Vec::from_iter(changed.map(|(_, name)| *name));
+            if !names.is_empty() {
+                rows.push(Row::at(
+                    broker(),
+                    format!("{verb} connection {id} for {}", names.join(", ")),
+                    Meaning::Landmark,
+                ));
+            }
+        }
+    }
+    rows
 }
 
 /// What a step does to the records and the offsets.

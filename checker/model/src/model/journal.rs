@@ -13,6 +13,7 @@ use fencepost_spec::extended::Id;
 use fencepost_spec::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::journal::mutants::{self, Expect, MUTANTS};
 use fencepost_spec::journal::{Action, Node, Record, State, facts};
+use fencepost_spec::message::Message;
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::trace::{Fact, Line};
@@ -202,23 +203,37 @@ pub(super) fn journal_event(
             Meaning::Internal,
         ));
     }
-    for waiting in &before.journal.waiting {
-        let is_held = after
-            .journal
-            .waiting
-            .iter()
-            .any(|held| held.answer == waiting.answer);
-        if !is_held && after.world.network.contains(&waiting.answer) {
-            let response = notation::delivery(world, waiting.answer);
-            let text = format!(
-                "sends the \"{}\" that it has held for {}",
-                response.text, response.actor
-            );
-            event.effects.extend(
-                response
-                    .sender
-                    .map(|sender| Row::at(sender, text, Meaning::Internal)),
-            );
+    let is_on_its_way = |state: &State, message: &Message| {
+        state.world.network.contains(message)
+            && state
+                .journal
+                .waiting
+                .iter()
+                .all(|held| held.answer != *message)
+    };
+    for message in after
+        .world
+        .network
+        .iter()
+        .filter(|message| message.is_answer_to_producer())
+    {
+        if is_on_its_way(after, message) && !is_on_its_way(before, message) {
+            let response = notation::delivery(world, *message);
+            let text = format!("sends \"{}\" to {}", response.text, response.actor);
+            // Its delivery follows the change of leader, and would seem to come from the new one.
+            if after.world.leader().is_none() && before.world.leader().is_some() {
+                event.effects.push(Row::at(
+                    event.headline.actor.clone(),
+                    format!("the old leader {text}"),
+                    Meaning::Landmark,
+                ));
+            } else {
+                event.effects.extend(
+                    response
+                        .sender
+                        .map(|sender| Row::at(sender, text, Meaning::Internal)),
+                );
+            }
         }
     }
     event

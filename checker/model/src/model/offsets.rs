@@ -9,7 +9,7 @@ use crate::notation::{Actor, Event, Meaning, Row};
 use fencepost_spec::extended::Id;
 use fencepost_spec::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::offsets::mutants::{self, MUTANTS};
-use fencepost_spec::offsets::{Action, Group, State, violated};
+use fencepost_spec::offsets::{Action, Group, Phase, State, violated};
 use fencepost_spec::trace::{Fact, Line};
 use fencepost_spec::types::ProducerIndex;
 
@@ -19,7 +19,7 @@ impl Model for Group {
     type Entry = Entry;
 
     fn setting(&self) -> Option<String> {
-        Some("P consumes topics as a member of a group. Each transaction processes the next record of each topic, and commits the offsets after them.".to_owned())
+        Some("P consumes topics of one partition each, as a member of a group. Each transaction processes the next record of each topic, if there is one, and commits the offsets after them.".to_owned())
     }
 
     fn scenarios() -> Vec<Source> {
@@ -80,7 +80,7 @@ impl Model for Group {
             ),
             Action::End(result) => Row::at(
                 MEMBER,
-                format!("{result}s its transaction"),
+                format!("calls {result}Transaction()"),
                 Meaning::Landmark,
             ),
             Action::CommitPlainly(topic, offset) => request(
@@ -127,13 +127,49 @@ impl Model for Group {
                 None => stored.push(format!("no committed offset for topic {topic}")),
             }
         }
-        let effects = stored
-            .into_iter()
-            .map(|text| Row::at(Actor::Group, text, Meaning::Landmark));
-        Event {
-            headline: self.headline(action),
-            effects: effects.collect(),
+        let mut effects = Vec::from_iter(
+            stored
+                .into_iter()
+                .map(|text| Row::at(Actor::Group, text, Meaning::Landmark)),
+        );
+        let mut headline = self.headline(action);
+        let mut at_member = |text: String| effects.push(Row::at(MEMBER, text, Meaning::Landmark));
+        match action {
+            Action::Read => {
+                for (topic, position) in after
+                    .member
+                    .position
+                    .iter()
+                    .enumerate()
+                    .take(self.scenario.topics.into())
+                {
+                    at_member(format!("will read topic {topic} from offset {position}"));
+                }
+            }
+            Action::Stage if after.member.processed.is_empty() => {
+                headline = Row::at(
+                    MEMBER,
+                    "finds no input, so its transaction sends nothing",
+                    Meaning::Landmark,
+                )
+            }
+            Action::Stage | Action::StageWithout(_) => {
+                for input in &after.member.processed {
+                    at_member(format!(
+                        "has written the output for record {} of topic {}",
+                        input.number, input.topic
+                    ));
+                }
+                if after.member.phase == Phase::Failed {
+                    at_member("sees the error, and must abort".to_owned());
+                }
+            }
+            Action::End(_) if after.ghost_refused => {
+                at_member("sends EndTxn, and gets INVALID_TXN_STATE".to_owned())
+            }
+            Action::End(_) | Action::CommitPlainly(..) | Action::Delete(_) | Action::Create(_) => {}
         }
+        Event { headline, effects }
     }
 
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {

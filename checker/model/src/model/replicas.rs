@@ -93,14 +93,11 @@ impl Model for Replicas {
     fn headline(&self, action: &Action) -> Row {
         match *action {
             Action::Step(step) => notation::headline(&self.world, &step),
-            Action::Replica(topic, number, event) => {
-                let log = if topic == Topic::Data { "p0" } else { "log" };
-                Row::at(
-                    Actor::named(format!("replica {number} of {log}")),
-                    event.description(),
-                    Meaning::Landmark,
-                )
-            }
+            Action::Replica(topic, number, event) => Row::at(
+                replica(topic, number),
+                event.description(),
+                Meaning::Landmark,
+            ),
             _ => unreachable!("{action:?} has no headline"),
         }
     }
@@ -129,6 +126,31 @@ impl Model for Replicas {
                 text,
                 Meaning::Routine,
             ));
+        }
+        for (old, new) in before.data_followers().iter().zip(after.data_followers()) {
+            let follower = replica(Topic::Data, new.number);
+            if old.number == new.number && new.log.log_end > old.log.log_end {
+                event.effects.push(Row::at(
+                    follower.clone(),
+                    format!("copies offset {}", new.log.log_end.0 - 1),
+                    Meaning::Internal,
+                ));
+            }
+            for aborted in new
+                .log
+                .aborted
+                .iter()
+                .filter(|aborted| !old.log.aborted.contains(aborted))
+            {
+                event.effects.push(Row::at(
+                    follower.clone(),
+                    format!(
+                        "lists the transaction from offset {} as aborted",
+                        aborted.first.0
+                    ),
+                    Meaning::Internal,
+                ));
+            }
         }
         event
     }
@@ -164,6 +186,11 @@ impl Model for Replicas {
     fn blamed(&self, state: &State, id: Id) -> Vec<Place> {
         self.world.blamed(&state.world, id)
     }
+}
+
+fn replica(topic: Topic, number: u8) -> Actor {
+    let log = if topic == Topic::Data { "p0" } else { "log" };
+    Actor::named(format!("replica {number} of {log}"))
 }
 
 /// The records of a replica, unless it leads the data partition, whose changes every event shows.

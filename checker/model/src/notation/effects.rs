@@ -6,7 +6,9 @@ use super::row::Row;
 use fencepost_spec::client::{Outcome, Phase, Producer, Reader, ReaderStage};
 use fencepost_spec::coordinator::{Coordinator, Role, Stage, TransactionLog};
 use fencepost_spec::group::Group;
-use fencepost_spec::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use fencepost_spec::partition::{
+    Partition, ProducerEntry, Record, RecordKind, decided, read_committed_view,
+};
 use fencepost_spec::types::{Ghost, IsolationLevel};
 use fencepost_spec::world::{State, World};
 
@@ -208,6 +210,32 @@ impl Effects<'_> {
                 Landmark,
             );
         }
+        for producer in new
+            .producers
+            .iter()
+            .filter(|producer| !old.producers.contains(producer))
+        {
+            self.add(
+                &actor,
+                format!("remembers {}", producer_state(producer)),
+                Internal,
+            );
+        }
+        if old.snapshot != new.snapshot
+            && let Some(snapshot) = &new.snapshot
+        {
+            for producer in &snapshot.producers {
+                self.add(
+                    &actor,
+                    format!(
+                        "its snapshot as of offset {} has {}",
+                        snapshot.offset.0,
+                        producer_state(producer)
+                    ),
+                    Routine,
+                );
+            }
+        }
         // A recovering leader has no last stable offset.
         if actor == Actor::Group || new.recovering {
             return;
@@ -261,6 +289,24 @@ impl Effects<'_> {
         let actor = Actor::Producer(new.index);
         if new.ghost_refused != old.ghost_refused {
             self.add(&actor, "a write fails", Landmark);
+        }
+        for batch in new
+            .in_flight
+            .iter()
+            .filter(|batch| !old.in_flight.contains(batch))
+        {
+            let kind = if batch.transactional {
+                "transactional"
+            } else {
+                "non-transactional"
+            };
+            let text = format!(
+                "has a {kind} batch for {} in flight, with {} and sequence {}",
+                self.world.partition(batch.partition),
+                batch.identity,
+                batch.sequence.0
+            );
+            self.add(&actor, text, Internal);
         }
         if new.needs_bump && !old.needs_bump {
             self.add(&actor, "must bump its epoch", Internal);
@@ -361,4 +407,17 @@ impl Effects<'_> {
             );
         }
     }
+}
+
+fn producer_state(producer: &ProducerEntry) -> String {
+    let transaction = match producer.open {
+        Some(first) => format!("a transaction open from offset {}", first.0),
+        None => "no open transaction".to_owned(),
+    };
+    format!(
+        "producer {}/{} with {} batch(es) and {transaction}",
+        producer.producer_id.0,
+        producer.epoch.0,
+        producer.batches.len()
+    )
 }

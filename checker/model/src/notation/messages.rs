@@ -57,6 +57,9 @@ pub(super) fn row(world: &World, message: Message, coordinator: Actor) -> Row {
             if batch.sequence.0 != 0 {
                 text += &format!(", sequence {}", batch.sequence.0);
             }
+            if batch.transactional_id.is_some() && !batch.transactional {
+                text += ", without the transactional flag";
+            }
             request(batch.correlation, world.partition(batch.partition), text)
         }
         Message::TxnOffsetCommit(commit) => request(

@@ -39,7 +39,7 @@ pub(super) fn divergence<M: Model>(
             (Some(rows), None) => format!("without {change}, this would follow: {rows}"),
             (Some(rows), Some(_)) => format!("without {change}, this would happen instead: {rows}"),
             (None, Some(rows)) => format!("only because of {change}: {rows}"),
-            (None, None) => format!("{change} takes effect here"),
+            (None, None) => format!("{change} changes hidden state in this step"),
         },
     )
 }
