@@ -21,7 +21,7 @@ const PADDING: usize = 3;
 /// The gap between a lane and a label.
 const GAP: usize = 9;
 /// The width at which a note wraps. A page scales a wide chart down, and its text with it.
-const NOTE: usize = 320;
+const NOTE: usize = 380;
 
 pub(super) struct Layout {
     pub width: usize,

@@ -90,7 +90,7 @@ pub(super) fn retracted_records(run: &Evidence<'_>) -> Option<Harm> {
             let bound = recovered.fetch_bound(&rules.fetch, consumer.isolation);
             if bound.is_some_and(|bound| bound.upper < consumer.position) {
                 return Some(Harm::new(format!(
-                    "A consumer has read {name} up to offset {}, but the partition has now lost that record or its outcome. The consumer has acted on data that other consumers may never receive.",
+                    "A consumer has read {name} up to offset {}, but the partition has now lost that record or its outcome. What the consumer delivered or dropped may now be wrong, and it can miss new records at those offsets.",
                     consumer.position.0 - 1
                 )));
             }

@@ -93,8 +93,14 @@ fn loss(run: &Evidence<'_>, ghost: Ghost) -> Option<String> {
         && !is_on_its_way
         && !group.ghost_published.contains(&ghost)
     {
+        let is_pending = group.staged.iter().any(|pending| pending.ghost == ghost);
+        let result = if is_pending {
+            "It stays pending, so the next owner of the input cannot start."
+        } else {
+            REPROCESSED
+        };
         return Some(format!(
-            "the group has not committed its consumer offset. {REPROCESSED}"
+            "the group has not committed its consumer offset. {result}"
         ));
     }
     None

@@ -77,7 +77,7 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         "which is the wrong error for what has happened"
     } else if run.after.budgets.left(Fault::Timer) < run.world.scenario.budgets.left(Fault::Timer) {
         // The timeout was that of another transaction, or a crash has undone it.
-        "although no other instance has replaced it, and no timeout accounts for that error"
+        "although no other instance has replaced it, and the coordinator has no record that this transaction timed out"
     } else {
         "although no other instance has replaced it and its transaction has not timed out"
     };

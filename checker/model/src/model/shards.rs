@@ -24,7 +24,7 @@ impl Model for Shards {
             shards.map(|(partition, shard)| format!("p{partition} on shard {shard}")),
         );
         Some(format!(
-            "A shard is a group of replicas with its own leader and partitions. The coordinator is on shard 0, {}. Messages from one shard to the other arrive in order. A controller creates and deletes topics, and each shard learns of that later.",
+            "A shard is a group of replicas with its own leader and partitions. At first, the coordinator is on shard 0, {}. Messages from one shard to the other should arrive in order. A controller creates and deletes topics, and each shard learns of that later.",
             placement.join(", ")
         ))
     }
@@ -193,7 +193,7 @@ impl Model for Shards {
         // This model has no stepwise consumer, so only a write to a deleted topic violates the property in a step.
         if property == Id::S1 && last.world.ghost_broken & property.bit() != 0 {
             return Some(Harm::new(
-                "A shard appends a record to a topic that was deleted before the shard started. The producer is told that it succeeded, but no consumer can receive it.",
+                "A shard appends a record to a topic that was deleted before the shard started. The write will be acknowledged, but no consumer can receive it.",
             ));
         }
         let harm = harm::of_protocol(property, &evidence);

@@ -150,6 +150,11 @@ impl Effects<'_> {
                     ),
                     Internal,
                 ),
+                Some(Stage::Abandoned) if is.metadata.is_none() => self.add(
+                    &actor,
+                    "stops its work on the new transactional ID",
+                    Routine,
+                ),
                 Some(Stage::Abandoned) => {
                     self.add(&actor, format!("stops its work on {entry}"), Routine)
                 }
@@ -206,7 +211,7 @@ impl Effects<'_> {
         if guards(new) > guards(old) {
             self.add(
                 &actor,
-                "will reject the batch that awaits the coordinator's approval",
+                "this outdates the approval for which a batch is waiting",
                 Landmark,
             );
         }

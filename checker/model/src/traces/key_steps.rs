@@ -7,7 +7,7 @@ use fencepost_spec::coordinator::TransactionMetadata;
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::message::{Message, RequestKind};
-use fencepost_spec::partition::{RecordKind, decided};
+use fencepost_spec::partition::RecordKind;
 use fencepost_spec::properties::Kind;
 use fencepost_spec::types::{Ghost, PartitionIndex};
 use std::collections::{BTreeMap, BTreeSet};
@@ -115,7 +115,7 @@ Meaning::Request(Message::Produce(request)) => self.follows(request.ghost),
                 None => self.run.actors.iter().any(|state| state.producers.iter().any(|producer| producer.acked != 0)),
                 Some(_) => false,
             },
-            Meaning::Appended(partition, record) => self.follows(record.ghost) || record.kind != RecordKind::Data && self.awaits_marker(at, *partition),
+            Meaning::Appended(partition, record) => self.follows(record.ghost) || self.has_damaged_record(at, *partition),
 Meaning::Logged(entry) => is_decision(entry) || entry.prev_producer_id != entry.producer_id,
             // These two stand in for a later milestone that the run does not reach.
             Meaning::Proposed(entry) => is_decision(entry) && later().all(|later| *later != Meaning::Logged(*entry)),
@@ -143,14 +143,11 @@ Meaning::Logged(entry) => is_decision(entry) || entry.prev_producer_id != entry.
         })
     }
 
-    /// Whether a partition has an undecided record of a damaged transaction before this step.
-    fn awaits_marker(&self, at: usize, partition: PartitionIndex) -> bool {
+    /// Whether a partition has a record of a damaged transaction before this step. What follows it can decide or overwrite it.
+    fn has_damaged_record(&self, at: usize, partition: PartitionIndex) -> bool {
         let log = &self.run.actors[at].partitions[usize::from(partition.0)].log;
-        log.iter().any(|record| {
-            record.kind == RecordKind::Data
-                && self.follows(record.ghost)
-                && decided(log, record).is_none()
-        })
+        log.iter()
+            .any(|record| record.kind == RecordKind::Data && self.follows(record.ghost))
     }
 
     /// The earlier step without which a row of step `at` would come from nowhere.
