@@ -10,6 +10,7 @@ use crate::output::{bold, print_json, print_text};
 use crate::plan::condition::{Plan, Scope};
 use crate::reachability::{Found, Match, Outcome, Report, find};
 use crate::select::{self, Run};
+use crate::traces::Cause;
 use crate::traces::text::{self, NAMES};
 use crate::wrap;
 use crate::{idle, program, warnings};
@@ -210,6 +211,11 @@ fn describe(report: &Report, found: Option<&Match>, verbose: bool) -> String {
         target.rules_name(),
         target.description()
     );
+    if let Some(explanation) = Defect::found_in(trace).and_then(|defect| defect.explanation) {
+        text += &text::cause(&Cause::new(explanation, &[]));
+    } else if let Some(cause) = run.sought.and_then(|id| Cause::of(target, id, run)) {
+        text += &text::cause(&cause);
+    }
     text += &match verbose {
         true => text::full(run, found.loop_start),
         false => text::brief(run, None),

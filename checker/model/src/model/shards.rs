@@ -136,6 +136,11 @@ impl Model for Shards {
                 "fences the producers from before the recovery",
                 Meaning::Landmark,
             ),
+            Action::Shard(_, shards::Event::Consume) => Row::at(
+                Actor::Consumer(None),
+                "passes the next offset of p0, which it delivers only if that is a committed record",
+                Meaning::Landmark,
+            ),
             Action::Shard(number, event) => {
                 Row::at(shard(number), event.description(), Meaning::Landmark)
             }

@@ -44,8 +44,11 @@ impl Cause {
         if !target.known_violations().contains(&property) {
             return None;
         }
-        let of_scenario = |name| {
-            mechanism(&format!("{name} {}", target.rules.name())).or_else(|| mechanism(name))
+        let of_scenario = |name: &str| {
+            let run = format!("{name} {}", target.rules.name());
+            [format!("{run} {}", property.name()).as_str(), &run, name]
+                .into_iter()
+                .find_map(mechanism)
         };
         let name = target.scenario.key();
         let mechanism = of_scenario(name).or_else(|| of_scenario(overflow::original(name)));
