@@ -1,6 +1,6 @@
 //! `fencepost conform --bootstrap`, `--probe` and `--list`: tests any broker's transactions, rule by rule.
 
-use super::replay_verdict;
+use super::replay_verdict::Violation;
 use crate::args::{ClientArgs, Conform};
 use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable};
 use crate::failure;
@@ -249,6 +249,13 @@ fn conclude(report: &mut Report) -> Exit {
     Exit::of_report(report.ok)
 }
 
+#[derive(serde::Serialize)]
+struct ReplayReport {
+    #[serde(flatten)]
+    report: Report,
+    violation: Violation,
+}
+
 /// Sends a trace's requests and checks the responses. A trace with a step that no client can cause is inconclusive.
 pub(crate) fn replay(
     path: &Path,
@@ -284,26 +291,24 @@ pub(crate) fn replay(
     }
     add_command_config(&mut report, client);
     let exit = conclude(&mut report);
+    let trace = traces::Trace::read(path)?;
+    let on_model = traces::replay(&trace)?;
+    let violation = Violation::of(&trace, &on_model, observation.as_ref());
     if json {
-        print_text(&report.render(Format::Json))?;
+        print_raw_json(&ReplayReport { report, violation })?;
         return Ok(exit);
     }
     if exit == Exit::AsExpected && observation.is_some() {
         let checks: usize = report.cases.iter().map(|case| case.steps).sum();
         print_text(&format!(
-            "The broker agreed with the model of Kafka in all {checks} responses.\n{}",
+            "The broker gave {checks} responses, all of which the model allows.\n{}",
             wrap::lines(&report.leftovers())
         ))?;
     } else {
         let lines = report.cases.iter().map(|case| format!("{}\n", case.line()));
         print_text(&(lines.collect::<String>() + &report.told()))?;
     }
-    let trace = traces::Trace::read(path)?;
-    print_text(&replay_verdict::text(
-        &trace,
-        &traces::replay(&trace)?,
-        observation.as_ref(),
-    ))?;
+    print_text(&violation.text(&trace, &on_model))?;
     Ok(exit)
 }
 

@@ -12,37 +12,67 @@ use fencepost_spec::extended::Id;
 use fencepost_spec::message::Message;
 use fencepost_spec::partition::Partition;
 use fencepost_spec::properties::Kind;
+use serde::Serialize;
 
-/// `observation` is absent if the broker differed from the model, or the replay did not finish.
-pub(super) fn text(trace: &Trace, replay: &Replay, observation: Option<&Observation>) -> String {
-    let paragraph = |text: &str| wrap::after("", text);
-    let run = &replay.execution;
-    let Some(property) = replay.violation(trace) else {
-        return paragraph("This trace has no violation to look for.");
-    };
-    let name = property_names([property.name()]);
-    let Some(observation) = observation else {
-        return paragraph(&format!(
-            "Unknown: the replay stopped before it could tell whether {name} is violated."
-        ));
-    };
-    if !has_same_responses(run, observation) || !has_same_logs(run, property, observation) {
-        return paragraph(&format!(
-            "The violation did not occur. The broker's responses or logs differ from those with which the trace violates {name}."
-        ));
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Violation {
+    NotInTrace,
+    Occurred,
+    DidNotOccur,
+    /// It needs a mutant whose effect the trace's responses and logs do not show.
+    NotObserved,
+    Inconclusive,
+}
+
+impl Violation {
+    /// `observation` is absent if the broker differed from the model, or the replay did not finish.
+    pub(super) fn of(trace: &Trace, replay: &Replay, observation: Option<&Observation>) -> Self {
+        let run = &replay.execution;
+        let Some(property) = replay.violation(trace) else {
+            return Self::NotInTrace;
+        };
+        let Some(observation) = observation else {
+            return Self::Inconclusive;
+        };
+        if !has_same_responses(run, observation) || !has_same_logs(run, property, observation) {
+            return Self::DidNotOccur;
+        }
+        // A mutant may change only a broker's memory, or a Fetch. One that changes the client has shaped the requests themselves.
+        let is_in_evidence =
+            property == Id::S7 || run.blamed.iter().any(|(id, ..)| *id == property);
+        if trace.target.modification().is_some() && !is_in_evidence {
+            return Self::NotObserved;
+        }
+        Self::Occurred
     }
-    // A mutant may change only a broker's memory, or a Fetch. One that changes the client has shaped the requests themselves.
-    let is_in_evidence = property == Id::S7 || run.blamed.iter().any(|(id, ..)| *id == property);
-    if let Some(change) = trace.target.modification()
-        && !is_in_evidence
-    {
-        return paragraph(&format!(
-            "The violation was not observed. The trace needs {change} to violate {name}, and the broker behaved like the model without it. A replay cannot control the timing inside a broker."
-        ));
+
+    pub(super) fn text(self, trace: &Trace, replay: &Replay) -> String {
+        let property = replay.violation(trace);
+        let name = property_names(property.map(Id::name));
+        let change = trace.target.modification().unwrap_or_default();
+        let verdict = match self {
+            Self::NotInTrace => "This trace has no violation to look for.".to_owned(),
+            Self::Inconclusive => format!(
+                "Inconclusive: the replay stopped before it could tell whether {name} is violated."
+            ),
+            Self::DidNotOccur => format!(
+                "The violation did not occur: the broker's responses or logs are not those with which the trace violates {name}. Either the broker lacks the bug, or its internal steps came in another order."
+            ),
+            Self::NotObserved => format!(
+                "The violation was not observed. The trace needs {change} to violate {name}, and the broker behaved like the model without it. A replay cannot control the timing inside a broker."
+            ),
+            Self::Occurred => format!(
+                "The violation OCCURRED. The broker has the responses and logs with which the trace violates {name}."
+            ),
+        };
+        let mut text = wrap::after("", &verdict);
+        if let (Self::Occurred, Some(property)) = (self, property) {
+            text += &text::harm(&replay.execution, property);
+            text += "A replay keeps its connections, so it does not test a connection fence.\n";
+        }
+        text
     }
-    paragraph(&format!(
-        "The violation OCCURRED. The broker has the responses and logs with which the trace violates {name}."
-    )) + &text::harm(run, property)
 }
 
 /// Retriable errors depend on timing, and do not count.

@@ -230,6 +230,15 @@ fn the_readmes_trace_replays_against_a_broker() {
 fn a_replay_says_whether_the_violation_occurred() {
     let broker = right();
     let address = broker.address().to_string();
+    let report = json(&fencepost(&[
+        "replay",
+        "delayed_commit_tv1.trace",
+        "--bootstrap",
+        &address,
+        "--json",
+    ]));
+    assert_eq!(report["violation"], "occurred", "{report}");
+    assert_eq!(report["ok"], true, "{report}");
     for (trace, verdict) in [
         (
             "delayed_commit_tv1.trace",
