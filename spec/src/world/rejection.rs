@@ -62,6 +62,12 @@ impl Rejection {
         let after = |fault| spent(world, state, fault);
         let is_explained = match self.error {
             InvalidProducerIdMapping => after(Fault::IdExpiry),
+            // This repair reports an expired ID as fencing, because librdkafka would retry the mapping error without end.
+            ProducerFenced => {
+                self.request == Some(RequestKind::InitProducerId)
+                    && world.rules.repairs().bump_needs_mapping
+                    && after(Fault::IdExpiry)
+            }
             UnknownTopicOrPartition => after(Fault::TopicDeletion),
             // The partition has lost the producer's sequence, or a transaction has skipped one.
             OutOfOrderSequenceNumber => {
