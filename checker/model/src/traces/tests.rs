@@ -7,7 +7,7 @@ use fencepost_search::Random;
 use fencepost_spec::extended::{Id, PROPERTIES};
 use std::collections::BTreeSet;
 
-const WALKS: u64 = 6;
+const WALKS: u64 = 12;
 const MAX_STEPS: usize = 90;
 
 /// Random runs, each up to its first violation of a property that no earlier one has violated.
