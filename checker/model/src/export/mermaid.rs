@@ -19,7 +19,12 @@ pub fn mermaid(chart: &Chart, description: &str) -> String {
     for step in &chart.steps {
         let mut number = format!("{}. ", step.number);
         for item in &step.items {
-            let label = std::mem::take(&mut number) + &lines(&clean(&item.text));
+            let mut label = std::mem::take(&mut number);
+            label += &match item.style {
+                // A search for the property's name must find it.
+                Style::Violation => clean(&item.text),
+                _ => lines(&clean(&item.text)),
+            };
             let arrow = match item.style {
                 Style::Response | Style::ErrorResponse => "-->>",
                 Style::LostResponse => "--x",
