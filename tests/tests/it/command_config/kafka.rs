@@ -342,7 +342,7 @@ fn conform_and_replay_pass(kafka: &Listeners) {
         &format!("replay S9_m10_smoke_tv2.trace --bootstrap {broker}"),
         JAVA_SCRAM,
         0,
-        " 0 failed",
+        "all of which the model allows",
     );
 
     let line = format!("conform end/01 --json --bootstrap {}", kafka.sasl_plaintext);
