@@ -28,7 +28,7 @@ fn a_mutant_of_the_offsets_model_is_detected() {
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
         text.contains("Violated: exactly once and in order (S6)")
-            && text.contains("committed offset of topic 0"),
+            && text.contains("committed offset for topic 0"),
         "{text}"
     );
 }
