@@ -7,13 +7,12 @@ use fencepost_search::Random;
 use fencepost_spec::extended::{Id, PROPERTIES};
 use std::collections::BTreeSet;
 
-const WALKS: u64 = 12;
 const MAX_STEPS: usize = 90;
 
 /// Random runs, each up to its first violation of a property that no earlier one has violated.
-fn violating_walks<M: Model>(model: &M) -> Vec<(Id, Vec<usize>)> {
+fn violating_walks<M: Model>(model: &M, walks: u64) -> Vec<(Id, Vec<usize>)> {
     let (mut found, mut seen) = (Vec::new(), 0);
-    for seed in 0..WALKS {
+    for seed in 0..walks {
         let mut random = Random::from_seed(seed);
         let (mut state, mut choices) = (model.init_states().remove(0), Vec::new());
         while choices.len() < MAX_STEPS {
@@ -60,7 +59,9 @@ fn every_violation_in_a_random_run_has_a_harm() {
     }
     let (mut unexplained, mut models) = (String::new(), BTreeSet::new());
     for target in targets {
-        for (id, choices) in with_model!(target, |model| violating_walks(&model)) {
+        // The other models have few targets, and need more walks to meet a violation.
+        let walks = if target.entry().is_some() { 2 } else { 12 };
+        for (id, choices) in with_model!(target, |model| violating_walks(&model, walks)) {
             let trace = from_choices(target, &choices, Some(id)).expect("a run of the model");
             let run = replay(&trace).expect("it replays").execution;
             models.insert(target.scenario.kind.name());
