@@ -111,7 +111,7 @@ fn has_same_logs(run: &Execution, property: Id, observation: &Observation) -> bo
                 .map(|record| (record.kind, record.identity)),
         )
     };
-    // The broker goes on to write the markers that are under way when the trace ends. That undoes only a harm that is a lack.
+    // The broker also writes the markers that are in flight when the trace ends. That matters only if the harm is a missing record or marker.
     let is_lack =
         property.row().kind == Kind::Liveness || property == Id::S1 && run.blamed.is_empty();
     state.partitions.iter().all(|partition| {
