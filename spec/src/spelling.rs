@@ -9,7 +9,7 @@ const NEAR: f64 = 0.6;
 /// The minimum similarity between a word and a substring of it.
 const PART: f64 = 0.7;
 /// An error may list a vocabulary of this size, such as the faults, but not the rules or the scenarios.
-const LISTED: usize = 50;
+const LISTED: usize = 20;
 
 /// Whether two names differ at most in case, and in the spaces, hyphens or underscores between their words.
 pub(crate) fn is_same_name(one: &str, other: &str) -> bool {

@@ -229,7 +229,7 @@ test('the record that violates a property is marked', async () => {
     assert.equal(await marked.count(), 1);
     assert.match(await marked.innerText(), /offset \d+\s+data .* of P1/);
     const colour = (selector) => page.locator(selector).first().evaluate((element) => getComputedStyle(element).color);
-    assert.notEqual(await colour('.change .marker'), await colour('.change .violated'));
+    assert.notEqual(await colour('.change li'), await colour('.change .violated'));
 });
 
 test('a bug is found by its KAFKA number, and every badge has a target', async () => {

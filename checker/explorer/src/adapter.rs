@@ -1,10 +1,11 @@
 //! Adapts a model to stateright's server: states as facts, actions as sentences, paths as sequence charts.
 
+use crate::panels;
 use crate::presentation::conditions;
 use fencepost_model::actor_model::is_checked;
 use fencepost_model::export::{Chart, svg};
 use fencepost_model::model::Model;
-use fencepost_model::traces::{Execution, readable};
+use fencepost_model::traces::Execution;
 use fencepost_spec::extended::PROPERTIES;
 use stateright::{Path, Property};
 use std::hash::{Hash, Hasher};
@@ -12,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fmt, slice};
 
-/// Marks a record for which a property fails. The page's script looks for it.
+/// Marks a record for which a property fails.
 const BLAMED: &str = " ◀";
 
 /// On our own pages it declares no properties to stateright, because violations are part of each state's text.
@@ -54,16 +55,15 @@ impl<M: Model> fmt::Debug for Facts<M> {
         for id in &run.violated {
             writeln!(f, "    {} = {}", id.name(), id.row().says)?;
         }
-        let actors = run.last_state().chunk_by(|a, b| a.actor == b.actor);
-        for facts in actors.filter(|facts| facts[0].actor != "property") {
+        for facts in run.displayed[0].chunk_by(|a, b| a.actor == b.actor) {
             writeln!(f, "{}", facts[0].actor)?;
             for fact in facts {
-                let is_blamed = run.blamed.iter().any(|(_, partition, offset)| {
-                    fact.actor == *partition && fact.field == format!("offset {offset}")
-                });
-                let mark = if is_blamed { BLAMED } else { "" };
-                let (field, value) = (readable(&fact.field), readable(&fact.value));
-                writeln!(f, "    {field} = {value}{mark}")?;
+                let mark = if panels::is_blamed(&run, fact) {
+                    BLAMED
+                } else {
+                    ""
+                };
+                writeln!(f, "    {} = {}{mark}", fact.field, fact.value)?;
             }
         }
         Ok(())
@@ -136,12 +136,9 @@ impl<M: Model> stateright::Model for Adapter<M> {
             from.state.clone(),
             self.model.next_state(&from.state, action)?,
         ];
-        let step = Execution::of(&*self.model, &[action], &states)
-            .steps
-            .pop()?;
-        let mut lines = step.effects();
-        lines.retain(|line| !line.starts_with("property "));
-        for id in step.violates {
+        let run = Execution::of(&*self.model, &[action], &states);
+        let mut lines = run.effects(0);
+        for &id in &run.steps[0].violates {
             lines.push(fencepost_model::output::violation_title(id));
         }
         Some(lines.join("\n"))
@@ -153,21 +150,22 @@ impl<M: Model> stateright::Model for Adapter<M> {
         let actions: Vec<_> = steps.iter().filter_map(|(_, action)| *action).collect();
         let states: Vec<_> = steps.into_iter().map(|(facts, _)| facts.state).collect();
         let run = Execution::of(&*self.model, &actions, &states);
-        Some(svg(&Chart::of(&run), &self.title, "full"))
+        let chart = svg(&Chart::of(&run), &self.title, "full");
+        if self.is_standalone {
+            return Some(chart);
+        }
+        // stateright has no other field for markup.
+        let headline = actions.last().map(|action| self.model.headline(action));
+        Some(chart + &panels::templates(&run, headline).into_string())
     }
 }
 
 /// An action in a list of steps.
 pub(crate) fn label<M: Model>(model: &M, action: &M::Action) -> String {
     let headline = model.headline(action);
-    // These tell apart the copies of a request, and the steps for different transactional IDs.
-    let fields = M::line(action).fields.into_iter();
-    let fields = fields.filter(|(key, value)| {
-        ["attempt", "at", "id", "keeps", "round", "thread"].contains(&key.as_str()) && value != "0"
-    });
-    let fields = Vec::from_iter(fields.map(|(key, value)| format!("{key} {value}")));
-    if fields.is_empty() {
+    let details = panels::details(&M::line(action));
+    if details.is_empty() {
         return headline.to_string();
     }
-    format!("{headline} ({})", fields.join(", "))
+    format!("{headline} ({details})")
 }

@@ -16,6 +16,7 @@ mod model_server;
 mod models;
 mod numbering;
 mod pages;
+mod panels;
 mod presentation;
 mod saved;
 mod stateright_ui;

@@ -2,8 +2,9 @@
 
 use crate::args::Answers;
 use fencepost_conformance::answers::{Answer, CLUSTERS, Cluster, Standing};
-use fencepost_model::exit::{Exit, Failure, closest};
+use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_spec::spelling::did_you_mean;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -71,14 +72,11 @@ fn nothing(words: &[String], clusters: &[&Cluster]) -> String {
         let word = word.to_lowercase();
         known.iter().any(|it| it.to_lowercase().contains(&word))
     };
-    let slip = words.iter().filter(|word| !has(word));
-    let slip = slip
-        .filter_map(|word| Some((word, closest(word, &known)?)))
-        .next();
-    match slip {
-        Some((word, suggestion)) => {
-            format!("no response matches `{word}`; did you mean `{suggestion}`?")
-        }
+    match words.iter().find(|word| !has(word)) {
+        Some(word) => format!(
+            "no response matches `{word}`; {}",
+            did_you_mean(word, known.iter().copied())
+        ),
         None => format!(
             "no response matches all of `{}`; `fencepost answers` lists the areas",
             words.join(" ")

@@ -17,10 +17,12 @@ use fencepost_model::parallel::in_order;
 use fencepost_model::reports;
 use fencepost_model::select;
 use fencepost_model::traces;
+use fencepost_model::wrap;
 use fencepost_spec::scenario::{overflow, pairs};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
+use std::io::stdout;
 use std::path::Path;
 use std::thread::available_parallelism;
 
@@ -173,7 +175,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
         if json || is_profile && passed {
             Ok(())
         } else {
-            print_text(&text)
+            print_text(&wrap::for_stream(&stdout(), &text))
         }
     };
     let threads = available_parallelism().map_or(1, usize::from);
@@ -271,7 +273,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             (true, false) => {
                 "\nFAILED: conformance is not established; see the runs above.".to_owned()
             }
-            (false, _) => claim,
+            (false, _) => wrap::for_stream(&stdout(), &claim),
         };
         print_text(&format!(
             "{}{claim}\n",

@@ -5,7 +5,7 @@ use super::address::{Address, Topology};
 use super::packet::{Packet, Timer};
 use crate::extended::Action;
 use crate::step::Step;
-use crate::trace::FactList;
+use crate::trace::{FactList, Wording};
 use crate::world::{Manager, Part};
 use stateright::actor::{Actor, Id, Out, model_timeout};
 use std::borrow::Cow;
@@ -205,10 +205,10 @@ impl Actor for Node {
 
 impl fmt::Debug for NodeState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut facts = FactList::default();
+        let mut facts = FactList::new(Wording::Displayed);
         with_actor!(&self.0, actor => actor.describe(&mut facts));
         let mut fields = f.debug_set();
-        for fact in facts.0 {
+        for fact in facts.facts {
             fields.entry(&format_args!("{fact}"));
         }
         fields.finish()

@@ -11,7 +11,7 @@ use crate::fault::AllBudgets;
 use crate::message::Message;
 use crate::properties::{Id, Kind};
 use crate::scenario::Granularity;
-use crate::trace::changes;
+use crate::trace::{Wording, changes};
 use crate::types::BrokerId;
 use crate::world::{Action, State, World};
 use itertools::Itertools;
@@ -396,7 +396,8 @@ impl Model for ActorSystem {
 
     fn format_step(&self, last: &SystemState, action: SystemAction) -> Option<String> {
         let next = self.step(last, &action)?;
-        let [before, after] = [last, &next].map(|it| snapshot(self.model(), it).facts());
+        let [before, after] =
+            [last, &next].map(|it| snapshot(self.model(), it).facts_in(Wording::Displayed));
         let violated = PROPERTIES
             .iter()
             .filter(|it| it.kind == Kind::Safety && self.violates_any(&next, it.id.bit()));

@@ -3,7 +3,7 @@
 use crate::clone_in_place::clone_in_place;
 use crate::journal;
 use crate::partition::Record;
-use crate::trace::{self, Fact};
+use crate::trace::{self, Fact, Wording};
 use crate::types::{List, Offset, PartitionIndex};
 use serde::{Deserialize, Serialize};
 
@@ -99,6 +99,11 @@ impl State {
 
     /// The fields of the actors, then those of the Raft group.
     pub fn facts(&self) -> Vec<Fact> {
+        self.facts_in(Wording::Exported)
+    }
+
+    #[doc(hidden)]
+    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
         let journal = &self.leader.journal;
         let records: Vec<_> = journal.unflushed.iter().map(ToString::to_string).collect();
         let (committed, uncommitted) = records.split_at(journal.trusted.into());
@@ -130,7 +135,7 @@ impl State {
         ];
         let fields = fields.into_iter().filter(|(_, value)| !value.is_empty());
         let fields = fields.map(|(field, value)| (field.to_owned(), value));
-        let mut facts = trace::facts(&self.leader.world);
+        let mut facts = trace::fact_list(&self.leader.world, wording).facts;
         facts.extend(
             fields
                 .chain(journal::held(journal))

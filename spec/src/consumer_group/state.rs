@@ -5,7 +5,7 @@ use super::catalogue::Scenario;
 use super::coordinator::{Coordinator, GroupError, Partitions};
 use super::{MEMBERS, PARTITIONS};
 use crate::property_id::Id;
-use crate::trace::Fact;
+use crate::trace::{Fact, FactList, Wording};
 
 /// An open transaction, which has processed one input record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -92,25 +92,23 @@ impl State {
 
     /// The fields of the clients, then those of the group.
     pub fn facts(&self) -> Vec<Fact> {
-        let mut facts = Vec::new();
-        let mut add = |actor: &str, field: &str, value: String| {
-            facts.push(Fact {
-                actor: actor.to_owned(),
-                field: field.to_owned(),
-                value,
-            });
-        };
+        self.facts_in(Wording::Exported)
+    }
+
+    #[doc(hidden)]
+    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
+        let mut facts = FactList::new(wording);
         for (id, client) in self.clients.iter().enumerate() {
             if client.epoch > 0 {
                 let owned = list(client.owned.map(|it| it.then(String::new)));
                 let state = format!("epoch {}, owns {owned}", client.epoch);
-                add(&name(id), "consumer state", state);
+                facts.add(name(id), "consumer state", state);
             }
             if let Some(open) = client.transaction {
-                add(&name(id), "transaction state", describe(open));
+                facts.add(name(id), "transaction state", describe(open));
             }
         }
-        add("group", "epoch", self.coordinator.epoch.to_string());
+        facts.add("group", "epoch", self.coordinator.epoch);
         for (id, member) in self.coordinator.members.iter().enumerate() {
             let Some(member) = member else { continue };
             let since = |it: Option<u8>| Some(format!(" since epoch {}", it?));
@@ -122,16 +120,16 @@ impl State {
             if member.revoking.iter().any(Option::is_some) {
                 state += &format!(", revoking {}", list(member.revoking.map(since)));
             }
-            add("group", &format!("state of {}", name(id)), state);
+            facts.add("group", format!("state of {}", name(id)), state);
         }
         for (partition, offset) in self.committed.iter().enumerate() {
             let field = format!("committed offset of p{partition}");
-            add("group", &field, offset.to_string());
+            facts.add("group", field, offset);
         }
         for id in Id::in_mask(self.ghost_broken) {
-            add("property", id.name(), "broken by a step".to_owned());
+            facts.violated(id.name());
         }
-        facts
+        facts.facts
     }
 }
 

@@ -2,9 +2,9 @@
 
 use super::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
 use super::state::{State, Thread, Work};
-use crate::coordinator::Coordinator;
+use crate::coordinator::{Coordinator, Stage};
 use crate::trace::vocabulary::VERBS;
-use crate::trace::{self, Fact, FactList, Line};
+use crate::trace::{self, FAULTS_LEFT, Fact, FactList, Line, Wording};
 
 impl Action {
     /// As a line of a trace.
@@ -127,9 +127,14 @@ impl Variation {
 impl State {
     /// Every fact of the state, in a fixed order.
     pub fn facts(&self) -> Vec<Fact> {
-        let mut facts = FactList(trace::facts(&self.world));
+        self.facts_in(Wording::Exported)
+    }
+
+    #[doc(hidden)]
+    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
+        let mut facts = trace::fact_list(&self.world, wording);
         for (fault, left) in self.budgets.iter() {
-            facts.add("cluster", format!("faults left: {}", fault.name()), left);
+            facts.add("cluster", format!("{FAULTS_LEFT}: {}", fault.name()), left);
         }
         for (at, thread) in self.paused.iter().enumerate() {
             thread.describe(
@@ -156,9 +161,9 @@ impl State {
             );
         }
         if self.ghost_has_thrown {
-            facts.add("property", "S15", "broken by a step");
+            facts.violated("S15");
         }
-        facts.0
+        facts.facts
     }
 }
 
@@ -175,13 +180,14 @@ impl Thread {
             Work::Remove(_) => (None, "remove an expired ID"),
             Work::Install(_) => (None, "install the loaded cache"),
         };
-        if let Some(id) = id.filter(|_| coordinator.leads_at(self.epoch)) {
-            let field = format!("id {} ", id.0);
-            let own = facts
-                .0
-                .iter_mut()
-                .filter(|fact| fact.actor == actor && fact.field.starts_with(&field));
-            for fact in own.filter(|fact| fact.value.contains("abandoned")) {
+        if let Some(id) = id
+            && coordinator.leads_at(self.epoch)
+            && let Some(pending) = coordinator.slots[usize::from(id.0)].pending
+            && pending.stage == Stage::Abandoned
+        {
+            let field = format!("id {} pending", id.0);
+            let is_own = |fact: &&mut Fact| fact.actor == actor && fact.field == field;
+            for fact in facts.facts.iter_mut().filter(is_own) {
                 "held by the paused thread".clone_into(&mut fact.value);
             }
         }

@@ -1,7 +1,7 @@
 //! Actions and states as text: trace lines, prose descriptions and state fields.
 
 use super::{Action, Journal, Membership, Record, State};
-use crate::trace::{self, Fact, Line};
+use crate::trace::{self, Fact, Line, Wording};
 use crate::world;
 use std::fmt;
 
@@ -67,13 +67,18 @@ impl fmt::Display for Record {
 
 /// The fields of `state`: the actors', then the journal's.
 pub fn facts(state: &State) -> Vec<Fact> {
+    facts_in(state, Wording::Exported)
+}
+
+#[doc(hidden)]
+pub fn facts_in(state: &State, wording: Wording) -> Vec<Fact> {
     let journal = &state.journal;
     let fact = |field: String, value: String| Fact {
         actor: "journal".to_owned(),
         field,
         value,
     };
-    let mut facts = trace::facts(&state.world);
+    let mut facts = trace::fact_list(&state.world, wording).facts;
     if !journal.unflushed.is_empty() {
         let records: Vec<_> = journal.unflushed.iter().map(Record::to_string).collect();
         facts.push(fact("not on disk".to_owned(), records.join(", ")));

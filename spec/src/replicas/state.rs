@@ -7,7 +7,7 @@ use super::replica_set::{Follower, Log, ReplicaSet};
 use super::txn_log::TxnLog;
 use crate::clone_in_place::clone_in_place;
 use crate::partition::Partition;
-use crate::trace::{self, Fact};
+use crate::trace::{self, Fact, Wording};
 use crate::world;
 
 /// A state of the replicas model.
@@ -58,7 +58,12 @@ impl State {
 
     /// The fields of the protocol's actors, then those of the replicas.
     pub fn facts(&self) -> Vec<Fact> {
-        let mut facts = trace::facts(&self.world);
+        self.facts_in(Wording::Exported)
+    }
+
+    #[doc(hidden)]
+    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
+        let mut facts = trace::fact_list(&self.world, wording).facts;
         facts.extend(replica_facts(Topic::Data, &self.data));
         facts.extend(replica_facts(Topic::TransactionState, &self.txn));
         if !self.txn.followers.is_empty() {

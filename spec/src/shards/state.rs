@@ -8,7 +8,7 @@ use super::placement::{Assignment, COORDINATOR, Placement, Position, REMOTE};
 use super::shard::{Committed, Envelope, Shard};
 use crate::message::Message;
 use crate::partition::Partition;
-use crate::trace::{self, Fact, FactList, Line};
+use crate::trace::{self, Fact, Line, Wording};
 use crate::world::{self, Part};
 use std::sync::Arc;
 
@@ -140,6 +140,11 @@ impl State {
 
     /// The fields of the protocol's actors, then those of the shards.
     pub fn facts(&self) -> Vec<Fact> {
+        self.facts_in(Wording::Exported)
+    }
+
+    #[doc(hidden)]
+    pub fn facts_in(&self, wording: Wording) -> Vec<Fact> {
         let mut world = self.world.clone();
         world.network.extend(
             self.shards
@@ -148,7 +153,7 @@ impl State {
                 .map(|it| it.message),
         );
         world.network.sort_unstable();
-        let mut facts = FactList(trace::facts(&world));
+        let mut facts = trace::fact_list(&world, wording);
         facts.add(
             "controller",
             "topic of p0",
@@ -188,6 +193,6 @@ impl State {
                 consumer.position.unwrap_or(consumer.committed),
             );
         }
-        facts.0
+        facts.facts
     }
 }

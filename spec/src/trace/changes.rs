@@ -1,6 +1,6 @@
 //! What a step changed.
 
-use super::Fact;
+use super::{FAULTS_LEFT, Fact};
 use std::fmt;
 
 /// A fact that is new, gone or different.
@@ -51,6 +51,12 @@ impl Change {
     pub fn is_message(&self) -> bool {
         self.actor == "network"
     }
+
+    /// Whether it is a fault's remaining budget.
+    #[doc(hidden)]
+    pub fn is_fault_budget(&self) -> bool {
+        self.field.starts_with(FAULTS_LEFT)
+    }
 }
 
 impl fmt::Display for Change {
@@ -61,6 +67,7 @@ impl fmt::Display for Change {
             before,
             after,
         } = self;
+        // Only `Wording::Exported` has this field, and JSON exports have always shown its changes in this form.
         let batch = field.strip_prefix("waits for the coordinator: ");
         if let Some((identity, sequence)) = batch.and_then(|it| it.rsplit_once('/')) {
             let event = match after.as_deref() {

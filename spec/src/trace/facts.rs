@@ -27,9 +27,33 @@ impl Display for Fact {
     }
 }
 
+/// Programs read the names and values of facts from JSON and ITF exports, so those cannot follow the manual's terms.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq)]
+pub enum Wording {
+    Exported,
+    Displayed,
+}
+
+impl Wording {
+    pub(crate) fn choose<T>(self, exported: T, displayed: T) -> T {
+        match self {
+            Self::Exported => exported,
+            Self::Displayed => displayed,
+        }
+    }
+}
+
+/// How the name of a fault's remaining budget begins.
+pub(crate) const FAULTS_LEFT: &str = "faults left";
+
 /// Every fact of `state`, in a fixed order.
 pub fn facts(state: &State) -> Vec<Fact> {
-    let mut list = FactList::default();
+    fact_list(state, Wording::Exported).facts
+}
+
+pub(crate) fn fact_list(state: &State, wording: Wording) -> FactList {
+    let mut list = FactList::new(wording);
     for producer in &state.producers {
         list.producer(producer);
     }
@@ -50,20 +74,34 @@ pub fn facts(state: &State) -> Vec<Fact> {
     list.some("manager", "decision", state.manager.decision);
     list.add("cluster", "transaction.version", state.version);
     for (fault, left) in state.budgets.iter() {
-        list.add("cluster", format!("faults left: {}", fault.name()), left);
+        list.add("cluster", format!("{FAULTS_LEFT}: {}", fault.name()), left);
     }
     list.network(state);
     for id in Id::in_mask(state.ghost_broken) {
-        list.add("property", id.name(), "broken by a step");
+        list.violated(id.name());
     }
-    list.0
+    list
 }
 
 /// Collects the facts of actors.
-#[derive(Default)]
-pub(crate) struct FactList(pub(crate) Vec<Fact>);
+pub(crate) struct FactList {
+    pub(crate) facts: Vec<Fact>,
+    wording: Wording,
+}
 
 impl FactList {
+    pub(crate) fn new(wording: Wording) -> Self {
+        let facts = Vec::new();
+        Self { facts, wording }
+    }
+
+    /// A property that a step has violated. Whatever displays a state lists all its violations separately.
+    pub(crate) fn violated(&mut self, property: &str) {
+        if self.wording == Wording::Exported {
+            self.add("property", property, "broken by a step");
+        }
+    }
+
     /// Adds a fact. Facts with the same name are merged, because a step's changes are matched by name.
     pub(crate) fn add(&mut self, actor: impl Display, field: impl Display, value: impl Display) {
         let fact = Fact {
@@ -72,9 +110,9 @@ impl FactList {
             value: value.to_string(),
         };
         let same = |it: &&mut Fact| it.actor == fact.actor && it.field == fact.field;
-        match self.0.iter_mut().find(same) {
+        match self.facts.iter_mut().find(same) {
             Some(known) => known.value = format!("{}, {}", known.value, fact.value),
-            None => self.0.push(fact),
+            None => self.facts.push(fact),
         }
     }
 
@@ -92,18 +130,26 @@ impl FactList {
     pub(crate) fn producer(&mut self, p: &Producer) {
         let name = p.index;
         self.add(name, "phase", format!("{:?}", p.phase));
-        self.some(name, "identity", p.identity);
+        self.some(
+            name,
+            self.wording.choose("identity", "ID/epoch"),
+            p.identity,
+        );
         for (txn, outcome) in p.outcome.into_iter().enumerate() {
             if outcome != Outcome::Open {
                 self.add(
                     name,
                     format!("transaction {name}{txn}"),
-                    format!("{outcome:?}"),
+                    outcome_text(outcome, self.wording),
                 );
             }
         }
         if p.takeover != Outcome::Open {
-            self.add(name, "transaction taken over", format!("{:?}", p.takeover));
+            self.add(
+                name,
+                "transaction taken over",
+                outcome_text(p.takeover, self.wording),
+            );
         }
         self.some(name, "waits for", p.request.map(super::request_word));
         for batch in &p.in_flight {
@@ -149,8 +195,15 @@ impl FactList {
 
     fn metadata(&mut self, name: &str, prefix: &str, m: &TransactionMetadata) {
         self.add(name, format!("{prefix} state"), format!("{:?}", m.state));
-        self.add(name, format!("{prefix} identity"), m.identity());
-        self.some(name, format!("{prefix} next identity"), m.next);
+        let [current, next] = self.wording.choose(
+            ["identity", "next identity"],
+            [
+                "ProducerId/ProducerEpoch",
+                "NextProducerId/NextProducerEpoch",
+            ],
+        );
+        self.add(name, format!("{prefix} {current}"), m.identity());
+        self.some(name, format!("{prefix} {next}"), m.next);
         // Until the producer ID is rotated, these only repeat the previous value of `identity`.
         if m.prev_producer_id != m.producer_id {
             let epoch = m
@@ -184,7 +237,11 @@ impl FactList {
     pub(crate) fn partition(&mut self, p: &Partition) {
         let name = format!("p{}", p.index.0);
         for record in &p.log {
-            self.add(&name, format!("offset {}", record.offset.0), text(record));
+            self.add(
+                &name,
+                format!("offset {}", record.offset.0),
+                text(record, self.wording),
+            );
         }
         self.add(&name, "high_watermark", p.high_watermark.0);
         // Without its producer state a leader would treat every transaction as decided, so it serves no requests.
@@ -213,20 +270,14 @@ impl FactList {
                 ),
             );
         }
+        let [waits, valid, cleared] = self.wording.choose(
+            ["waits for the coordinator", "guard stands", "guard is gone"],
+            ["awaiting verification", "guard valid", "guard cleared"],
+        );
         for parked in &p.parked {
-            self.add(
-                &name,
-                format!(
-                    "waits for the coordinator: {}/{}",
-                    parked.request.identity(),
-                    parked.request.sequence().0
-                ),
-                if parked.guard_stands {
-                    "guard stands"
-                } else {
-                    "guard is gone"
-                },
-            );
+            let (identity, sequence) = (parked.request.identity(), parked.request.sequence().0);
+            let guard = if parked.guard_stands { valid } else { cleared };
+            self.add(&name, format!("{waits}: {identity}/{sequence}"), guard);
         }
         if p.deleted {
             self.add(&name, "topic", "deleted");
@@ -246,14 +297,15 @@ impl FactList {
         self.add("group", "generation", g.generation.0);
         self.add("group", "member", g.member);
         self.add("group", "committed offset", g.committed.0);
+        let [decided, pending] = self.wording.choose(
+            ["decided, staged by", "staged by"],
+            ["decided offset of", "pending offset of"],
+        );
         for staged in g.staged.iter().filter(|it| !it.is_tombstone()) {
+            let kind = if staged.decided { decided } else { pending };
             self.add(
                 "group",
-                if staged.decided {
-                    format!("decided, staged by {}", staged.identity)
-                } else {
-                    format!("staged by {}", staged.identity)
-                },
+                format!("{kind} {}", staged.identity),
                 staged.offset.0,
             );
         }
@@ -268,11 +320,15 @@ impl FactList {
 
     pub(crate) fn reader(&mut self, i: usize, r: &Reader) {
         let name = format!("reader/{i}");
+        let [bounded, read] = self.wording.choose(
+            ["has the bound", "has the data below"],
+            ["bounded at offset", "read up to offset"],
+        );
         let stage = match r.stage {
             ReaderStage::Idle => "idle".to_owned(),
-            ReaderStage::Parked => "parked".to_owned(),
-            ReaderStage::Bounded { bound, .. } => format!("has the bound {}", bound.upper.0),
-            ReaderStage::HasData { upper, .. } => format!("has the data below {}", upper.0),
+            ReaderStage::Parked => self.wording.choose("parked", "delayed").to_owned(),
+            ReaderStage::Bounded { bound, .. } => format!("{bounded} {}", bound.upper.0),
+            ReaderStage::HasData { upper, .. } => format!("{read} {}", upper.0),
         };
         self.add(&name, "fetch", stage);
         self.add(&name, "position", r.position.0);
@@ -283,7 +339,10 @@ impl FactList {
         let mut lines: Vec<String> = state
             .network
             .iter()
-            .map(|m| in_flight(m).to_string())
+            .map(|message| match self.wording {
+                Wording::Exported => in_flight(message).to_string(),
+                Wording::Displayed => in_flight(message).as_message(),
+            })
             .collect();
         lines.sort_unstable();
         for same in lines.chunk_by(|a, b| a == b) {
@@ -305,7 +364,20 @@ fn pending(pending: &Pending) -> String {
     }
 }
 
-fn text(record: &Record) -> String {
+fn outcome_text(outcome: Outcome, wording: Wording) -> String {
+    let displayed = match outcome {
+        Outcome::Open => "open",
+        Outcome::CommitAsked => "commit requested",
+        Outcome::AbortAsked => "abort requested",
+        Outcome::CommitTold => "commit acknowledged",
+        Outcome::AbortTold => "abort acknowledged",
+        Outcome::ErrorTold => "definite error",
+        Outcome::Unknown => "outcome unknown",
+    };
+    wording.choose(format!("{outcome:?}"), displayed.to_owned())
+}
+
+fn text(record: &Record, wording: Wording) -> String {
     let identity = record.identity;
     let txn = record
         .ghost
@@ -315,7 +387,10 @@ fn text(record: &Record) -> String {
         RecordKind::Data if record.transactional => {
             format!("data {identity} sequence {}{txn}", record.sequence.0)
         }
-        RecordKind::Data => format!("plain data {identity} sequence {}", record.sequence.0),
+        RecordKind::Data => {
+            let kind = wording.choose("plain", "non-transactional");
+            format!("{kind} data {identity} sequence {}", record.sequence.0)
+        }
         RecordKind::Emptied => format!("emptied batch {identity} sequence {}", record.sequence.0),
         RecordKind::Marker(result) => format!("{result} marker {identity}{txn}"),
     }

@@ -19,8 +19,8 @@ pub mod vocabulary;
 
 pub use crate::syntax::{Unreadable, request_word};
 pub use changes::{Change, changes};
-pub(crate) use facts::FactList;
-pub use facts::{Fact, facts};
+pub(crate) use facts::{FAULTS_LEFT, FactList, fact_list};
+pub use facts::{Fact, Wording, facts};
 pub use file::{Expect, Parts, TraceFile};
 pub use lasso::NoLasso;
 pub(crate) use lasso::check_lasso;

@@ -71,9 +71,18 @@ impl Line {
         self.describe_with(|key| TELLING.contains(&key))
     }
 
+    /// The message that this step would deliver.
+    pub(super) fn as_message(&self) -> String {
+        let name = self.verb.replace('_', " ");
+        format!("→ {}", self.with_values(&name, |_| true))
+    }
+
     fn describe_with(&self, includes: impl Fn(&str) -> bool) -> String {
         let verb = ActorKind::of(&self.actor).and_then(|kind| find_verb(kind, &self.verb));
-        let says = verb.map_or(self.verb.as_str(), |verb| verb.says);
+        self.with_values(verb.map_or(self.verb.as_str(), |verb| verb.says), includes)
+    }
+
+    fn with_values(&self, text: &str, includes: impl Fn(&str) -> bool) -> String {
         let values: Vec<_> = self
             .fields
             .iter()
@@ -85,9 +94,9 @@ impl Line {
             })
             .collect();
         if values.is_empty() {
-            format!("{}: {says}", self.actor)
+            format!("{}: {text}", self.actor)
         } else {
-            format!("{}: {says} ({})", self.actor, values.join(", "))
+            format!("{}: {text} ({})", self.actor, values.join(", "))
         }
     }
 }

@@ -185,7 +185,7 @@ fn a_scenario_file_is_read_in_any_encoding() {
     let wrong = saved(printed.replace("faults: timer", "faults: tiemr").as_bytes());
     refused(
         &["check", "--scenario", path(&wrong)],
-        "no fault `tiemr`; expected a fault; did you mean `timer`?",
+        "no fault `tiemr`; expected a fault; did you mean `timer` or",
     );
     let line = printed
         .lines()

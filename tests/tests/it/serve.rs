@@ -192,7 +192,7 @@ fn an_unusable_data_directory_or_setting_is_rejected() {
         (vec!["--data-dir", &file], &not_a_directory),
         (
             vec!["--config", &file],
-            "line 2: no setting `num.partitons`; did you mean `num.partitions`?",
+            "line 2: no setting `num.partitons`; did you mean `num.partitions` or",
         ),
         (
             vec!["--set", "fsync=often"],

@@ -56,11 +56,16 @@ window.Fencepost = (() => {
         waiting(true);
     });
 
-    function sentenceOf(step) {
-        const [, actor, says, values] =
-            step.action.match(/^([^:]+): (.*?)(?: \(([^()]*)\))?$/) || [null, '', 'The run begins', ''];
-        return { actor, says, values: values || '' };
+    // The server appends the markup of a step's panels to its chart.
+    function panel(step, name) {
+        if (!step.panels) {
+            const markup = (step.svg || '').split('</svg>').pop();
+            step.panels = new DOMParser().parseFromString(markup, 'text/html');
+        }
+        return step.panels.querySelector(`[data-panel="${name}"]`)?.innerHTML ?? '';
     }
+    const changes = () => panel(selected(), 'changes');
+    const state = () => panel(selected(), 'state');
 
     // The step after which the lasso's cycle begins, while the whole trace is shown.
     function repeatsAfter() {
@@ -86,7 +91,7 @@ window.Fencepost = (() => {
         const at = place();
         const after = repeatsAfter();
         return all.map((step, i) => ({
-            ...sentenceOf(step),
+            label: panel(step, 'label'),
             uri: window.app.farthestStep().computeUriWithOffset(all.length - 1 - i),
             chosen: i === at,
             ahead: i > at,
@@ -96,7 +101,7 @@ window.Fencepost = (() => {
 
     function next() {
         return selected().nextSteps().map((step) => ({
-            ...sentenceOf(step),
+            label: panel(step, 'label'),
             uri: '#/steps' + step.path,
         }));
     }
@@ -117,87 +122,6 @@ window.Fencepost = (() => {
     function toggleHelp() {
         const keys = document.getElementById('keys');
         keys.hidden = !keys.hidden;
-    }
-
-    function factsOf(step) {
-        const facts = new Map();
-        if (!step || !step.prevStep) {
-            return facts;
-        }
-        let actor = '';
-        for (const line of step.state.split('\n').filter(Boolean)) {
-            if (!line.startsWith('    ')) {
-                actor = line;
-                continue;
-            }
-            const end = line.lastIndexOf(' = ');
-            const field = line.slice(4, end);
-            const value = line.slice(end + 3);
-            // This suffix marks a record that violates a property.
-            const blamed = value.endsWith(' ◀');
-            facts.set(actor + ' ' + field, { actor, field, value: value.replace(/ ◀$/, ''), blamed });
-        }
-        return facts;
-    }
-
-    // `p0 produce from=P identity=1/0` as `→ p0: produce (from P, ID/epoch 1/0)`.
-    function message(line, arrived) {
-        const [to, verb, ...values] = line.split(' ');
-        const words = values.map((value) => value.replace(/^identity=/, 'ID/epoch=').replace('=', ' ')).join(', ');
-        return `${arrived ? 'arrived ' : ''}→ ${to}: ${verb.replaceAll('_', ' ')}${words && ` (${words})`}`;
-    }
-
-    // The facts of the selected state by actor, each with its value before the last step.
-    function actors() {
-        const now = factsOf(selected());
-        const before = factsOf(selected().prevStep);
-        const begins = before.size === 0;
-        const list = new Map();
-        const add = ({ actor, field, value, blamed }, change, was) => {
-            const kind = blamed && change !== 'gone' ? 'blamed' : change;
-            if (!list.has(actor)) {
-                list.set(actor, { name: actor === 'network' ? 'in flight' : actor, facts: [] });
-            }
-            // Show the number of copies in flight only if there are several.
-            const shown = actor === 'network' ? (value === '1' ? '' : '× ' + value) : value;
-            const name = actor === 'network' ? message(field, change === 'gone') : field;
-            list.get(actor).facts.push({ field: name, value: shown, kind, before: was });
-        };
-        for (const [key, fact] of now) {
-            const old = before.get(key);
-            if (begins || (old && old.value === fact.value)) {
-                add(fact, '', null);
-            } else {
-                add(fact, old ? 'changed' : 'new', old ? old.value : null);
-            }
-        }
-        for (const [key, fact] of before) {
-            if (!now.has(key)) {
-                add({ ...fact, value: '' }, 'gone', fact.actor === 'network' ? null : fact.value);
-            }
-        }
-        return [...list.values()];
-    }
-
-    function outcome() {
-        const lines = (selected().outcome || '').split('\n').filter(Boolean);
-        return lines.map((line) => {
-            const sent = line.match(/^in flight: (.*)$/);
-            return { text: sent ? 'sent ' + message(sent[1], false) : line, kind: kindOf(line) };
-        });
-    }
-
-    function kindOf(line) {
-        if (line.startsWith('Violated: ')) {
-            return 'violated';
-        }
-        if (line.startsWith('rejected ')) {
-            return 'answered';
-        }
-        if (line.includes('last_stable_offset')) {
-            return 'stable';
-        }
-        return line.includes('marker') ? 'marker' : '';
     }
 
     function unchanged() {
@@ -342,5 +266,5 @@ window.Fencepost = (() => {
         window.history.replaceState(null, '', '#/steps/0');
     }
     const isEnd = () => !waiting() && place() >= 0 && selected().nextSteps().length === 0;
-    return { waiting, path, again, next, actors, outcome, unchanged, where, isEnd };
+    return { waiting, path, again, next, changes, state, unchanged, where, isEnd };
 })();

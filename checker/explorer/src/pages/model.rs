@@ -168,10 +168,7 @@ fn steps() -> Markup {
         ol data-bind="foreach: Fencepost.path()" {
             li {
                 a href="#" data-bind="attr: { href: uri, 'aria-current': chosen ? 'step' : null },
-                    css: { ahead: ahead, repeats: repeats }" {
-                    span { b data-bind="text: actor" {} " " span data-bind="text: says" {} }
-                    small data-bind="text: values" {}
-                }
+                    css: { ahead: ahead, repeats: repeats }, html: label" {}
             }
         }
         p.again data-bind="visible: Fencepost.again().text" {
@@ -181,10 +178,7 @@ fn steps() -> Markup {
         p.hint data-bind="visible: Fencepost.isEnd()" { "None: this is a terminal state." }
         ul data-bind="foreach: Fencepost.next()" {
             li {
-                a href="#" data-bind="attr: { href: uri }" {
-                    span { b data-bind="text: actor" {} " " span data-bind="text: says" {} }
-                    small data-bind="text: values" {}
-                }
+                a href="#" data-bind="attr: { href: uri }, html: label" {}
             }
         }
     }
@@ -205,30 +199,14 @@ fn chart() -> Markup {
 fn change() -> Markup {
     html! {
         h2 { "Changes in this step" }
-        ul data-bind="foreach: Fencepost.outcome()" {
-            li data-bind="css: kind, text: text" {}
-        }
-        p.hint data-bind="visible: Fencepost.outcome().length === 0, text: Fencepost.unchanged()" {}
+        ul data-bind="html: Fencepost.changes()" {}
+        p.hint data-bind="visible: !Fencepost.changes(), text: Fencepost.unchanged()" {}
     }
 }
 
 fn state() -> Markup {
     html! {
         h2 { "State" }
-        div.actors data-bind="foreach: Fencepost.actors()" {
-            section data-bind="css: { violated: name === 'violated' }" {
-                h3 data-bind="text: name" {}
-                dl data-bind="foreach: facts" {
-                    div data-bind="css: kind" {
-                        dt data-bind="text: field, css: { alone: value === '' }" {}
-                        dd {
-                            del data-bind="text: before, visible: before !== null" {}
-                            " "
-                            span data-bind="text: value" {}
-                        }
-                    }
-                }
-            }
-        }
+        div.actors data-bind="html: Fencepost.state()" {}
     }
 }

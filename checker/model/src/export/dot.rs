@@ -1,6 +1,6 @@
 //! A run as a path in Graphviz's language.
 
-use crate::traces::{Execution, readable};
+use crate::traces::Execution;
 use std::fmt::Write;
 
 /// The path: a node for each state with what changed, an edge for each step.
@@ -9,11 +9,7 @@ pub fn dot(run: &Execution, description: &str) -> String {
     let _ = writeln!(text, "  label=\"{}\";", quote(description));
     text.push_str("  s0 [label=\"start\"];\n");
     for (i, step) in run.steps.iter().enumerate() {
-        let changes: Vec<_> = step
-            .changes
-            .iter()
-            .map(|change| quote(&readable(change)))
-            .collect();
+        let changes = Vec::from_iter(run.effects(i).iter().map(|effect| quote(effect)));
         let to = i + 1;
         let _ = writeln!(text, "  s{to} [label=\"{}\"];", changes.join("\\l") + "\\l");
         let _ = writeln!(

@@ -3,7 +3,7 @@
 use super::chart::Chart;
 use super::svg::svg;
 use crate::defects::Defect;
-use crate::traces::{Cause, Execution, ProducerIds, Replay, Trace, key_steps, readable, text};
+use crate::traces::{Cause, Execution, ProducerIds, Replay, Trace, key_steps, text};
 use fencepost_spec::properties::Kind;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -99,10 +99,10 @@ fn state(run: &Execution, at: usize) -> Markup {
             h2 { "Step " (at) " of " (run.steps.len()) }
             @if let Some(step) = run.steps[..at].last() {
                 p { (step.event.headline) }
-                ul { @for effect in step.effects() { li { (effect) } } }
+                ul { @for effect in run.effects(at - 1) { li { (effect) } } }
             }
             h2 { "State" }
-            pre { @for fact in &run.states[at] { (readable(fact)) "\n" } }
+            pre { @for fact in &run.displayed[at] { (fact) "\n" } }
         }
     }
 }

@@ -133,7 +133,8 @@ fn lost_send(run: &Evidence<'_>, producer: &Producer) -> Option<Harm> {
         });
         if producer.acked & (1 << at) != 0 && !is_written {
             return Some(Harm::new(format!(
-                "{}'s record {number} was acknowledged, but it is not in the log of {}. No consumer will receive it.",
+                "{}'s record {number} was acknowledged, but it is not in the log of {}. No \
+                 consumer will receive it.",
                 producer.index,
                 run.world.partition(partition)
             )));
@@ -160,7 +161,8 @@ fn missing_marker(run: &Evidence<'_>) -> Option<Harm> {
         write.result.is_none() && run.outcome(write.record.ghost) == Some(Outcome::CommitTold)
     })?;
     let loss = format!(
-        "no marker follows its {}. A read_committed consumer receives neither that record nor any later one.",
+        "no marker follows its {}. A read_committed consumer receives neither that record nor any \
+         later one.",
         write.name()
     );
     Some(acknowledged(run, write.record.ghost, &loss))
@@ -191,15 +193,21 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
     run.writes().find_map(|write| {
         let ghost = write.record.ghost;
         let transaction = run.world.transaction(ghost);
-        let was_received = run.violation().any(|meaning| {
-            matches!(meaning, Meaning::Fetched(from, records) if *from == write.partition.index && records.contains(write.record))
+        let was_received = run.violation().any(|meaning| match meaning {
+            Meaning::Fetched(from, records) => {
+                *from == write.partition.index && records.contains(write.record)
+            }
+            _ => false,
         });
-        let is_published = write.is_consumer_offset() && run.last.group.as_ref()?.ghost_published.contains(&ghost);
+        let is_published =
+            write.is_consumer_offset() && run.last.group.as_ref()?.ghost_published.contains(&ghost);
         let reason = if write.is_committed() || is_published {
             let (producer, number) = run.owner(ghost)?;
             match run.outcome(ghost)? {
                 _ if commit_requested(run.world, run.last, producer, number) => return None,
-                Outcome::AbortAsked | Outcome::AbortTold => format!("although the application has aborted {transaction}"),
+                Outcome::AbortAsked | Outcome::AbortTold => {
+                    format!("although the application has aborted {transaction}")
+                }
                 _ => format!("although the application never asked to commit {transaction}"),
             }
         } else if !was_received && !is_visible(run, &write) {
@@ -211,12 +219,18 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
         };
         let name = write.name();
         let text = if write.is_consumer_offset() {
-            format!("The group commits {name}, {reason}. The next owner of the input will skip an input record.")
+            format!(
+                "The group commits {name}, {reason}. The next owner of the input will skip an \
+                 input record."
+            )
         } else if was_received {
             format!("A read_committed consumer has received the {name}, {reason}.")
         } else if !is_visible(run, &write) {
- format!("Once the last stable offset has passed it, a read_committed consumer will receive the {name}, {reason}.")
- } else {
+            format!(
+                "Once the last stable offset has passed it, a read_committed consumer will \
+                 receive the {name}, {reason}."
+            )
+        } else {
             format!("A read_committed consumer would now receive the {name}, {reason}.")
         };
         Some(Harm::to(&[ghost], text))
@@ -321,7 +335,8 @@ pub(super) fn duplicate(run: &Evidence<'_>) -> Option<Harm> {
                 format!("A consumer receives the same record twice, at {place}.")
             } else {
                 format!(
-                    "{} and {} have both processed input record {}. A read_committed consumer receives its output twice, at {place}.",
+                    "{} and {} have both processed input record {}. A read_committed consumer \
+                     receives its output twice, at {place}.",
                     run.world.transaction(first.ghost),
                     run.world.transaction(second.ghost),
                     first.payload.0
@@ -346,6 +361,7 @@ pub(super) fn skipped_input(run: &Evidence<'_>) -> Option<Harm> {
     };
     let input = (0..committed).find(|input| !has_output(*input))?;
     Some(Harm::new(format!(
-        "The group has committed offset {committed}, but the output for input record {input} is aborted or missing. No member will process that record again, so it is lost."
+        "The group has committed offset {committed}, but the output for input record {input} is \
+         aborted or missing. No member will process that record again, so it is lost."
     )))
 }

@@ -27,7 +27,8 @@ pub(super) fn zombie_write(run: &Evidence<'_>) -> Option<Harm> {
     let (zombie, _) = run.owner(ghost)?;
     let successor = run.before.ghost_newest[usize::from(run.workload(zombie).transactional_id?.0)]?;
     Some(Harm::new(format!(
-        "{successor} has replaced {zombie}, and its initTransactions() has returned. Yet the zombie {zombie}'s {deed} is accepted, so two instances of the application are writing."
+        "{successor} has replaced {zombie}, and its initTransactions() has returned. Yet the \
+         zombie {zombie}'s {deed} is accepted, so two instances of the application are writing."
     )))
 }
 
@@ -58,7 +59,8 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         return Some(Harm::to(
             &[ghost],
             format!(
-                "The application was told that {} failed, but its {} is committed. If it repeats the transaction, consumers receive it twice.",
+                "The application was told that {} failed, but its {} is committed. If it repeats \
+                 the transaction, consumers receive it twice.",
                 run.world.transaction(ghost),
                 write.name()
             ),
@@ -77,7 +79,8 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         "which is the wrong error for what has happened"
     } else if run.after.budgets.left(Fault::Timer) < run.world.scenario.budgets.left(Fault::Timer) {
         // The timeout was that of another transaction, or a crash has undone it.
-        "although no other instance has replaced it, and the coordinator has no record that this transaction timed out"
+        "although no other instance has replaced it, and the coordinator has no record that this \
+         transaction timed out"
     } else {
         "although no other instance has replaced it and its transaction has not timed out"
     };
@@ -88,7 +91,8 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
     });
     let result = match producer.phase {
         Phase::Fatal if is_committed => {
-            "The application sees a fatal error for a transaction that has committed, and may write its records again."
+            "The application sees a fatal error for a transaction that has committed, and may \
+             write its records again."
         }
         Phase::Fatal => "The error is fatal: the application must close the producer.",
         _ if is_transactional => "The application must abort the transaction.",
@@ -136,7 +140,8 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
     let mut in_use = cached.chain(producers.iter().filter_map(|producer| producer.identity));
     if let Some(wrapped) = in_use.find(|identity| identity.producer_epoch.0 < 0) {
         return Some(Harm::new(format!(
-            "The epoch has overflowed to {wrapped}. It is now lower than every earlier one, so partitions reject its markers and writes as outdated."
+            "The epoch has overflowed to {wrapped}. It is now lower than every earlier one, so \
+             partitions reject its markers and writes as outdated."
         )));
     }
     for (at, producer) in producers.iter().enumerate() {
@@ -148,7 +153,9 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
                 {
                     let shared = Identity::new(own.producer_id, own.first.max(theirs.first));
                     return Some(Harm::new(format!(
-                        "{} and {} have both been given {shared}. Brokers cannot tell them apart, so neither is fenced, and one's records can be dropped as duplicates of the other's.",
+                        "{} and {} have both been given {shared}. Brokers cannot tell them apart, \
+                         so neither is fenced, and one's records can be dropped as duplicates of \
+                         the other's.",
                         other.index, producer.index
                     )));
                 }
@@ -157,7 +164,8 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
     }
     let producer = producers.iter().find(|producer| producer.ghost_went_back)?;
     Some(Harm::new(format!(
-        "{} has been set back to {}. Brokers can take its new requests for outdated ones, and its delayed requests for new ones.",
+        "{} has been set back to {}. Brokers can take its new requests for outdated ones, and its \
+         delayed requests for new ones.",
         producer.index, producer.identity?
     )))
 }
@@ -165,9 +173,12 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
 /// S14.
 pub(super) fn reserved_epoch(run: &Evidence<'_>) -> Option<Harm> {
     run.last.producers.iter().find_map(|producer| {
-        let identity = producer.identity.filter(|identity| identity.producer_epoch == ProducerEpoch::MAX)?;
+        let identity = producer
+            .identity
+            .filter(|identity| identity.producer_epoch == ProducerEpoch::MAX)?;
         Some(Harm::new(format!(
-            "{} now uses {identity}, the highest epoch. No marker can carry a higher one, so neither a timeout nor a new instance can fence it.",
+            "{} now uses {identity}, the highest epoch. No marker can carry a higher one, so \
+             neither a timeout nor a new instance can fence it.",
             producer.index
         )))
     })

@@ -15,7 +15,7 @@ use fencepost_spec::journal::Node;
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world;
 
 impl Model for Cluster {
@@ -147,8 +147,8 @@ impl Model for Cluster {
         Some(&state.leader.world)
     }
 
-    fn facts(state: &State) -> Vec<Fact> {
-        state.facts()
+    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
+        state.facts_in(wording)
     }
 
     fn faults_left(state: &State) -> u32 {

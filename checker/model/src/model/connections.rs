@@ -11,7 +11,7 @@ use fencepost_spec::connections::{
 };
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 
 const PRODUCER: ProducerIndex = ProducerIndex(0);
@@ -172,7 +172,7 @@ impl Model for Connections {
         run.last().symptom(property.released()?).map(Harm::new)
     }
 
-    fn facts(state: &State) -> Vec<Fact> {
+    fn facts(state: &State, _: Wording) -> Vec<Fact> {
         state.facts()
     }
 

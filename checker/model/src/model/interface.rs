@@ -16,7 +16,7 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::{Expect, Id};
 use fencepost_spec::properties::{NAMES, Place};
 use fencepost_spec::query::{Observable, Query, QueryModel};
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -114,7 +114,7 @@ pub trait Model:
         None
     }
 
-    fn facts(state: &Self::State) -> Vec<Fact>;
+    fn facts(state: &Self::State, wording: Wording) -> Vec<Fact>;
 
     /// The total of the remaining fault budgets. A step that lowers it is a fault.
     fn faults_left(state: &Self::State) -> u32;

@@ -12,11 +12,11 @@ use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::journal::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::journal::mutants::{self, Expect, MUTANTS};
-use fencepost_spec::journal::{Action, Node, Record, State, facts};
+use fencepost_spec::journal::{Action, Node, Record, State, facts_in};
 use fencepost_spec::message::Message;
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world::{self, World};
 
 impl Model for Node {
@@ -25,7 +25,12 @@ impl Model for Node {
     const CODEC: Option<Codec<State>> = Some((State::encode, State::decode));
 
     fn setting(&self) -> Option<String> {
-        Some("One broker is the coordinator and leads every partition. It appends each write to one file, its journal. A power loss keeps only what was fsynced. If a step logs several entries, only the last is shown.".to_owned())
+        Some(
+            "One broker is the coordinator and leads every partition. It appends each write to \
+             one file, its journal. A power loss keeps only what was fsynced. If a step logs \
+             several entries, only the last is shown."
+                .to_owned(),
+        )
     }
 
     fn scenarios() -> Vec<Source> {
@@ -72,13 +77,23 @@ impl Model for Node {
     fn assumptions(&self) -> Vec<&'static str> {
         let mut all = self.world.fixed_assumptions();
         all.push(match self.scenario.stepwise {
-            true => "A transaction log append completes in the step that starts it, as in Fencepost's `Router::apply`; conditions see no state \
-                     in between. The scenario `election` lifts this.",
-            false => "A request completes in one step with its verification, log appends and markers, as in Fencepost's \
-                      `Router::run`; conditions see no state in between, such as PrepareCommit. The scenario `power-cut` lifts this.",
+            true => {
+                "A transaction log append completes in the step that starts it, as in Fencepost's \
+                 `Router::apply`; conditions see no state in between. The scenario `election` \
+                 lifts this."
+            }
+            false => {
+                "A request completes in one step with its verification, log appends and markers, \
+                 as in Fencepost's `Router::run`; conditions see no state in between, such as \
+                 PrepareCommit. The scenario `power-cut` lifts this."
+            }
         });
-        all.push("Conditions on a log see records before they are durable; consumers do not. A crash that loses them violates monotonic last stable offset (S10) only if a consumer of the scenario \
-                  has read them, no lost commit (S1) only if they were acknowledged, and never the durability of a decision (S12).");
+        all.push(
+            "Conditions on a log see records before they are durable; consumers do not. A crash \
+             that loses them violates monotonic last stable offset (S10) only if a consumer of \
+             the scenario has read them, no lost commit (S1) only if they were acknowledged, and \
+             never the durability of a decision (S12).",
+        );
         all
     }
 
@@ -159,8 +174,8 @@ impl Model for Node {
         Some(&state.world)
     }
 
-    fn facts(state: &State) -> Vec<Fact> {
-        facts(state)
+    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
+        facts_in(state, wording)
     }
 
     fn faults_left(state: &State) -> u32 {

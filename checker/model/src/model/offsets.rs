@@ -10,7 +10,7 @@ use fencepost_spec::extended::Id;
 use fencepost_spec::offsets::catalogue::{CATALOGUE, Entry};
 use fencepost_spec::offsets::mutants::{self, MUTANTS};
 use fencepost_spec::offsets::{Action, Group, Phase, State, violated};
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::types::ProducerIndex;
 
 const MEMBER: Actor = Actor::Producer(ProducerIndex(0));
@@ -19,7 +19,12 @@ impl Model for Group {
     type Entry = Entry;
 
     fn setting(&self) -> Option<String> {
-        Some("P consumes topics of one partition each, as a member of a group. Each transaction processes the next record of each topic, if there is one, and commits the offsets after them.".to_owned())
+        Some(
+            "P consumes topics of one partition each, as a member of a group. Each transaction \
+             processes the next record of each topic, if there is one, and commits the offsets \
+             after them."
+                .to_owned(),
+        )
     }
 
     fn scenarios() -> Vec<Source> {
@@ -40,7 +45,8 @@ impl Model for Group {
 
     fn assumptions(&self) -> Vec<&'static str> {
         vec![
-            "A transaction ends in one step, and only properties of the group's offsets are checked. The scenario `offsets` lifts this.",
+            "A transaction ends in one step, and only properties of the group's offsets are \
+             checked. The scenario `offsets` lifts this.",
             "`group committed offset` is that of the first topic, or 0 if it has none.",
         ]
     }
@@ -175,19 +181,31 @@ impl Model for Group {
     fn harm(&self, property: Id, run: &History<'_, State>) -> Option<Harm> {
         let [before, after] = run.violating_step();
         let text = match property {
-  Id::S1 => "OffsetFetch now returns another offset than the one that was committed last. A member that starts from it repeats or skips input.".to_owned(),
-  Id::S6 if after.ghost_twice => {
-     let mut inputs = before.member.processed.iter();
-     let input = inputs.find(|input| before.ghost_processed.contains(&(input.topic, input.id, input.number)))?;
-     format!("Two committed transactions have processed record {} of topic {}. A read_committed consumer receives its output twice.", input.number, input.topic)
-  }
-  Id::S6 => skipped_input(after)?,
-  _ => "P's EndTxn is rejected, only because its transaction is empty. The application sees an error for a valid call.".to_owned(),
-};
+            Id::S1 => "OffsetFetch now returns another offset than the one that was committed \
+                       last. A member that starts from it repeats or skips input."
+                .to_owned(),
+            Id::S6 if after.ghost_twice => {
+                let mut inputs = before.member.processed.iter();
+                let input = inputs.find(|input| {
+                    before
+                        .ghost_processed
+                        .contains(&(input.topic, input.id, input.number))
+                })?;
+                format!(
+                    "Two committed transactions have processed record {} of topic {}. A \
+                     read_committed consumer receives its output twice.",
+                    input.number, input.topic
+                )
+            }
+            Id::S6 => skipped_input(after)?,
+            _ => "P's EndTxn is rejected, only because its transaction is empty. The application \
+                  sees an error for a valid call."
+                .to_owned(),
+        };
         Some(Harm::new(text))
     }
 
-    fn facts(state: &State) -> Vec<Fact> {
+    fn facts(state: &State, _: Wording) -> Vec<Fact> {
         let mut facts = Vec::new();
         let mut add = |actor: &str, field: &str, value: String| {
             let (actor, field) = (actor.to_owned(), field.to_owned());
@@ -243,9 +261,17 @@ impl Model for Group {
 }
 
 fn skipped_input(state: &State) -> Option<String> {
-    (0..).zip(&state.topics).find_map(|(index, topic): (u8, _)| {
-        let committed = state.offsets.committed[usize::from(index)]?.offset;
-        let input = (0..committed).find(|input| topic.exists && !state.ghost_processed.contains(&(index, topic.id, *input)))?;
-        Some(format!("The group's committed offset for topic {index} is {committed}, but no committed transaction has processed record {input} of that topic. Every member will skip it."))
-    })
+    (0..)
+        .zip(&state.topics)
+        .find_map(|(index, topic): (u8, _)| {
+            let committed = state.offsets.committed[usize::from(index)]?.offset;
+            let input = (0..committed).find(|input| {
+                topic.exists && !state.ghost_processed.contains(&(index, topic.id, *input))
+            })?;
+            Some(format!(
+                "The group's committed offset for topic {index} is {committed}, but no committed \
+                 transaction has processed record {input} of that topic. Every member will skip \
+                 it."
+            ))
+        })
 }

@@ -21,7 +21,7 @@ use fencepost_spec::mutants::{self, FAIR_PLANS, MUTANTS};
 use fencepost_spec::properties::{Place, witness};
 use fencepost_spec::query::{Query, QueryModel};
 use fencepost_spec::scenario::{self, Entry, RuleSet};
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world;
 
 impl Model for ExtendedWorld {
@@ -165,8 +165,8 @@ impl Model for ExtendedWorld {
         Some(&state.world)
     }
 
-    fn facts(state: &State) -> Vec<Fact> {
-        state.facts()
+    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
+        state.facts_in(wording)
     }
 
     fn faults_left(state: &State) -> u32 {

@@ -16,7 +16,7 @@ use fencepost_spec::replicas::{
     self, Action, CATALOGUE, Entry, Event, MUTANTS, Replicas, State, Topic,
 };
 use fencepost_spec::scenario::RuleSet;
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world::{self, World};
 
 impl Model for Replicas {
@@ -163,8 +163,8 @@ impl Model for Replicas {
         Some(&state.world)
     }
 
-    fn facts(state: &State) -> Vec<Fact> {
-        state.facts()
+    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
+        state.facts_in(wording)
     }
 
     fn faults_left(state: &State) -> u32 {

@@ -12,7 +12,7 @@ use fencepost_spec::extended::Id;
 use fencepost_spec::properties::Place;
 use fencepost_spec::query::Query;
 use fencepost_spec::shards::{self, Action, CATALOGUE, Entry, MUTANTS, Shards, State};
-use fencepost_spec::trace::{Fact, Line};
+use fencepost_spec::trace::{Fact, Line, Wording};
 use fencepost_spec::world::{self, World};
 
 impl Model for Shards {
@@ -212,8 +212,8 @@ impl Model for Shards {
         Some(&state.world)
     }
 
-    fn facts(state: &State) -> Vec<Fact> {
-        state.facts()
+    fn facts(state: &State, wording: Wording) -> Vec<Fact> {
+        state.facts_in(wording)
     }
 
     fn faults_left(state: &State) -> u32 {

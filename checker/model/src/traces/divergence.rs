@@ -3,6 +3,7 @@
 use super::execution::result_text;
 use crate::model::Model;
 use crate::notation::{Event, Row};
+use fencepost_spec::trace::{Wording, changes};
 
 /// Enough to show both what a step stores and what it sends.
 const MAX_ROWS: usize = 2;
@@ -39,8 +40,22 @@ pub(super) fn divergence<M: Model>(
             (Some(rows), None) => format!("without {change}, this would follow: {rows}"),
             (Some(rows), Some(_)) => format!("without {change}, this would happen instead: {rows}"),
             (None, Some(rows)) => format!("only because of {change}: {rows}"),
-            (None, None) => format!("{change} changes hidden state in this step"),
+            (None, None) => hidden_difference::<M>(change, after, &next),
         },
+    )
+}
+
+/// For a step whose rows are the same either way.
+fn hidden_difference<M: Model>(change: &str, actual: &M::State, correct: &M::State) -> String {
+    let [actual, correct] = [actual, correct].map(|state| M::facts(state, Wording::Displayed));
+    let differences = changes(&actual, &correct);
+    let Some(fact) = differences.iter().find(|fact| !fact.is_message()) else {
+        return format!("{change} changes hidden state in this step");
+    };
+    let value = fact.after.as_deref().unwrap_or("absent");
+    format!(
+        "without {change}, \"{} {}\" would be {value}",
+        fact.actor, fact.field
     )
 }
 

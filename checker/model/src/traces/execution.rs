@@ -6,15 +6,17 @@ use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
 use fencepost_spec::extended::Id;
 use fencepost_spec::message::Message;
-use fencepost_spec::trace::{Change, Fact, Line, changes};
+use fencepost_spec::trace::{Change, Fact, Line, Wording, changes};
 use fencepost_spec::world;
 
 pub struct Execution {
     /// [`Model::setting`].
     pub setting: Option<String>,
     pub steps: Vec<Step>,
-    /// The initial state, then the state after each step.
+    /// The initial state, then the state after each step, as JSON and ITF exports have them.
     pub states: Vec<Vec<Fact>>,
+    /// The same states as people read them.
+    pub displayed: Vec<Vec<Fact>>,
     /// The same states of the protocol's actors. Empty if the model has none.
     pub actors: Vec<world::State>,
     /// The properties that the last state violates.
@@ -51,7 +53,8 @@ pub struct Step {
 impl Execution {
     /// `states` is one longer than `actions`.
     pub fn of<M: Model>(model: &M, actions: &[M::Action], states: &[M::State]) -> Self {
-        let facts: Vec<_> = states.iter().map(M::facts).collect();
+        let [facts, displayed] = [Wording::Exported, Wording::Displayed]
+            .map(|wording| Vec::from_iter(states.iter().map(|state| M::facts(state, wording))));
         let last = &states[actions.len()];
         let mut masks: Vec<_> = states.iter().map(|it| model.violations(it)).collect();
         masks[actions.len()] = model.final_violations(last);
@@ -86,6 +89,7 @@ impl Execution {
             setting: model.setting(),
             blamed: blamed.collect(),
             states: facts,
+            displayed,
             violated,
         }
     }
@@ -95,8 +99,20 @@ impl Execution {
         self.steps.iter().any(|step| step.divergence.is_some())
     }
 
-    pub fn last_state(&self) -> &[Fact] {
-        &self.states[self.steps.len()]
+    /// The result of step `at` where that is noteworthy, then every change.
+    pub fn effects(&self, at: usize) -> Vec<String> {
+        let step = &self.steps[at];
+        // No later step shows the response to a client outside the scenario.
+        let is_external = step.line.field("stranger").is_some();
+        let result = if is_external {
+            step.result
+        } else {
+            step.rejection()
+        };
+        let mut effects = Vec::from_iter(result.map(result_text));
+        let changes = notable_changes(&self.displayed[at], &self.displayed[at + 1]);
+        effects.extend(changes.iter().map(ToString::to_string));
+        effects
     }
 
     /// What an application would observe after the violation of this property.
@@ -123,15 +139,6 @@ impl Step {
     /// The error with which it rejects a request.
     pub fn rejection(&self) -> Option<ErrorCode> {
         self.result.filter(|error| *error != ErrorCode::None)
-    }
-
-    /// Its result where that is noteworthy, then every change.
-    pub fn effects(&self) -> Vec<String> {
-        // No later step shows the response to a client outside the scenario.
-        let is_external = self.line.field("stranger").is_some();
-        let result = self.result.filter(|_| is_external).or(self.rejection());
-        let changes = self.changes.iter().map(readable);
-        result.map(result_text).into_iter().chain(changes).collect()
     }
 
     /// Whether a chart of the requests, responses and logs includes it.
@@ -198,41 +205,13 @@ fn draw_responses_once(steps: &mut [Step]) {
 /// Otherwise a producer would seem to ignore a response that has not reached it.
 fn mark_responses_in_flight(steps: &mut [Step], network: &[Message]) {
     for row in steps.iter_mut().flat_map(|step| &mut step.event.effects) {
-        if matches!(row.meaning, Meaning::Response(response) if response.is_awaited && network.contains(&response.message))
+        if let Meaning::Response(response) = row.meaning
+            && response.is_awaited
+            && network.contains(&response.message)
         {
             row.text += " (still in flight)";
         }
     }
-}
-
-/// JSON and ITF exports keep the names and values of facts stable, so the tables of a state translate them.
-const TERMS: [(&str, &str); 19] = [
-    ("next identity", "NextProducerId/NextProducerEpoch"),
-    ("id 0 identity", "id 0 ProducerId/ProducerEpoch"),
-    ("id 1 identity", "id 1 ProducerId/ProducerEpoch"),
-    ("CommitAsked", "commit requested"),
-    ("AbortAsked", "abort requested"),
-    ("CommitTold", "commit acknowledged"),
-    ("AbortTold", "abort acknowledged"),
-    ("ErrorTold", "definite error"),
-    ("waits for the coordinator:", "awaiting verification:"),
-    ("guard stands", "verification guard valid"),
-    ("guard is gone", "verification guard cleared"),
-    ("decided, staged by", "decided offset of"),
-    ("staged by", "pending offset of"),
-    ("has processed record", "open with record"),
-    ("parked", "delayed"),
-    ("has the bound", "bounded at offset"),
-    ("has the data below", "read up to offset"),
-    ("plain data", "non-transactional data"),
-    ("broken by a step", "violated by a step"),
-];
-
-/// A fact, a part of one, or a change, in Kafka's terms.
-pub fn readable<T: ToString>(item: &T) -> String {
-    TERMS.iter().fold(item.to_string(), |text, (key, term)| {
-        text.replace(key, term)
-    })
 }
 
 pub(super) fn result_text(result: ErrorCode) -> String {
@@ -248,7 +227,7 @@ pub(super) fn notable_changes(before: &[Fact], after: &[Fact]) -> Vec<Change> {
     list.retain(|change| {
         let copies = |it: &Option<String>| it.as_ref().map(|it| it.parse::<usize>().ok());
         let consumed = change.is_message() && copies(&change.after) < copies(&change.before);
-        !consumed && !change.field.starts_with("faults left")
+        !consumed && !change.is_fault_budget()
     });
     list
 }

@@ -93,38 +93,58 @@ impl Selection<'_> {
     }
 
     fn is_milestone(&self, at: usize) -> bool {
+        let mut meanings = self.run.steps[at].event.meanings();
+        meanings.any(|meaning| self.matters(at, meaning))
+    }
+
+    fn matters(&self, at: usize, meaning: &Meaning) -> bool {
         let is_decision = |entry: &TransactionMetadata| {
             entry.state.prepared().is_some() && self.follows(entry.ghost)
         };
-        let later = || {
-            self.run.steps[at + 1..]
-                .iter()
-                .flat_map(|step| step.event.meanings())
-        };
-        self.run.steps[at].event.meanings().any(|meaning| match meaning {
+        let later_steps = self.run.steps[at + 1..].iter();
+        let mut later = later_steps.flat_map(|step| step.event.meanings());
+        match meaning {
             Meaning::Landmark | Meaning::Fetched(..) => true,
             Meaning::OtherResponse { is_error } => *is_error,
-Meaning::Request(Message::Produce(request)) => self.follows(request.ghost),
+            Meaning::Request(Message::Produce(request)) => self.follows(request.ghost),
             Meaning::Request(Message::EndTxn(request)) => self.follows(request.ghost),
-            Meaning::Request(Message::InitProducerId(request)) => request.expected.is_some() || self.has_rivals(),
+            Meaning::Request(Message::InitProducerId(request)) => {
+                request.expected.is_some() || self.has_rivals()
+            }
             Meaning::Response(response) => match response.request {
                 _ if response.error != ErrorCode::None => response.is_awaited,
                 Some(RequestKind::InitProducerId) => self.has_rivals() || self.damaged.is_empty(),
                 Some(RequestKind::OffsetFetch) => self.property == Some(Id::S6),
                 // Without transactions, this is the acknowledgement that matters.
-                None => self.run.actors.iter().any(|state| state.producers.iter().any(|producer| producer.acked != 0)),
+                None => self
+                    .run
+                    .actors
+                    .iter()
+                    .any(|state| state.producers.iter().any(|producer| producer.acked != 0)),
                 Some(_) => false,
             },
-            Meaning::Appended(partition, record) => self.follows(record.ghost) || self.has_damaged_record(at, *partition),
-Meaning::Logged(entry) => is_decision(entry) || entry.prev_producer_id != entry.producer_id,
+            Meaning::Appended(partition, record) => {
+                self.follows(record.ghost) || self.has_damaged_record(at, *partition)
+            }
+            Meaning::Logged(entry) => {
+                is_decision(entry) || entry.prev_producer_id != entry.producer_id
+            }
             // These two stand in for a later milestone that the run does not reach.
-            Meaning::Proposed(entry) => is_decision(entry) && later().all(|later| *later != Meaning::Logged(*entry)),
+            Meaning::Proposed(entry) => {
+                is_decision(entry) && later.all(|later| *later != Meaning::Logged(*entry))
+            }
             Meaning::EndRequested(ghost) => {
-                self.follows(*ghost) && !later().any(|later| matches!(later, Meaning::Request(Message::EndTxn(request)) if request.ghost == *ghost))
+                let is_sent = later.any(|later| match later {
+                    Meaning::Request(Message::EndTxn(request)) => request.ghost == *ghost,
+                    _ => false,
+                });
+                self.follows(*ghost) && !is_sent
             }
             Meaning::Outcome(ghost) => self.follows(*ghost),
-            Meaning::Request(_) | Meaning::StableOffset | Meaning::Routine | Meaning::Internal => false,
-        })
+            Meaning::Request(_) | Meaning::StableOffset | Meaning::Routine | Meaning::Internal => {
+                false
+            }
+        }
     }
 
     /// Whether two instances share a transactional ID, so that it matters who has which epoch.
@@ -154,14 +174,28 @@ Meaning::Logged(entry) => is_decision(entry) || entry.prev_producer_id != entry.
     fn origin(&self, at: usize, row: &Row) -> Option<usize> {
         let steps = &self.run.steps[..=at];
         let last_request = |is_wanted: &dyn Fn(&Message) -> bool| {
-            steps.iter().rposition(|step| matches!(&step.event.headline.meaning, Meaning::Request(request) if is_wanted(request)))
+            steps
+                .iter()
+                .rposition(|step| match &step.event.headline.meaning {
+                    Meaning::Request(request) => is_wanted(request),
+                    _ => false,
+                })
+        };
+        let decides = |entry: &TransactionMetadata, ghost, result| {
+            entry.ghost == ghost && entry.state.prepared() == Some(result)
         };
         match &row.meaning {
             Meaning::Response(response) => last_request(&|request| response.responds_to(request)),
-Meaning::Request(Message::WriteTxnMarkers(marker)) => steps.iter().rposition(|step| step.event.meanings().any(|meaning| {
-    matches!(meaning, Meaning::Logged(entry) if entry.ghost == marker.ghost && entry.state.prepared() == Some(marker.result))
-})),
-Meaning::Logged(entry) => last_request(&|request| matches!(request, Message::EndTxn(end) if end.ghost == entry.ghost && entry.state.prepared() == Some(end.result))),
+            Meaning::Request(Message::WriteTxnMarkers(marker)) => steps.iter().rposition(|step| {
+                step.event.meanings().any(|meaning| match meaning {
+                    Meaning::Logged(entry) => decides(entry, marker.ghost, marker.result),
+                    _ => false,
+                })
+            }),
+            Meaning::Logged(entry) => last_request(&|request| match request {
+                Message::EndTxn(end) => decides(entry, end.ghost, end.result),
+                _ => false,
+            }),
             Meaning::Appended(partition, record) if record.kind == RecordKind::Data => {
                 last_request(&|request| match request {
                     Message::Produce(batch) => {

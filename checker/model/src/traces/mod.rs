@@ -14,7 +14,7 @@ mod tests;
 pub mod text;
 
 pub use cause::Cause;
-pub use execution::{Execution, Step, readable};
+pub use execution::{Execution, Step};
 pub use file::{Trace, write};
 pub use key_steps::key_steps;
 pub use known_defects::known_defect;

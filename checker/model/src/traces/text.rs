@@ -21,13 +21,13 @@ pub fn all_steps(run: &Execution, loop_start: Option<usize>) -> String {
 
 /// The same, with every change to the state.
 pub fn full(run: &Execution, loop_start: Option<usize>) -> String {
-    listing(run, loop_start, Step::effects)
+    listing(run, loop_start, |at| run.effects(at))
 }
 
 fn listing(
     run: &Execution,
     loop_start: Option<usize>,
-    details: fn(&Step) -> Vec<String>,
+    details: impl Fn(usize) -> Vec<String>,
 ) -> String {
     let mut text = setting(run);
     for (at, step) in run.steps.iter().enumerate() {
@@ -36,7 +36,7 @@ fn listing(
         }
         text += &numbered(at, step);
         text.extend(
-            details(step)
+            details(at)
                 .iter()
                 .map(|detail| wrap::after(&format!("{MARGIN}  - "), detail)),
         );

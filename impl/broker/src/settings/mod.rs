@@ -88,20 +88,21 @@ pub enum SettingError {
 }
 
 fn nearest(key: &str) -> String {
-    match suggestion(key) {
-        Some(name) => format!("; did you mean `{name}`?"),
-        None => "; `fencepost serve --settings` lists all settings".to_owned(),
-    }
+    let names = Vec::from_iter(by_distance(key).into_iter().take(3).map(|(_, name)| name));
+    format!("; did you mean `{}`?", names.join("` or `"))
 }
 
+/// The setting of which `key` is probably a misspelling.
 fn suggestion(key: &str) -> Option<&'static str> {
-    let key = &key.to_lowercase();
-    let names = KEYS
-        .iter()
-        .map(|known| known.name)
-        .chain(unsupported::names());
-    let (distance, name) = names.map(|name| (distance(key, name), name)).min()?;
+    let (distance, name) = by_distance(key).pop_first()?;
     (distance <= 4).then_some(name)
+}
+
+fn by_distance(key: &str) -> BTreeSet<(usize, &'static str)> {
+    let key = key.to_lowercase();
+    let names = KEYS.iter().map(|known| known.name);
+    let names = names.chain(unsupported::names());
+    BTreeSet::from_iter(names.map(|name| (strsim::levenshtein(&key, name), name)))
 }
 
 /// Whether a key is neither a setting nor a misspelling of one.
@@ -122,21 +123,6 @@ fn key_part(text: &str) -> &str {
 
 fn malformed_escape(key: &str) -> String {
     format!("`{key}` has a malformed \\uXXXX escape; write a backslash as \\\\")
-}
-
-/// The Levenshtein distance.
-fn distance(from: &str, to: &str) -> usize {
-    let to: Vec<char> = to.chars().collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (above, letter) in from.chars().enumerate() {
-        let mut diagonal = std::mem::replace(&mut row[0], above + 1);
-        for (at, other) in to.iter().enumerate() {
-            let changed = diagonal + usize::from(letter != *other);
-            diagonal = row[at + 1];
-            row[at + 1] = changed.min(row[at] + 1).min(diagonal + 1);
-        }
-    }
-    row[to.len()]
 }
 
 /// The static configuration of a broker.

@@ -36,7 +36,7 @@ pub(super) const M01C: Mutant = Mutant {
 pub(super) const M16A: Mutant = Mutant {
     id: "M16a",
     bug: "B16",
-    says: "EndTxn in PrepareAbort accepts a commit.",
+    says: "EndTxn ignores a pending transition, and accepts a commit in PrepareAbort.",
     edit: |r| {
         r.end_txn.guards_tv1 = [
             EndTxnGuard::MappingExists,
@@ -170,7 +170,7 @@ pub(super) const M19C: Mutant = Mutant {
 pub(super) const M19D: Mutant = Mutant {
     id: "M19d",
     bug: "B19",
-    says: "EndTxn checks the producer ID before the pending transition.",
+    says: "AddPartitionsToTxn and EndTxn check the producer ID before the pending transition.",
     edit: |r| {
         r.add.pending_before_identity = false;
         r.end_txn.guards_tv2 = [
@@ -210,7 +210,7 @@ pub(super) const M16A_COMMIT: Mutant = Mutant {
 pub(super) const M17_M46: Mutant = Mutant {
     id: "M17+M46",
     bug: "B17",
-    says: "A retried commit gets INVALID_TXN_STATE, which the client reports as success.",
+    says: "A retried commit gets INVALID_TXN_STATE, so the client reports every EndTxn error as success.",
     edit: |r| {
         r.override_cell((
             EndTxnCell {
