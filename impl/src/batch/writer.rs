@@ -42,6 +42,18 @@ impl NewRecord {
             headers: Vec::new(),
         }
     }
+
+    /// Enough for a marker or a coordinator's record, so that writing one never reallocates.
+    fn estimated_size(&self) -> usize {
+        const VARINTS: usize = 12;
+        VARINTS
+            + self
+                .key
+                .iter()
+                .chain(&self.value)
+                .map(Bytes::len)
+                .sum::<usize>()
+    }
 }
 
 /// A batch to write, uncompressed.
@@ -105,7 +117,8 @@ impl NewBatch {
             .max()
             .unwrap_or(base_timestamp);
         let producer = self.producer;
-        let mut out = Vec::with_capacity(HEADER_LEN);
+        let size: usize = self.records.iter().map(NewRecord::estimated_size).sum();
+        let mut out = Vec::with_capacity(HEADER_LEN + size);
         out.put_i64(self.base_offset.get());
         out.put_i32(0);
         out.put_i32(LeaderEpoch::to_wire(self.leader_epoch));
@@ -119,7 +132,7 @@ impl NewBatch {
         out.put_i16(ProducerEpoch::to_wire(producer.map(|it| it.producer_epoch)));
         out.put_i32(Sequence::to_wire(producer.and_then(|it| it.base_sequence)));
         out.put_i32(count);
-        let mut body = Vec::new();
+        let mut body = Vec::with_capacity(first.estimated_size());
         for (delta, record) in (0..count).zip(&self.records) {
             body.clear();
             put_record(&mut body, record, base_timestamp, delta)?;

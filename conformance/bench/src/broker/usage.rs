@@ -17,7 +17,7 @@ const FLUSHES: &str = "fencepost_journal_flushes_total ";
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Used {
     pub cpu_ms: Option<u64>,
-    /// The part of `cpu_ms` on the thread that runs Fencepost's state machines, which no further core can share.
+    /// The part of `cpu_ms` on the threads that may run Fencepost's state machines.
     pub node_cpu_ms: Option<u64>,
     /// Of the threads that still run.
     pub context_switches: Option<u64>,
@@ -37,7 +37,11 @@ impl Used {
         Self {
             cpu_ms: sum(process_cpu_ms),
             node_cpu_ms: sum(|it| {
-                cpu_ms(&of_threads(it, "stat")?.find(|it| it.contains(" (fencepost-node) "))?)
+                let threads =
+                    of_threads(it, "stat")?.filter(|it| it.contains(" (fencepost-node) "));
+                threads
+                    .filter_map(|stat| cpu_ms(&stat))
+                    .reduce(|a, b| a + b)
             }),
             context_switches: sum(|it| {
                 let counts = of_threads(it, "status")?.map(|status| {

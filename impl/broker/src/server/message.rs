@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
+use super::placement::{Load, Placement};
 use super::timer::Timer;
 use super::unsent::Response;
 use crate::cluster::NodeTag;
@@ -27,6 +28,7 @@ pub(super) struct Messages {
     /// The origin of the node's monotonic clock.
     started: Instant,
     timer: Timer,
+    load: Load,
 }
 
 impl Messages {
@@ -39,6 +41,7 @@ impl Messages {
                 receiver,
                 started,
                 timer,
+                load: Load::new(started),
             },
         )
     }
@@ -49,6 +52,20 @@ impl Messages {
         if self.timer.timeout(self.started, deadline, received).await == Some(0) {
             batch.push(Message::Stop);
         }
+        for message in batch {
+            if let Message::Request {
+                connection,
+                received,
+                ..
+            } = message
+            {
+                self.load.record(*connection, *received);
+            }
+        }
+    }
+
+    pub(super) fn placement(&self) -> Placement {
+        self.load.placement()
     }
 
     pub(super) async fn next(&mut self) -> Option<Message> {

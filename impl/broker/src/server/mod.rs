@@ -16,6 +16,7 @@ mod maintenance;
 mod memory;
 mod message;
 mod outbox;
+mod placement;
 pub(crate) mod replication;
 mod runtime;
 mod sending;
@@ -150,6 +151,7 @@ impl Server {
         let address = listeners.address();
         let started = Instant::now();
         let (inbox, messages) = Messages::channel(started);
+        let placement = messages.placement();
         let (endpoint, metrics) = match measured {
             Some((endpoint, metrics)) => (Some(endpoint), Some(Arc::new(metrics))),
             None => (None, None),
@@ -167,7 +169,7 @@ impl Server {
         })?;
         let checking = Checking::new(threads.checks);
         let runtimes = Runtimes::start(config.threads)?;
-        let node = runtimes.spawn_node(threads.node);
+        let node = runtimes.spawn_node(threads.node, placement);
         let runtime = runtimes.network.handle();
         let permits = Arc::new(Semaphore::new(config.max_connections));
         let inside = runtime.enter();

@@ -6,10 +6,8 @@ use std::thread;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
+use super::placement::Placement;
 use super::threads::NodeTask;
-
-/// On a machine with more cores, the node has its own thread even beside a single network thread.
-const MAX_CORES_TO_SHARE: usize = 4;
 
 /// Where the tasks run.
 #[derive(Debug)]
@@ -17,35 +15,42 @@ pub(super) struct Runtimes {
     pub(super) network: Runtime,
     /// Writes large responses.
     pub(super) bulk: Runtime,
-    /// `None` if the node shares the network thread, which saves two thread switches per request but uses only one core.
-    node: Option<Runtime>,
+    node: Runtime,
+    /// Whether the node runs on the network thread unless it is busy.
+    may_share: bool,
 }
 
 impl Runtimes {
     pub(super) fn start(threads: usize) -> io::Result<Self> {
         const NODE: &str = "fencepost-node";
-        let cores = thread::available_parallelism().map_or(1, usize::from);
-        let bulk = Runtime::start("fencepost-bulk", threads)?;
-        Ok(match threads <= 1 && cores <= MAX_CORES_TO_SHARE {
-            true => Self {
-                network: Runtime::start(NODE, 1)?,
-                bulk,
-                node: None,
-            },
-            false => Self {
-                network: Runtime::start("fencepost-io", threads)?,
-                bulk,
-                node: Some(Runtime::start(NODE, 1)?),
-            },
+        let may_share = threads <= 1;
+        Ok(Self {
+            network: Runtime::start(if may_share { NODE } else { "fencepost-io" }, threads)?,
+            bulk: Runtime::start("fencepost-bulk", threads)?,
+            node: Runtime::start(NODE, 1)?,
+            may_share,
         })
     }
 
-    pub(super) fn spawn_node(&self, task: NodeTask) -> oneshot::Receiver<io::Result<()>> {
+    pub(super) fn spawn_node(
+        &self,
+        task: NodeTask,
+        placement: Placement,
+    ) -> oneshot::Receiver<io::Result<()>> {
         let (sender, ended) = oneshot::channel();
-        let runtime = self.node.as_ref().unwrap_or(&self.network);
-        runtime
-            .handle()
-            .spawn(async { _ = sender.send(task.await) });
+        let has_one_core = thread::available_parallelism().is_ok_and(|cores| cores.get() == 1);
+        let quiet = if self.may_share {
+            &self.network
+        } else {
+            &self.node
+        };
+        let busy = if has_one_core { quiet } else { &self.node };
+        let node = placement.run(task, busy.handle().clone());
+        quiet.handle().spawn(async {
+            if let Some(result) = node.await {
+                let _ = sender.send(result);
+            }
+        });
         ended
     }
 }

@@ -90,7 +90,8 @@ impl TxnLog {
             CheckedRecords::check(records, PRODUCE_VERSION, &rules, &no_codecs, timestamp)
                 .or(Err(ErrorCode::UnknownServerError))?;
         let support = TransactionSupport::of_produce(PRODUCE_VERSION);
-        let produce = ProduceBatch::new(RequestId(0), None, support, Acks::All, records);
+        // Nobody reads the replica's response: the commit gate holds the client's until the entry is durable.
+        let produce = ProduceBatch::new(RequestId(0), None, support, Acks::None, records);
         let effects = replica.handle(Event::Produce(produce), timestamp);
         let appended = effects.into_iter().find_map(|effect| match effect {
             Effect::Append(batch) => Some(batch),
