@@ -45,12 +45,9 @@ pub fn variants() -> &'static [Entry] {
     &VARIANTS
 }
 
-/// The variants, and the scenarios of the catalogue that start near an overflow. That leaves out `any-client-last-epoch`,
-/// which is larger than the others together.
+/// The variants, and the scenarios of the catalogue that start near an overflow.
 pub fn all() -> impl Iterator<Item = &'static Entry> {
-    let written = CATALOGUE
-        .iter()
-        .filter(|entry| is_seeded(entry) && entry.name != "any-client-last-epoch");
+    let written = CATALOGUE.iter().filter(|entry| is_seeded(entry));
     variants().iter().chain(written)
 }
 

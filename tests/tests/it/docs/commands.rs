@@ -75,7 +75,9 @@ fn fencepost_commands_and_options_exist() {
                 .iter()
                 .find(|it| words.iter().take(it.len()).eq(it.iter()))?;
             // With a final --help, clap parses the arguments before it and runs nothing.
-            let own = words[prefix.len()..].split(|it| it == "--").next()?;
+            let own = words[prefix.len()..]
+                .split(|it| it == "--" || it == "&")
+                .next()?;
             let arguments = [own, &["--help".to_owned()]].concat();
             run(&arguments, &root(), 0).err()
         });

@@ -8,5 +8,6 @@ mod diagrams;
 mod example;
 mod generated;
 mod links;
+mod live;
 mod page;
 mod transcript;
