@@ -87,9 +87,9 @@ pub(super) const ALLOWED: &[Allowed] = &[
     },
     Allowed {
         case: "Metadata that auto-creates a topic",
-        kind: Kind::Equivalent,
+        kind: Kind::ValidRequest,
         kafka: "UNKNOWN_TOPIC_OR_PARTITION; a retry finds the topic",
-        fencepost: "returns the topic at once",
+        fencepost: "returns the topic at once, so a client that does not retry fails only on Kafka",
         reason: "Creation is synchronous. The client gets what its retry would get from Kafka.",
         covers: |it| {
             it.errors("Metadata", &[3], &[0]) && it.request.body["AllowAutoTopicCreation"] != false
