@@ -4,6 +4,7 @@ use super::lines::number;
 use fencepost::batch::BatchProducer;
 use fencepost::types::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp, TransactionResult};
 use fencepost_admin::audit::{BatchSummary, Content, Coverage, Finding, LogAudit, Outcomes};
+use std::collections::BTreeSet;
 
 /// The result for one partition.
 #[derive(Debug, PartialEq, Eq)]
@@ -22,6 +23,8 @@ pub(super) struct Batches {
     file_start: usize,
     /// Whether the offsets within some file do not ascend.
     is_disordered: bool,
+    /// The highest offset that is followed by a batch whose line is missing or malformed.
+    skipped_after: Option<Offset>,
 }
 
 impl Batches {
@@ -71,6 +74,19 @@ impl Batches {
         Some(())
     }
 
+    pub(super) fn skip(&mut self) {
+        let previous = self.all.last().map(|it| it.last_offset);
+        self.skipped_after = self.skipped_after.max(previous);
+    }
+
+    /// The highest offset after which the dump omits a batch.
+    pub(super) fn last_gap(&self) -> Option<i64> {
+        let starts = BTreeSet::from_iter(self.all.iter().map(|it| it.first_offset.get()));
+        let ends = self.all.iter().map(|it| it.last_offset.get());
+        let gaps = ends.filter(|end| Some(end) < starts.last() && !starts.contains(&(end + 1)));
+        gaps.chain(self.skipped_after.map(Offset::get)).max()
+    }
+
     /// Gives the last batch its result, if it is the marker at this offset.
     pub(super) fn decide(&mut self, offset: i64, commits: bool) {
         let result = if commits {
@@ -78,12 +94,12 @@ impl Batches {
         } else {
             TransactionResult::Abort
         };
-        if let Some(last) = self
-            .all
-            .last_mut()
-            .filter(|it| it.first_offset.get() == offset)
-        {
-            last.content = Content::Marker(Some(result));
+        match self.all.last_mut() {
+            Some(last) if last.first_offset.get() == offset => {
+                last.content = Content::Marker(Some(result));
+            }
+            Some(last) if last.last_offset.get() < offset => self.skip(),
+            _ => {}
         }
     }
 

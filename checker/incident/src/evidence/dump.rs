@@ -74,6 +74,10 @@ pub(super) fn read(
             Kind::Batch => log.batch(&compact(text)),
             Kind::Producer => log.snapshot(&compact(text), number(file, "")),
         };
+        if parsed.is_none() && matches!(kind, Kind::Batch | Kind::Record) {
+            log.batches.skip();
+            log.records.skip();
+        }
         skipped.extend(parsed.is_none().then_some(*line));
         has_evidence |= parsed.is_some();
         has_decoded |= is_decoded;
@@ -205,6 +209,7 @@ impl Log {
 
     fn report(&self, name: &str, incident: &mut Incident) {
         let any_open = self.producers.values().any(|it| !it.writes.is_empty());
+        let last_gap = self.batches.last_gap().max(self.records.last_gap());
         for (id, producer) in &self.producers {
             let writes = &producer.writes;
             if let Some(((offset, first), last)) =
@@ -216,7 +221,10 @@ impl Log {
                     epoch: first.epoch,
                     from: Some(*offset),
                     written_ms: last.timestamp,
-                    source: last.source,
+                    source: match last_gap >= Some(*offset) {
+                        true => Source::BeforeGap,
+                        false => last.source,
+                    },
                     ..OpenTransaction::default()
                 });
             }

@@ -81,6 +81,8 @@ pub(super) enum Source {
     Segment,
     /// As for a segment; also, it shows the state when a segment was rolled or the broker stopped.
     Snapshot,
+    /// A dump that omits a later batch, which may be the marker.
+    BeforeGap,
 }
 
 /// The expected outcome of a transaction that is open on a partition.
@@ -232,7 +234,7 @@ impl Incident {
             // The record that adds the partition would have the same epoch.
             _ if transaction.is_dumped && !is_older => ExpectedOutcome::Unknown,
             (true, _) if transaction.may_omit_partitions => ExpectedOutcome::Unknown,
-            (_, Source::Snapshot) => ExpectedOutcome::Unknown,
+            (_, Source::Snapshot | Source::BeforeGap) => ExpectedOutcome::Unknown,
             // A dump may end before the marker, unless the transaction that wrote the records is still ongoing.
             (_, Source::Segment) if !is_ongoing || !self.has_topic_of(&held.partition) => {
                 ExpectedOutcome::Unknown

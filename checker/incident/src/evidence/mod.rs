@@ -23,7 +23,7 @@ use fencepost_model::exit::Failure;
 use fencepost_model::file_kind::{begins_recording, is_scenario, scenario_hint};
 use fencepost_model::input;
 use fencepost_model::numbers::several;
-use incident::Incident;
+use incident::{Incident, Source};
 use outputs::{Output, outputs};
 use std::path::Path;
 
@@ -90,10 +90,13 @@ impl Evidence {
             skipped: parsed.skipped.iter().map(|index| index + 1).collect(),
             query,
         };
+        let mut sources = parsed.incident.held.iter().map(|it| it.source);
+        let is_unproven = evidence.open.iter().all(|it| it.hangs.is_none())
+            && sources.all(|it| it == Source::BeforeGap);
         match evidence.note() {
-            Some(note) if evidence.open.is_empty() && evidence.anomalies.exit().is_none() => Err(
-                inconclusive(format!("the parsed lines show no open transaction. {note}")),
-            ),
+            Some(note) if is_unproven && evidence.anomalies.exit().is_none() => Err(inconclusive(
+                format!("the parsed lines prove no open transaction. {note}"),
+            )),
             _ => Ok(evidence),
         }
     }

@@ -106,7 +106,13 @@ fn held(held: &OpenTransaction, fate: ExpectedOutcome<'_>) -> Open {
     };
     let name = of.map(|it| printable(&it.id));
     let who = producer(held.producer, name.clone(), held.epoch);
-    let mut says = format!("{} is held open by {who}", printable(&held.partition));
+    let partition = printable(&held.partition);
+    let mut says = match held.source {
+        Source::BeforeGap => {
+            format!("A gap in the dump of {partition} may hide the marker of {who} for its records")
+        }
+        _ => format!("{partition} is held open by {who}"),
+    };
     if let Some(offset) = held.from {
         let _ = write!(says, " from offset {offset}");
     }

@@ -68,6 +68,12 @@ pub(crate) fn a_missing_segment_is_not_blamed_on_the_broker(rng: &mut Rng) -> Re
         let is_qualified = report.verdict() != 1 && findings.all(|it| it["inconclusive"] == true);
         report.require(is_qualified && report.has(gap), "no accusation", &text)?;
     }
+    // The last batches' lines are malformed, as in a shortened paste.
+    let malformed = dump(&log[..end], true) + &dump(last, true).replace("producerId", "...");
+    for (report, text) in [(explained, &text), (explain(&malformed), &malformed)] {
+        let is_right = stable(&log) < log.len() || !report.mentions("is held open");
+        report.require(is_right, "no open transaction", text)?;
+    }
     Ok(true)
 }
 
