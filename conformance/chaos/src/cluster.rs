@@ -16,13 +16,13 @@ use fencepost_wire::{
     Connection, ErrorCode, GroupMember, InitProducerId, Marker, Producer, TopicPartition,
     TransactionResult,
 };
-use kafka_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, GroupId, MetadataRequest};
+use kafka_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, GroupId};
 use tempfile::TempDir;
 
 use crate::compare::Output;
 use crate::error::{Error, Result};
 use crate::experiment::Experiment;
-use crate::frame::{Frame, Member};
+use crate::frame::Member;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const PRODUCE_VERSION: i16 = 9;
@@ -290,24 +290,6 @@ impl Cluster {
             wanted.remove(&offset);
         }
         Ok(found)
-    }
-
-    /// The partitions that a ConsumerGroupHeartbeat reports as its member's, if they have changed.
-    pub(crate) fn owned(&mut self, frame: &Frame) -> Result<Option<Vec<PartitionId>>> {
-        let request = frame.decode::<ConsumerGroupHeartbeatRequest>();
-        let Some(owned) = request.and_then(|it| it.topic_partitions) else {
-            return Ok(None);
-        };
-        let (all, mut partitions) = (MetadataRequest::default().with_topics(None), Vec::new());
-        for topic in self.connection.call_unvalidated(12, &all)?.topics {
-            let name = topic.name.unwrap_or_default().to_string();
-            let own = owned.iter().filter(|it| it.topic_id == topic.topic_id);
-            partitions.extend(
-                own.flat_map(|it| &it.partitions)
-                    .map(|it| (name.clone(), *it)),
-            );
-        }
-        Ok(Some(partitions))
     }
 
     /// The topics, without the broker's own.

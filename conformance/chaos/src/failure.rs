@@ -1,6 +1,6 @@
 //! The errors that Apache Kafka can return to a well-formed transactional request.
 //!
-//! The proxy offers no version that names topics by ID, so the errors of those versions cannot occur.
+//! It omits those that only versions with topic IDs return: UNKNOWN_TOPIC_ID, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
 
 use fencepost::error_code::ErrorCode::{self, *};
 

@@ -3,7 +3,8 @@
 use bytes::{Buf, Bytes};
 use fencepost::batch::scan;
 use fencepost_broker::protocol::compression::decompress;
-use fencepost_conformance::recording::PartitionId;
+use fencepost_broker::protocol::txn_offset_commit::{self, TOPIC_ID_VERSION};
+use fencepost_conformance::recording::{PartitionId, Sent, TopicNames};
 use kafka_protocol::messages::{
     ApiKey, ConsumerGroupHeartbeatRequest, ConsumerProtocolAssignment, JoinGroupRequest,
     ListOffsetsRequest, ProduceRequest, RequestHeader, SyncGroupRequest, TxnOffsetCommitRequest,
@@ -35,11 +36,15 @@ impl Frame {
         Some(self.0.get(2..4)?.get_i16())
     }
 
-    pub(crate) fn decode<R: Request>(&self) -> Option<R> {
+    fn body<R: Request>(&self) -> Option<Bytes> {
         self.api().filter(|it| *it as i16 == R::KEY)?;
-        let (mut bytes, version) = (self.0.clone(), self.version()?);
-        RequestHeader::decode(&mut bytes, R::header_version(version)).ok()?;
-        R::decode(&mut bytes, version).ok()
+        let mut bytes = self.0.clone();
+        RequestHeader::decode(&mut bytes, R::header_version(self.version()?)).ok()?;
+        Some(bytes)
+    }
+
+    pub(crate) fn decode<R: Request>(&self) -> Option<R> {
+        R::decode(&mut self.body::<R>()?, self.version()?).ok()
     }
 
     pub(crate) fn member(&self) -> Option<Member> {
@@ -57,8 +62,24 @@ impl Frame {
     }
 
     pub(crate) fn lacks_generation(&self) -> bool {
-        self.decode()
-            .is_some_and(|it: TxnOffsetCommitRequest| it.generation_id < 0)
+        let request = if self.version() < Some(TOPIC_ID_VERSION) {
+            self.decode()
+        } else {
+            let body = self.body::<TxnOffsetCommitRequest>();
+            body.and_then(|it| Some(txn_offset_commit::decode(it).ok()?.0))
+        };
+        request.is_some_and(|it: TxnOffsetCommitRequest| it.generation_id < 0)
+    }
+
+    /// The partitions that a ConsumerGroupHeartbeat reports as its member's, if they have changed.
+    pub(crate) fn owned(&self, names: &TopicNames) -> Option<Vec<PartitionId>> {
+        let request: ConsumerGroupHeartbeatRequest = self.decode()?;
+        let mut owned = Vec::new();
+        for topic in request.topic_partitions? {
+            let name = names.resolve("", topic.topic_id);
+            owned.extend(topic.partitions.iter().map(|it| (name.clone(), *it)));
+        }
+        Some(owned)
     }
 
     /// The partitions of each member ID in a group leader's SyncGroup.
@@ -85,22 +106,21 @@ impl Frame {
         Some((partitions.collect(), request.isolation_level == 1))
     }
 
-    /// The records of a Produce, for each partition.
-    pub(crate) fn records(&self) -> Vec<(PartitionId, Vec<Output>)> {
+    /// The records of a Produce, for each partition. Its recorded batches supply the topic names.
+    pub(crate) fn records(&self, sent: &[Sent]) -> Vec<(PartitionId, Vec<Output>)> {
         let mut all = Vec::new();
         let request = self.decode::<ProduceRequest>().unwrap_or_default();
-        for topic in request.topic_data {
-            for data in topic.partition_data {
-                let batches = scan(data.records.unwrap_or_default()).batches;
-                let opened = batches.first().and_then(|it| it.open(&decompress).ok());
-                let records = opened.iter().flat_map(|it| it.iter().map_while(Result::ok));
-                let records = records.map(|it| Output {
-                    topic: topic.name.to_string(),
-                    key: it.key.map(Bytes::copy_from_slice),
-                    value: it.value.map(Bytes::copy_from_slice),
-                });
-                all.push(((topic.name.to_string(), data.index), records.collect()));
-            }
+        let topics = request.topic_data.into_iter();
+        for (data, sent) in topics.flat_map(|it| it.partition_data).zip(sent) {
+            let batches = scan(data.records.unwrap_or_default()).batches;
+            let opened = batches.first().and_then(|it| it.open(&decompress).ok());
+            let records = opened.iter().flat_map(|it| it.iter().map_while(Result::ok));
+            let records = records.map(|it| Output {
+                topic: sent.at.0.clone(),
+                key: it.key.map(Bytes::copy_from_slice),
+                value: it.value.map(Bytes::copy_from_slice),
+            });
+            all.push((sent.at.clone(), records.collect()));
         }
         all
     }

@@ -9,7 +9,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use fencepost_conformance::recording::Proxy;
+use fencepost_conformance::recording::{Proxy, TopicNames};
 
 use crate::context::Context;
 use crate::error::{Error, Result};
@@ -33,6 +33,7 @@ pub(crate) struct Instances<'a> {
     details: Arc<Mutex<Details>>,
     directory: PathBuf,
     broker: SocketAddr,
+    pub(crate) topic_names: Arc<TopicNames>,
     running: BTreeMap<usize, Instance>,
     started: usize,
     /// Whether two instances have run side by side.
@@ -56,6 +57,7 @@ impl<'a> Instances<'a> {
             details,
             directory: directory.to_owned(),
             broker,
+            topic_names: Arc::new(TopicNames::of(broker)),
             running: BTreeMap::new(),
             started: 0,
             has_paired: false,
@@ -77,6 +79,7 @@ impl<'a> Instances<'a> {
             instance,
             messages: self.sender.clone(),
             details: Arc::clone(&self.details),
+            topic_names: Arc::clone(&self.topic_names),
             inspected: Mutex::default(),
         };
         let experiment = self.context.experiment;

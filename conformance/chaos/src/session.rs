@@ -532,7 +532,7 @@ impl<'a> Session<'a> {
     fn observe(&mut self, message: &Message) -> Result<()> {
         let (experiment, had_work) = (self.context.experiment, !self.trace.busy.is_empty());
         let completed = self.trace.observe(message, experiment);
-        if let Some(all) = self.cluster.owned(&message.frame)? {
+        if let Some(all) = message.frame.owned(&self.instances.topic_names) {
             self.trace
                 .history
                 .add(message.instance, Fact::Assigned(all));

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use fencepost_conformance::recording::{
-    Fetched, Interceptor, PartitionId, RecordedRequest, RecordedResponse, Sent,
+    Fetched, Interceptor, PartitionId, RecordedRequest, RecordedResponse, Sent, TopicNames,
 };
 use kafka_protocol::messages::{ApiKey, MetadataRequest};
 
@@ -156,6 +156,7 @@ pub(crate) struct Tap {
     pub(crate) instance: usize,
     pub(crate) messages: Sender<Message>,
     pub(crate) details: Arc<Mutex<Details>>,
+    pub(crate) topic_names: Arc<TopicNames>,
     /// Tripped by an OffsetCommit.
     pub(crate) tripwire: Arc<Tripwire>,
     /// The request that each connection's thread has inspected, and submits next.
@@ -184,6 +185,10 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Interceptor for Tap {
+    fn topic_names(&self) -> Option<Arc<TopicNames>> {
+        Some(Arc::clone(&self.topic_names))
+    }
+
     fn inspect(&self, api_key: i16, version: i16, frame: &Bytes) {
         if api_key == ApiKey::OffsetCommit as i16 {
             self.tripwire.trip();
@@ -263,6 +268,7 @@ mod tests {
             instance: 1,
             messages: mpsc::channel().0,
             details: Arc::default(),
+            topic_names: Arc::default(),
             tripwire: Arc::default(),
             inspected: Mutex::default(),
         };

@@ -11,7 +11,7 @@ use fencepost_broker::node::{Reply, Watch};
 use fencepost_broker::protocol::Head;
 use fencepost_wire::read_batch_headers;
 
-use super::{Event, InternalEventKind, Logged, LoggedState, decode};
+use super::{Event, InternalEventKind, Logged, LoggedState, TopicNames, decode};
 use crate::suite::loopback::{Loopback, LoopbackConfig};
 
 /// The bytes of a frame's length.
@@ -83,7 +83,7 @@ impl Journal {
 impl Watch for Journal {
     /// Records a request. Returns its exchange number if the model covers it.
     fn asked(&mut self, head: &Head, frame: Bytes) -> Option<u64> {
-        let request = decode::request(head.api_key, head.version, frame)?;
+        let request = decode::request(head.api_key, head.version, frame, &TopicNames::default())?;
         self.exchanges += 1;
         let exchange = self.exchanges;
         self.write(|| Some(Event::Asked { exchange, request }));
@@ -96,7 +96,7 @@ impl Watch for Journal {
         let response = match reply {
             Reply::Frame(frame) => {
                 let body = Bytes::copy_from_slice(&frame[LENGTH..]);
-                decode::response(head.api_key, head.version, body)
+                decode::response(head.api_key, head.version, body, &TopicNames::default())
             }
             Reply::Nothing | Reply::Close => None,
         };

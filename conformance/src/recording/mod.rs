@@ -18,6 +18,7 @@ mod proxy;
 mod request;
 mod response;
 mod rewrite;
+mod topic_names;
 mod track;
 mod validator;
 
@@ -27,6 +28,7 @@ pub use event::{
 };
 pub use journal::{Events, watch};
 pub use proxy::{Interceptor, Proxy};
+pub use topic_names::TopicNames;
 pub use validator::{Abandoned, Limitation, Rejection, Summary, Validator, Warning, is_rejection};
 
 // Names of earlier releases.

@@ -13,7 +13,7 @@ use fencepost_wire::{Endpoint, Session, Stream};
 use kafka_protocol::protocol::StrBytes;
 
 use super::event::{Event, RecordedRequest, RecordedResponse};
-use super::{decode, rewrite};
+use super::{TopicNames, decode, rewrite};
 
 /// The largest frame that is passed on, in bytes.
 const MAX_FRAME: usize = 128 * 1024 * 1024;
@@ -42,10 +42,17 @@ pub trait Interceptor: Send + Sync {
     fn request(&self, api_key: i16, recorded: Option<(u64, &RecordedRequest)>) -> bool;
     /// Called for the response to a recorded request.
     fn response(&self, exchange: u64, response: &RecordedResponse) -> bool;
+    /// If this returns the broker's topic names, the proxy offers every request version that the broker does.
+    #[doc(hidden)]
+    fn topic_names(&self) -> Option<Arc<TopicNames>> {
+        None
+    }
 }
 
 struct Shared {
     interceptor: Option<Arc<dyn Interceptor>>,
+    names: Arc<TopicNames>,
+    caps_versions: bool,
     host: IpAddr,
     bootstrap: Endpoint,
     listeners: Mutex<BTreeMap<Address, SocketAddr>>,
@@ -143,7 +150,10 @@ impl Proxy {
         out: Box<dyn Write + Send>,
         interceptor: Option<Arc<dyn Interceptor>>,
     ) -> io::Result<Self> {
+        let names = interceptor.as_ref().and_then(|it| it.topic_names());
         let shared = Arc::new(Shared {
+            caps_versions: names.is_none(),
+            names: names.unwrap_or_default(),
             interceptor,
             bootstrap: bootstrap.clone(),
             host: listener.local_addr()?.ip(),
@@ -286,7 +296,7 @@ impl Shared {
             if let Some(interceptor) = &self.interceptor {
                 interceptor.inspect(key, version, &frame);
             }
-            let request = decode::request(key, version, frame.clone());
+            let request = decode::request(key, version, frame.clone(), &self.names);
             let recorded = request
                 .is_some()
                 .then(|| self.exchanges.fetch_add(1, Ordering::Relaxed));
@@ -340,7 +350,7 @@ impl Shared {
                 }
             };
             if let Some(exchange) = recorded {
-                let response = decode::response(key, version, frame.clone());
+                let response = decode::response(key, version, frame.clone(), &self.names);
                 if let (Some(interceptor), Some(response)) = (&self.interceptor, &response)
                     && !interceptor.response(exchange, response)
                 {
@@ -355,7 +365,7 @@ impl Shared {
                 }));
             }
             let redirect = |host: &mut StrBytes, port: &mut i32| self.redirect(via, host, port);
-            let frame = rewrite::response(key, version, frame, redirect).inspect_err(|error| {
+            let frame = rewrite::response(key, version, frame, self.caps_versions, redirect).inspect_err(|error| {
                 let _ = writeln!(
                     io::stderr(),
                     "warning: closing a connection: cannot rewrite a response of API {key} v{version}: {error}"

@@ -12,7 +12,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message, StrBytes};
 
-/// The highest version that is advertised. Later ones name topics by ID, or are unknown to the codec.
+/// The highest version that a recording proxy advertises. Later ones name topics by ID, or are unknown to the codec.
 const MAX_VERSIONS: [(ApiKey, i16); 18] = [
     (ApiKey::Produce, 12),
     (ApiKey::Fetch, 12),
@@ -48,6 +48,7 @@ pub(super) fn response(
     api_key: i16,
     version: i16,
     frame: Bytes,
+    is_capped: bool,
     redirect: impl Fn(&mut StrBytes, &mut i32) -> io::Result<()>,
 ) -> io::Result<Bytes> {
     // The codec has a separate endpoint type for each response.
@@ -93,7 +94,9 @@ pub(super) fn response(
             })
         }
         // An UNSUPPORTED_VERSION response has the v0 layout, and passes unchanged.
-        (Ok(ApiKey::ApiVersions), _) => Ok(cap_versions(version, &frame).unwrap_or(frame)),
+        (Ok(ApiKey::ApiVersions), _) if is_capped => {
+            Ok(cap_versions(version, &frame).unwrap_or(frame))
+        }
         _ => Ok(frame),
     }
 }

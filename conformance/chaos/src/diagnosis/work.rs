@@ -184,7 +184,10 @@ fn writes((row, entry): (usize, &Entry)) -> Vec<Write> {
     let Some(exchange) = entry.exchange() else {
         return writes;
     };
-    for (partition, records) in exchange.frame.records() {
+    let RecordedRequest::Produce { batches, .. } = &exchange.request else {
+        return writes;
+    };
+    for (partition, records) in exchange.frame.records(batches) {
         let result = match &exchange.response {
             Some(RecordedResponse::Produce { written }) => {
                 written.iter().find(|it| it.at == partition)

@@ -15,6 +15,7 @@ use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
 use super::pair;
 use crate::recording::event::{Addition, PartitionId, RecordedMarker, RecordedRequest, Sent};
+use crate::recording::topic_names::TopicNames;
 
 /// A request's body, after its header.
 fn body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<R> {
@@ -23,10 +24,15 @@ fn body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<
 }
 
 /// The request in a frame, if the model knows it.
-pub(crate) fn request(key: i16, version: i16, frame: Bytes) -> Option<RecordedRequest> {
+pub(crate) fn request(
+    key: i16,
+    version: i16,
+    frame: Bytes,
+    names: &TopicNames,
+) -> Option<RecordedRequest> {
     match key {
-        0 => produce(version, &body(version, frame)?),
-        1 => fetch(&body(version, frame)?),
+        0 => produce(version, &body(version, frame)?, names),
+        1 => fetch(&body(version, frame)?, names),
         8 => {
             let request: OffsetCommitRequest = body(version, frame)?;
             let offsets = request.topics.iter().flat_map(|topic| {
@@ -93,7 +99,7 @@ pub(crate) fn request(key: i16, version: i16, frame: Bytes) -> Option<RecordedRe
         }
         27 => markers(version, frame),
         28 => {
-            let request = txn_offset_commit(version, frame)?;
+            let request = txn_offset_commit(version, frame, names)?;
             let offsets = request.topics.iter().flat_map(|topic| {
                 let name = topic.name.to_string();
                 let lines = topic.partitions.iter();
@@ -130,15 +136,18 @@ pub(crate) fn request(key: i16, version: i16, frame: Bytes) -> Option<RecordedRe
     }
 }
 
-/// Version 6 has no topic names, so each topic is recorded under its ID. A proxy does not offer that version.
-fn txn_offset_commit(version: i16, mut frame: Bytes) -> Option<TxnOffsetCommitRequest> {
+fn txn_offset_commit(
+    version: i16,
+    mut frame: Bytes,
+    names: &TopicNames,
+) -> Option<TxnOffsetCommitRequest> {
     if version < TOPIC_ID_VERSION {
         return body(version, frame);
     }
     RequestHeader::decode(&mut frame, TxnOffsetCommitRequest::header_version(version)).ok()?;
     let (mut request, ids): (TxnOffsetCommitRequest, _) = decode(frame).ok()?;
     for (topic, id) in request.topics.iter_mut().zip(ids) {
-        topic.name.0 = id.to_string().into();
+        topic.name.0 = names.resolve("", id).into();
     }
     Some(request)
 }
@@ -243,7 +252,7 @@ pub(crate) fn expects_no_response(key: i16, version: i16, frame: Bytes) -> bool 
 }
 
 /// Only requests whose every partition has one batch that can be read.
-fn produce(version: i16, request: &ProduceRequest) -> Option<RecordedRequest> {
+fn produce(version: i16, request: &ProduceRequest, names: &TopicNames) -> Option<RecordedRequest> {
     let mut batches = Vec::new();
     for topic in &request.topic_data {
         for data in &topic.partition_data {
@@ -252,7 +261,7 @@ fn produce(version: i16, request: &ProduceRequest) -> Option<RecordedRequest> {
                 return None;
             };
             batches.push(Sent {
-                at: (topic.name.to_string(), data.index),
+                at: (names.resolve(&topic.name, topic.topic_id), data.index),
                 producer: pair(batch),
                 sequence: batch.base_sequence,
                 count: i32::try_from(batch.last_offset - batch.base_offset + 1).ok()?,
@@ -267,9 +276,9 @@ fn produce(version: i16, request: &ProduceRequest) -> Option<RecordedRequest> {
     })
 }
 
-fn fetch(request: &FetchRequest) -> Option<RecordedRequest> {
+fn fetch(request: &FetchRequest, names: &TopicNames) -> Option<RecordedRequest> {
     let partitions = request.topics.iter().flat_map(|topic| {
-        let name = topic.topic.to_string();
+        let name = names.resolve(&topic.topic, topic.topic_id);
         topic
             .partitions
             .iter()
@@ -326,7 +335,7 @@ mod tests {
         let frame = frame.freeze();
         assert!(!expects_no_response(0, 11, frame.clone()));
         assert_eq!(
-            super::request(0, 11, frame),
+            super::request(0, 11, frame, &TopicNames::default()),
             Some(RecordedRequest::Produce {
                 version: 11,
                 id: None,

@@ -14,6 +14,7 @@ use kafka_protocol::protocol::{Decodable, HeaderVersion};
 
 use super::pair;
 use crate::recording::event::{Fetched, OffsetsOf, RecordedResponse, Stored, Verdict, Written};
+use crate::recording::topic_names::TopicNames;
 
 /// A response's body, after its header.
 fn response_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -> Option<R> {
@@ -22,12 +23,17 @@ fn response_body<R: Decodable + HeaderVersion>(version: i16, mut frame: Bytes) -
 }
 
 /// The response in a frame.
-pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedResponse> {
+pub(crate) fn response(
+    key: i16,
+    version: i16,
+    frame: Bytes,
+    names: &TopicNames,
+) -> Option<RecordedResponse> {
     match key {
         0 => {
             let response: ProduceResponse = response_body(version, frame)?;
             let written = response.responses.iter().flat_map(|topic| {
-                let name = topic.name.to_string();
+                let name = names.resolve(&topic.name, topic.topic_id);
                 topic.partition_responses.iter().map(move |it| Written {
                     at: (name.clone(), it.index),
                     error: it.error_code,
@@ -38,7 +44,7 @@ pub(crate) fn response(key: i16, version: i16, frame: Bytes) -> Option<RecordedR
                 written: written.collect(),
             })
         }
-        1 => fetched(&response_body(version, frame)?),
+        1 => fetched(&response_body(version, frame)?, names),
         8 => {
             let response: OffsetCommitResponse = response_body(version, frame)?;
             let lines = response.topics.iter().flat_map(|topic| {
@@ -225,14 +231,15 @@ fn plain(mut errors: impl Iterator<Item = i16>) -> RecordedResponse {
     }
 }
 
-fn fetched(response: &FetchResponse) -> Option<RecordedResponse> {
+fn fetched(response: &FetchResponse, names: &TopicNames) -> Option<RecordedResponse> {
     let mut partitions = Vec::new();
     for topic in &response.responses {
+        let name = names.resolve(&topic.topic, topic.topic_id);
         for data in &topic.partitions {
             let records = data.records.clone().unwrap_or_default();
             let aborted = data.aborted_transactions.iter().flatten();
             partitions.push(Fetched {
-                at: (topic.topic.to_string(), data.partition_index),
+                at: (name.clone(), data.partition_index),
                 error: data.error_code,
                 high_watermark: data.high_watermark,
                 last_stable_offset: data.last_stable_offset,

@@ -8,7 +8,9 @@ import itertools
 import json
 import os
 import signal
+import socket
 import sqlite3
+import struct
 import sys
 import threading
 import time
@@ -408,6 +410,11 @@ def main() -> None:
     elif has("dump"):
         query = "SELECT value FROM rows" + " WHERE leased_until = 'done'" * has("inbox")
         print(*(value for (value,) in new_database().execute(query)), sep="\n")
+    elif has("api-versions"):
+        host, port = CLIENT["bootstrap.servers"].split(":")
+        broker = socket.create_connection((host, int(port)))
+        broker.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
+        print(broker.recv(int.from_bytes(broker.recv(4)), socket.MSG_WAITALL).hex())
     elif has("position", "lease"):
         (relay_with_position if has("position") else relay_with_lease)(new_database())
     else:

@@ -277,6 +277,21 @@ fn binary_records_from_a_file_or_a_command_reach_an_application_at_a_fixed_addre
 }
 
 #[test]
+fn the_application_is_offered_the_request_versions_of_the_broker() {
+    let _cores = cpu::reserve(1);
+    let Some(command) = processor("api-versions") else {
+        return;
+    };
+    let fixture = Fixture::copier();
+    // `--setup` reaches the broker without a proxy.
+    let setup = shlex::try_join(command.iter().map(String::as_str)).unwrap() + " >direct";
+    let options = format!("--setup {}", shlex::try_quote(&setup).unwrap());
+    fixture.run(&options, &script(r#""$@" >>proxied; false"#, &command), 2);
+    let read = |name| fs::read_to_string(fixture.0.path().join(name)).unwrap();
+    assert_eq!(read("proxied").lines().next(), Some(read("direct").trim()));
+}
+
+#[test]
 fn a_test_that_could_not_fail_is_rejected() {
     let _cores = cpu::reserve(1);
     let Some(command) = processor("copy") else {
