@@ -216,7 +216,8 @@ fn status(
         (Ok(()), Some(stall)) if evidence.ending.is_caught_up => stall,
         (Ok(()), _) => return (Status::Passed, None),
     };
-    const SUSPECT: &str = "and no sign of an ignored error, so suspect the client library (librdkafka may need metadata.recovery.strategy=none)";
+    const NO_ERROR: &str =
+        "and no sign of an ignored error (librdkafka may need metadata.recovery.strategy=none)";
     let cause = match (&stall.fence, &stall.error) {
         (Some(setting), _) => {
             format!("after a second instance with the same {setting} had fenced this one")
@@ -225,7 +226,7 @@ fn status(
         (None, None) if context.experiment.inputs.is_empty() => {
             "(harmless if it was waiting for a lease to expire)".to_owned()
         }
-        (None, None) => SUSPECT.to_owned(),
+        (None, None) => NO_ERROR.to_owned(),
     };
     let seconds = evidence.stall.as_secs();
     let reason =

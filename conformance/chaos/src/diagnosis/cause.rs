@@ -32,10 +32,8 @@ pub(super) enum Cause {
     ResendsAfterTimeout,
     OffsetsInOtherTransaction,
     CommitsUnfetched,
-    StateInMemory,
     StateNotRestored,
     KeepsRevoked,
-    IgnoresCommittedOffset,
     CommitsStaleOffsets,
     RetriesWithoutAbort,
     IgnoresFailedOffsets,
@@ -93,7 +91,6 @@ impl Cause {
             Self::OffByOne => "Each partition's last record stays uncommitted. Commit the last processed offset plus one.",
             Self::NoOffsets => "The transactions have no offsets. Add them with sendOffsetsToTransaction.",
             Self::KeepsRevoked => "Work from before a rebalance was used after it. On revocation, end the open transaction, and discard the records, position and state of a revoked partition. Take the group metadata when you poll.",
-            Self::IgnoresCommittedOffset => "The record was fetched again although the committed offset was past it. On each assignment and rewind, start at the committed offset, not at a remembered position.",
             Self::CommitsStaleOffsets => "A later transaction moved the committed offset back. Commit only the offsets of the records that a transaction has processed.",
             Self::RetriesWithoutAbort => "The record was written twice in one transaction. After a failed send or commit, abort before you retry. If the application does, its client library has not sent the abort.",
             Self::IgnoresFailedOffsets => "The transaction committed although its TxnOffsetCommit was rejected. Abort and rewind if sendOffsetsToTransaction fails.",
@@ -103,7 +100,6 @@ impl Cause {
             Self::UncommittedInput => "Some processed input stays uncommitted. Add the offsets of every topic and partition to the transaction.",
             Self::ResendsAfterTimeout => "A commit that failed or timed out may have succeeded. Retry the commit, or restart from the committed offsets; do not resend.",
             Self::OffsetsInOtherTransaction => "The record and its input's offset were in different transactions. Commit both in the same transaction.",
-            Self::StateInMemory => "Offsets were committed for records whose results were not yet in a topic or under {dir}. Commit only the offsets of finished records; or, if the application keeps state, write it to a changelog topic in the transaction and restore it on assignment.",
         }
     }
 }

@@ -260,10 +260,7 @@ fn explain<'a>(damage: &Damage<'a>, has_wrong_values: bool, rules: &Rules<'a>) -
     let until = last
         .filter(|_| !damage.is_missing)
         .and_then(|it| work.transaction(it.row));
-    // With several producers, a result is also lost if one of them commits another's offsets.
-    let may_blame_state = has_wrong_values
-        || !rules.state_topics.is_empty()
-        || damage.writes.is_empty() && rules.usual.trace.owners.len() <= 1;
+    let may_blame_state = has_wrong_values || !rules.state_topics.is_empty();
     let state = || {
         rules
             .wrong_state(until.map_or(usize::MAX, |it| it.end))
@@ -276,21 +273,15 @@ fn explain<'a>(damage: &Damage<'a>, has_wrong_values: bool, rules: &Rules<'a>) -
         }
         _ => Some(Cause::RelayMarksEarly),
     };
-    // No request shows a sink's writes, so a repeated fetch is no better evidence than stale state.
-    if damage.content.topic.is_empty()
-        && has_wrong_values
-        && state().is_some()
-        && let Some(finding) = indirect()
-    {
-        return Finding {
-            cause: None,
-            ..finding
-        };
-    }
-    direct
+    let mut finding = direct
         .or_else(indirect)
         .or_else(|| state().map(|(cause, rows)| with(Some(cause), rows)))
-        .unwrap_or_else(|| with(of_relay.filter(|_| input.is_empty()), Vec::new()))
+        .unwrap_or_else(|| with(of_relay.filter(|_| input.is_empty()), Vec::new()));
+    // No request shows a sink's state, so a repeated fetch does not explain a wrong value.
+    if damage.content.topic.is_empty() && has_wrong_values {
+        finding.cause = None;
+    }
+    finding
 }
 
 /// Whether the producer of a write ever commits offsets of a record's topic.

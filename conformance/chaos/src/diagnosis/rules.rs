@@ -1,4 +1,6 @@
 //! The cause that the history of one record shows. A rule returns `None` if that history fits no cause, or several.
+//!
+//! A rule needs requests that lead to the damage. That a restart, a rebalance or a plain write also occurred is no evidence.
 
 use fencepost_conformance::recording::RecordedRequest;
 use itertools::Itertools;
@@ -100,7 +102,8 @@ impl Rules<'_> {
                 {
                     Some(KeepsRevoked)
                 }
-                _ => Some(UncommittedInput),
+                _ => (!usual.has_committed(&input.partition.0) || !lag.is_empty())
+                    .then_some(UncommittedInput),
             };
         }
         // The transaction with the pending offsets may be the one that commits last.
@@ -151,13 +154,12 @@ impl Rules<'_> {
                 (false, true) => ReadsBeforeFencing,
                 (false, false) => ChangingTransactionalId,
             })
-        } else if let Some(row) = (earlier.end..refetch).find(|it| is_moved_back(*it)) {
+        } else {
+            let row = (earlier.end..refetch).find(|it| is_moved_back(*it))?;
             Some(
                 work.transaction(row)
                     .map_or(OffsetsOutsideTransaction, |_| CommitsStaleOffsets),
             )
-        } else {
-            (refetch > earlier.end).then_some(IgnoresCommittedOffset)
         }
     }
 
@@ -242,29 +244,20 @@ impl Rules<'_> {
             .writes
             .iter()
             .filter(|it| it.is_applied && it.row <= until && is_state(&it.record.partition.0));
+        // A plain write may be a sentinel that only marks where a restore ends.
         let updates = updates
+            .filter(|it| work.transaction(it.row).is_some())
             .sorted_by_key(|it| &it.record.partition)
             .collect_vec();
         for update in updates.iter().dedup_by(|a, b| a.row == b.row) {
-            let cause = match work.transaction(update.row) {
-                None if self.usual.trace.has_sent(Step::EndTxn) => PlainBesideTransaction,
-                Some(it)
-                    if !it.is_committed
-                        && self
-                            .failed
-                            .trace
-                            .read_uncommitted
-                            .contains(&update.record.partition.0) =>
-                {
-                    ReadsAbortedState
-                }
-                _ => continue,
-            };
-            found.extend(
-                work.fetches(&update.record)
-                    .first()
-                    .map(|it| (cause, vec![update.row, *it])),
-            );
+            let topic = &update.record.partition.0;
+            if !work.is_visible(update) && self.failed.trace.read_uncommitted.contains(topic) {
+                let fetch = work
+                    .fetches(&update.record)
+                    .into_iter()
+                    .find(|it| *it <= until);
+                found.extend(fetch.map(|it| (ReadsAbortedState, vec![update.row, it])));
+            }
         }
         let handovers = updates
             .iter()
@@ -272,17 +265,19 @@ impl Rules<'_> {
             .tuple_windows();
         found.extend(handovers.filter_map(|(old, new)| self.missed_update(old, new)));
         for abort in work.transactions.iter().filter(|it| !it.is_committed) {
+            // If another instance has worked too, the handover may have corrupted the state instead.
+            let is_other = |it: &Write| it.row <= until && it.instance != abort.instance;
+            if work.writes.iter().any(is_other) {
+                continue;
+            }
             let mut later = work
                 .writes
                 .iter()
                 .filter(|it| (abort.end..=until).contains(&it.row));
-            let next = later.find(|it| it.instance == abort.instance && work.is_visible(it));
+            let next = later.find(|it| work.is_visible(it));
             let restores = |it: &Entry| it.partitions_read().iter().any(|it| is_state(&it.0));
             let next = next.filter(|it| !work.any(abort.end..it.row, restores));
             found.extend(next.map(|it| (NoRollback, vec![abort.rows[0], it.row])));
-        }
-        if self.state_topics.is_empty() {
-            found.extend(self.state_without_changelog(until));
         }
         found.into_iter().unique_by(|it| it.0).exactly_one().ok()
     }
@@ -316,30 +311,5 @@ impl Rules<'_> {
                 .chain(reads.last().copied())
                 .collect(),
         ))
-    }
-
-    fn state_without_changelog(&self, until: usize) -> Option<(Cause, Vec<usize>)> {
-        let work = self.work;
-        if let Some(row) = work
-            .rows(0..until, |it| matches!(it.fact, Fact::LostDir))
-            .pop()
-        {
-            return Some((LocalState, vec![row]));
-        }
-        let instance = |row: &usize| work.entries[*row].instance;
-        let fetches = work
-            .rows(0..until, |it| matches!(it.fact, Fact::Fetched(_)))
-            .into_iter();
-        let partitions = fetches.into_group_map_by(|it| work.entries[*it].partitions_read());
-        partitions.into_values().sorted().find_map(|mut owners| {
-            owners.dedup_by_key(|it| instance(it));
-            let is_in_memory = !self.failed.has_files
-                && self.usual.progress.lag.is_empty()
-                && !self.usual.outcome.output.is_empty();
-            match owners.iter().map(instance).all_unique() {
-                true => (is_in_memory && owners.len() > 1).then_some((StateInMemory, owners)),
-                false => Some((KeepsRevoked, owners)),
-            }
-        })
     }
 }

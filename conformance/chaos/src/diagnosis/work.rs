@@ -151,6 +151,7 @@ fn transactions(entries: &[Entry]) -> Vec<Transaction> {
                     .filter(|it| it.id == *id && it.instance == entry.instance)
                 {
                     it.rows.push(row);
+                    let exchange = exchange.filter(|it| !it.is_routine());
                     it.is_in_doubt |=
                         *commit && exchange.is_some_and(|it| it.is_withheld || !is_applied);
                 }

@@ -126,7 +126,11 @@ def restore(partition: int) -> State:
         draft = DIRECTORY / str(os.getpid())
         draft.write_text(json.dumps([position, state]))
         draft.rename(checkpoint)
-    return dict(state)
+    if has("sentinel"):
+        producer = new_producer(None, "changelog")
+        producer.produce("changelog", "", "sentinel", partition)
+        producer.flush()
+    return {} if has("discards-restored") else dict(state)
 
 
 def unstable_offset(partition: Partition) -> int:
