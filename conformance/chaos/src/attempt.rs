@@ -123,6 +123,7 @@ fn run(
         ..
     } = *conditions;
     let mut session = Session::new(context, conditions.waves.clone(), conditions.prelude)?;
+    session.fault = disturbance.report(Status::Untested, None).fault;
     session.timeouts.stall = conditions.stall;
     session.timeouts.orphan = conditions.orphan;
     let linger = session.timeouts.linger;

@@ -114,10 +114,11 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
     }
     let is_reached = |situation: &Situation| runs.iter().any(|it| it.reached.contains(situation));
     let (reached, not_reached): (Vec<_>, Vec<_>) = situations.into_iter().partition(is_reached);
+    let must_be_complete = experiment.require_complete || experiment.is_interrupted();
     Ok(Report {
         reached: reached.iter().map(Situation::to_string).collect(),
         not_reached: not_reached.iter().map(Situation::to_string).collect(),
-        verdict: Verdict::of(&runs, experiment.require_complete),
+        verdict: Verdict::of(&runs, must_be_complete),
         partitions,
         expected_records,
         warnings,
@@ -308,6 +309,8 @@ fn run_all(
             count(Status::Failed) > 0 || count(Status::Inconclusive) >= MAX_INCONCLUSIVE;
         let reason = if has_failed && !context.experiment.keep_going {
             DECIDED.to_owned()
+        } else if context.experiment.is_interrupted() {
+            Error::Interrupted.to_string()
         } else if context.is_out_of_time() {
             Error::OutOfTime.to_string()
         } else {

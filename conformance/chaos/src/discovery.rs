@@ -37,7 +37,9 @@ pub(crate) fn discover(
 ) -> Result<(Observation, Option<Obstacle>)> {
     let mut session = Session::new(context, context.input.waves(1, None), prelude)?;
     let mut obstacle = match watch(&mut session) {
-        Err(Error::OutOfTime) if context.profile.requests.is_empty() => Some(Obstacle::OutOfTime),
+        Err(Error::OutOfTime | Error::Interrupted) if context.profile.requests.is_empty() => {
+            Some(Obstacle::OutOfTime)
+        }
         result => result?,
     };
     session.stop()?;
@@ -245,6 +247,7 @@ impl Obstacle {
                 let partitions = trace.fetched.keys().map(|(topic, it)| format!("{topic}-{it}"));
                 format!("consumed only {}; see --partitions", partitions.format(", "))
             }
+            Self::OutOfTime if experiment.is_interrupted() => "had not finished when the test was interrupted".to_owned(),
             Self::OutOfTime => format!("had not finished when --budget ({} s) expired", experiment.budget.as_secs()),
             Self::NeverQuiet if error.is_some() => "kept repeating its writes".to_owned(),
             Self::NeverQuiet => format!(

@@ -27,6 +27,9 @@ pub enum Error {
     /// The connection to the broker has failed.
     #[error("the test broker failed: {0}")]
     Wire(#[from] WireError),
+    /// The user has ended the test.
+    #[error("the test was interrupted")]
+    Interrupted,
 }
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;

@@ -3,6 +3,8 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use itertools::Itertools;
@@ -77,6 +79,12 @@ pub struct Experiment {
     pub broker_settings: Vec<String>,
     /// Where each run gets a directory. Those of failed runs are kept.
     pub artifacts: PathBuf,
+    /// Receives a description of each result as soon as it is known.
+    #[doc(hidden)]
+    pub notify: fn(&str),
+    /// Setting it ends the test, which then reports the results so far.
+    #[doc(hidden)]
+    pub interrupt: Arc<AtomicBool>,
 }
 
 impl Experiment {
@@ -112,7 +120,13 @@ impl Experiment {
             trusts_stall_timeout: false,
             broker_settings: Vec::new(),
             artifacts: std::env::temp_dir(),
+            notify: |_| {},
+            interrupt: Arc::default(),
         }
+    }
+
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.interrupt.load(Ordering::SeqCst)
     }
 
     pub(crate) fn validate(&self) -> Result<()> {

@@ -176,6 +176,17 @@ impl Run {
         }
     }
 
+    /// The result in one line.
+    pub(crate) fn summary(&self) -> String {
+        let name = self.fault.as_deref().unwrap_or("without a fault");
+        let status = format!("{:?}", self.status).to_lowercase();
+        let violation = self.violations.first().map(|it| &it.message);
+        match violation.or(self.reason.as_ref()) {
+            Some(detail) => format!("{name}: {status} ({detail})"),
+            None => format!("{name}: {status}"),
+        }
+    }
+
     /// Keeps the run's directory.
     pub(crate) fn attach(&mut self, events: Vec<Event>, directory: TempDir) {
         let directory = directory.keep();

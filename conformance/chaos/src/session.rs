@@ -1,6 +1,7 @@
 //! Keeps the application running and supplied with input, as a process supervisor and an upstream producer would.
 
 use std::path::PathBuf;
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use fencepost::types::IsolationLevel;
@@ -11,8 +12,7 @@ use tempfile::TempDir;
 use crate::cluster::Cluster;
 use crate::compare::{Output, compared};
 use crate::context::{self, Context, Subscriptions, Timeouts, Tracking};
-use crate::error::Error;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::files;
 use crate::history::Fact;
 use crate::hook::{Finished, Shell};
@@ -38,6 +38,8 @@ pub(crate) const STALLED: &str = "is killed: no progress";
 /// The fields are dropped in this order, so that nothing loses what it still uses.
 pub(crate) struct Session<'a> {
     pub(crate) context: Context<'a>,
+    /// The name of the run's fault or schedule.
+    pub(crate) fault: Option<String>,
     pub(crate) timeouts: Timeouts,
     pub(crate) instances: Instances<'a>,
     setup: Option<Finished>,
@@ -70,6 +72,9 @@ impl<'a> Session<'a> {
     /// Starts the broker and runs `--setup`. The application starts with the first call of [`Self::next`].
     pub(crate) fn new(context: Context<'a>, waves: Waves, prelude: Prelude) -> Result<Self> {
         let (experiment, input) = (context.experiment, context.input);
+        if experiment.is_interrupted() {
+            return Err(Error::Interrupted);
+        }
         let directory = context::directory(experiment)?;
         let mut cluster = Cluster::start(experiment, input.partitions, directory.path())?;
         for group in experiment
@@ -88,6 +93,7 @@ impl<'a> Session<'a> {
             context,
             timeouts: context.timeouts(),
             instances: Instances::new(context, directory.path(), cluster.address(), details),
+            fault: None,
             setup: None,
             upstream: Upstream::start(input, waves, prelude, &mut cluster)?,
             cluster,
@@ -118,6 +124,9 @@ impl<'a> Session<'a> {
 
     /// Supervises for one tick, or until a frame arrives. The caller forwards, holds or drops the frame.
     pub(crate) fn next(&mut self) -> Result<Option<Message>> {
+        if self.context.experiment.is_interrupted() {
+            return Err(Error::Interrupted);
+        }
         if self.context.is_out_of_time() {
             return Err(match self.owes_results {
                 true => Error::Setup(format!(
@@ -501,6 +510,9 @@ impl<'a> Session<'a> {
             self.kill(instance, &format!("exits ({status})"))?;
             self.progress.exits += 1;
             self.trace.exit_status = Some(status);
+            if self.progress.exits == MAX_EXITS {
+                self.report_crash_loop(instance, status);
+            }
             if is_voluntary && self.has_run_out_of_work(instance) {
                 self.restart_at = None;
             }
@@ -512,6 +524,22 @@ impl<'a> Session<'a> {
             self.start_instance()?;
         }
         Ok(())
+    }
+
+    /// The run goes on, because an application may also exit until a lock or a lease expires.
+    fn report_crash_loop(&self, instance: usize, status: ExitStatus) {
+        let error = self.trace.conduct.surfaced_errors.get(&instance);
+        if let Some(fault) = &self.fault
+            && (error.is_some() || !status.success())
+        {
+            let error = error.map_or(String::new(), |it| format!(" after {it}"));
+            let log = files::tail(&files::log(self.directory.path(), instance), 4);
+            (self.context.experiment.notify)(&format!(
+                "{fault}: the application cannot restart\n  It keeps exiting ({status}){error}.{}\n  \
+                 Waiting in case it recovers. Press Ctrl-C to stop.",
+                files::quoted(&log.unwrap_or_default())
+            ));
+        }
     }
 
     /// Whether a batch job need not start again.

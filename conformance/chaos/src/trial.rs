@@ -30,7 +30,9 @@ const RERUN_TIME: Duration = Duration::from_secs(60);
 pub(crate) fn trial(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Run {
     let mut worst = trial_once(baseline, disturbance);
     for _ in 1..baseline.context().experiment.repeat {
-        if worst.status == Status::Failed {
+        // Each repetition of a stall would wait for the same timeouts again.
+        let is_stall = |it: &Violation| it.kind == ViolationKind::NoProgress;
+        if worst.status == Status::Failed || worst.violations.iter().any(is_stall) {
             break;
         }
         let run = trial_once(baseline, disturbance);
@@ -57,12 +59,17 @@ fn trial_once(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Run {
     };
     let mut run = result.unwrap_or_else(|error| {
         let status = match error {
-            Error::OutOfTime => Status::Untested,
+            Error::OutOfTime | Error::Interrupted => Status::Untested,
             _ => Status::Inconclusive,
         };
         disturbance.report(status, Some(error.to_string()))
     });
     run.seconds = start.elapsed().as_secs_f64();
+    // A failure was announced before its reruns. Once it has ended the test, the other runs do not count.
+    let context = baseline.context();
+    if !matches!(run.status, Status::Failed | Status::Untested) && !context.is_out_of_time() {
+        (context.experiment.notify)(&run.summary());
+    }
     run
 }
 
@@ -117,7 +124,10 @@ fn run_and_check(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Resul
         run.selector = Some(pinned.selector());
         conditions.disturbance = Disturbance::Fault(&pinned);
     }
-    run.rate = (run.status == Status::Failed).then(|| measure(context, expected, &conditions));
+    if run.status == Status::Failed {
+        (context.experiment.notify)(&run.summary());
+        run.rate = Some(measure(context, expected, &conditions));
+    }
     run.is_racy = run.rate.is_some_and(|it| it.failures < it.reruns);
     run.attach(failed.trace.history.events(), failed.directory);
     Ok(run)

@@ -4,20 +4,26 @@ mod chart;
 mod html;
 mod report;
 
-use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::{io, process, thread};
 
 use fencepost_chaos::{Comparison, Experiment, InputRecord, Progress, Verdict};
+use itertools::Itertools;
+use tokio::{runtime, signal};
 
 use crate::args::{Chaos, Compared, RecordsFormat};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
-use fencepost_model::{input, traces};
+use fencepost_model::{input, traces, wrap};
 
 pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit, Failure> {
     let experiment = experiment(args)?;
+    let interrupt = Arc::clone(&experiment.interrupt);
+    thread::spawn(move || handle_ctrl_c(&interrupt));
     open_files::allow_many();
     progress::note("Running the application without faults to learn its requests and output.");
     let pace = Pace::of(shows_progress);
@@ -55,22 +61,26 @@ pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit
     })
 }
 
-fn bar(
-    Progress {
-        finished,
-        planned,
-        fault,
-        ..
-    }: &Progress,
-) -> String {
+/// The first Ctrl-C ends the test with a report. The second does not wait, for example for a slow `--verify`.
+fn handle_ctrl_c(interrupt: &AtomicBool) -> io::Result<()> {
+    let runtime = runtime::Builder::new_current_thread().enable_io().build()?;
+    runtime.block_on(signal::ctrl_c())?;
+    interrupt.store(true, Ordering::SeqCst);
+    progress::note("Stopping. Press Ctrl-C again to exit without a report.");
+    runtime.block_on(signal::ctrl_c())?;
+    process::exit(130)
+}
+
+fn bar(progress: &Progress) -> String {
+    let (finished, planned) = (progress.finished, progress.planned);
     let filled = "#".repeat(20 * finished / planned);
-    format!("[{filled:<20}] {finished}/{planned} {fault:.48}")
+    format!("[{filled:<20}] {finished}/{planned} {:.48}", progress.fault)
 }
 
 fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
     let mut experiment = Experiment::new(&args.command);
-    experiment.inputs = distinct(&args.input);
-    experiment.outputs = distinct(&args.output);
+    experiment.inputs = args.input.iter().unique().cloned().collect();
+    experiment.outputs = args.output.iter().unique().cloned().collect();
     experiment.group = args.group.clone();
     experiment.topics = args.topic.clone();
     experiment.repeat = args.repeat.unwrap_or(experiment.repeat);
@@ -115,16 +125,8 @@ fn experiment(args: &Chaos) -> Result<Experiment, Failure> {
     experiment.trusts_stall_timeout = args.stall_timeout.is_some();
     experiment.broker_settings = args.set.clone();
     experiment.artifacts = args.artifacts.clone().unwrap_or(experiment.artifacts);
+    experiment.notify = |text| progress::note(&wrap::for_stream(&io::stderr(), text));
     Ok(experiment)
-}
-
-fn distinct(topics: &[String]) -> Vec<String> {
-    let mut seen = BTreeSet::new();
-    topics
-        .iter()
-        .filter(|it| seen.insert(*it))
-        .cloned()
-        .collect()
 }
 
 fn text(path: &Path) -> Result<String, Failure> {

@@ -50,9 +50,11 @@ pub(super) fn rate(run: &Run) -> Option<String> {
         Some(_) => "fails at least 19 times in 20 until the bug is fixed",
         None => "may pass on unchanged code, so it cannot confirm a fix",
     };
-    let (failures, reruns) = (rate.failures, rate.reruns);
-    (run.status == Status::Failed)
-        .then(|| format!("Failed again in {failures} of {reruns} reruns. The replay {replay}."))
+    let reruns = match rate.reruns {
+        0 => "The test ended before a rerun".to_owned(),
+        reruns => format!("Failed again in {} of {reruns} reruns", rate.failures),
+    };
+    (run.status == Status::Failed).then(|| format!("{reruns}. The replay {replay}."))
 }
 
 pub(super) fn text(report: &Report, args: &Chaos) -> String {

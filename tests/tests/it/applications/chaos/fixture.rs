@@ -1,6 +1,7 @@
 //! Runs `fencepost chaos` in a directory of its own.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 
 use fencepost_tests::program::{program, root};
 use fencepost_tests::setup::{self, folder, install};
@@ -63,6 +64,17 @@ impl Fixture {
             "{options} {application:?}\n{stdout}{stderr}"
         );
         (serde_json::from_str(&stdout).unwrap_or_default(), stderr)
+    }
+
+    /// Presses Ctrl-C as soon as stderr has this text, and returns the report.
+    pub(super) fn interrupt(&self, options: &str, application: &[String], text: &str) -> Value {
+        let mut command = self.command(options, application);
+        command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut chaos = command.spawn().unwrap();
+        let mut lines = BufReader::new(chaos.stderr.take().unwrap()).lines();
+        assert!(lines.any(|it| it.unwrap().contains(text)), "no {text:?}");
+        fencepost_harness::process::signal(chaos.id(), "INT").unwrap();
+        serde_json::from_slice(&chaos.wait_with_output().unwrap().stdout).unwrap()
     }
 }
 

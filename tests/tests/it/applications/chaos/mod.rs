@@ -247,6 +247,23 @@ fn finds_no_violation_in_a_slow_application() {
 }
 
 #[test]
+fn results_appear_as_they_arrive_and_survive_ctrl_c() {
+    let _cores = cpu::reserve(1);
+    let Some(go) = Go.command() else { return };
+    #[rustfmt::skip]
+    let cases = [
+        (r#"exec "$@""#, "kill@EndTxn: passed", "inconclusive"),
+        (r#"mkdir "$FENCEPOST_DIR/lock" && exec "$@""#, "| mkdir", "inconclusive"),
+        (r#"exec "$@" read-uncommitted"#, "aborted-input: failed", "violation"),
+    ];
+    fixture::for_each(&cases, |&(start, notice, verdict)| {
+        let options = "--fault aborted-input,kill@EndTxn:default --jobs 2 --repeat 20";
+        let report = Fixture::copier().interrupt(options, &script(start, &go), notice);
+        assert_eq!(report["verdict"], verdict, "{report:#}");
+    });
+}
+
+#[test]
 fn an_application_that_crashes_at_once_is_not_checked() {
     let _cores = cpu::reserve(1);
     let (_, error) = Fixture::copier().run("", &script("echo no config >&2; exit 3", &[]), 2);
