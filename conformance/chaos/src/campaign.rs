@@ -75,16 +75,10 @@ pub fn run(experiment: &Experiment, progress: &(dyn Fn(Progress) + Sync)) -> Res
         warnings(baseline.context(), &baseline.first, &second.trace),
     ]
     .concat();
-    let (partitions, expected_records) =
-        (baseline.input.partitions, baseline.expected().output.len());
-    let logs = baseline
-        .input
-        .records
-        .iter()
-        .map(|it| &it.0)
-        .unique()
-        .count();
+    let input = &baseline.input;
+    let (partitions, expected_records) = (input.partitions, baseline.expected().output.len());
     let (mut jobs, situations) = (1, situations(&baseline));
+    let logs = input.used_partitions();
     let runs = match second.outcome.disagreement(baseline.expected(), logs) {
         Some(problem) => vec![baseline.reconcile(second, &problem)?],
         None => {

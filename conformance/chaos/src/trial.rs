@@ -31,7 +31,6 @@ pub(crate) fn trial(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Ru
     let mut worst = trial_once(baseline, disturbance);
     for _ in 1..baseline.context().experiment.repeat {
         // Each repetition of a stall would wait for the same timeouts again.
-        let is_stall = |it: &Violation| it.kind == ViolationKind::NoProgress;
         if worst.status == Status::Failed || worst.violations.iter().any(is_stall) {
             break;
         }
@@ -48,6 +47,10 @@ pub(crate) fn trial(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Ru
         });
     }
     worst
+}
+
+fn is_stall(violation: &Violation) -> bool {
+    violation.kind == ViolationKind::NoProgress
 }
 
 fn trial_once(baseline: &Baseline<'_>, disturbance: Disturbance<'_>) -> Run {
@@ -189,12 +192,7 @@ fn confirm(
         Disturbance::Schedule(schedule) => Some(schedule.calm()),
         Disturbance::None | Disturbance::Restart | Disturbance::Fault(_) => None,
     };
-    if failed
-        .judgment
-        .violations
-        .iter()
-        .any(|it| it.kind == ViolationKind::NoProgress)
-    {
+    if failed.judgment.violations.iter().any(is_stall) {
         let patient = Conditions {
             stall: conclusive,
             ..conditions
@@ -232,13 +230,7 @@ fn confirm(
     if failed.judgment.has_timed_out {
         failed.judgment.reason = Some(rests_on_timeout(context));
     }
-    let partitions = context
-        .input
-        .records
-        .iter()
-        .map(|it| &it.0)
-        .unique()
-        .count();
+    let partitions = context.input.used_partitions();
     // The results may depend on the batches in which a schedule sends the input.
     let calm = calm
         .iter()

@@ -53,45 +53,28 @@ pub(super) fn response(
 ) -> io::Result<Bytes> {
     // The codec has a separate endpoint type for each response.
     macro_rules! redirect_all {
-        ($endpoints:expr) => {
-            $endpoints
-                .iter_mut()
-                .try_for_each(|it| redirect(&mut it.host, &mut it.port))
+        ($response:ty, $endpoints:ident) => {
+            edit(version, frame, |response: &mut $response| {
+                let mut endpoints = response.$endpoints.iter_mut();
+                endpoints.try_for_each(|it| redirect(&mut it.host, &mut it.port))
+            })
         };
     }
     match (ApiKey::try_from(api_key), version) {
-        (Ok(ApiKey::Metadata), _) => edit(version, frame, |it: &mut MetadataResponse| {
-            redirect_all!(it.brokers)
-        }),
-        (Ok(ApiKey::DescribeCluster), _) => {
-            edit(version, frame, |it: &mut DescribeClusterResponse| {
-                redirect_all!(it.brokers)
-            })
-        }
+        (Ok(ApiKey::Metadata), _) => redirect_all!(MetadataResponse, brokers),
+        (Ok(ApiKey::DescribeCluster), _) => redirect_all!(DescribeClusterResponse, brokers),
         (Ok(ApiKey::FindCoordinator), ..4) => {
             edit(version, frame, |it: &mut FindCoordinatorResponse| {
                 redirect(&mut it.host, &mut it.port)
             })
         }
-        (Ok(ApiKey::FindCoordinator), 4..) => {
-            edit(version, frame, |it: &mut FindCoordinatorResponse| {
-                redirect_all!(it.coordinators)
-            })
-        }
+        (Ok(ApiKey::FindCoordinator), 4..) => redirect_all!(FindCoordinatorResponse, coordinators),
         // KIP-951: a former leader returns the new leader's address.
-        (Ok(ApiKey::Produce), 10..) => edit(version, frame, |it: &mut ProduceResponse| {
-            redirect_all!(it.node_endpoints)
-        }),
-        (Ok(ApiKey::Fetch), 16..) => edit(version, frame, |it: &mut FetchResponse| {
-            redirect_all!(it.node_endpoints)
-        }),
-        (Ok(ApiKey::ShareFetch), _) => edit(version, frame, |it: &mut ShareFetchResponse| {
-            redirect_all!(it.node_endpoints)
-        }),
+        (Ok(ApiKey::Produce), 10..) => redirect_all!(ProduceResponse, node_endpoints),
+        (Ok(ApiKey::Fetch), 16..) => redirect_all!(FetchResponse, node_endpoints),
+        (Ok(ApiKey::ShareFetch), _) => redirect_all!(ShareFetchResponse, node_endpoints),
         (Ok(ApiKey::ShareAcknowledge), _) => {
-            edit(version, frame, |it: &mut ShareAcknowledgeResponse| {
-                redirect_all!(it.node_endpoints)
-            })
+            redirect_all!(ShareAcknowledgeResponse, node_endpoints)
         }
         // An UNSUPPORTED_VERSION response has the v0 layout, and passes unchanged.
         (Ok(ApiKey::ApiVersions), _) if is_capped => {

@@ -1,6 +1,7 @@
 //! The report as one self-contained page. It has no scripts, and its policy forbids them.
 
 use fencepost_chaos::{Report, Run, Status, Verdict};
+use itertools::Itertools;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{chart, report};
@@ -16,18 +17,6 @@ pub(super) fn report(result: &Report, args: &Chaos) -> String {
         _ => "inconclusive",
     };
     let runs = || result.runs.iter().enumerate();
-    let mut untested: Vec<(&str, Vec<&str>)> = Vec::new();
-    for run in result
-        .runs
-        .iter()
-        .filter(|it| it.status == Status::Untested)
-    {
-        let reason = run.reason.as_deref().unwrap_or_default();
-        match untested.iter_mut().find(|it| it.0 == reason) {
-            Some((_, faults)) => faults.push(report::name(run)),
-            None => untested.push((reason, vec![report::name(run)])),
-        }
-    }
     let body = html! {
         p { (report::counts(result, args)) }
         @for (index, run) in report::notable(result) { (section(index, run, args)) }
@@ -48,7 +37,7 @@ pub(super) fn report(result: &Report, args: &Chaos) -> String {
         @for (title, situations) in [("Reached", &result.reached), ("Not reached", &result.not_reached)] {
             @if !situations.is_empty() { h2 { (title) } ul { @for situation in situations { li { (situation) } } } }
         }
-        @for (reason, faults) in untested {
+        @for (reason, faults) in report::untested(result) {
             details { summary { (faults.len()) " untested: " (reason) } p { (faults.join(", ")) } }
         }
     };
@@ -111,12 +100,7 @@ fn matrix(result: &Report) -> Markup {
     let requests = REQUESTS
         .into_iter()
         .filter(|request| all.iter().any(|it| it.1 == *request));
-    let mut kinds = Vec::new();
-    for (kind, ..) in &all {
-        if !kinds.contains(kind) {
-            kinds.push(*kind);
-        }
-    }
+    let kinds = all.iter().map(|it| it.0).unique();
     let cell = |kind, request| {
         let runs = runs
             .clone()

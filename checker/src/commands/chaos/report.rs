@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use fencepost_chaos::{Report, Run, Status, Verdict};
 use fencepost_junit as junit;
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::chart;
@@ -17,8 +18,18 @@ const LISTED: usize = 6;
 /// The runs of a replay whose failure has not recurred.
 const BLIND_REPEATS: u32 = 20;
 
-fn count(report: &Report, status: Status) -> usize {
-    report.runs.iter().filter(|it| it.status == status).count()
+fn runs(report: &Report, status: Status) -> impl Iterator<Item = &Run> {
+    report.runs.iter().filter(move |it| it.status == status)
+}
+
+/// The names of the untested faults, by reason.
+pub(super) fn untested(report: &Report) -> BTreeMap<&str, Vec<&str>> {
+    let mut untested = BTreeMap::<_, Vec<_>>::new();
+    for run in runs(report, Status::Untested) {
+        let reason = run.reason.as_deref().unwrap_or_default();
+        untested.entry(reason).or_default().push(name(run));
+    }
+    untested
 }
 
 pub(super) fn name(run: &Run) -> &str {
@@ -59,7 +70,6 @@ pub(super) fn rate(run: &Run) -> Option<String> {
 
 pub(super) fn text(report: &Report, args: &Chaos) -> String {
     let mut text = String::new();
-    let mut untested: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     let mut shown = Vec::new();
     for (_, run) in notable(report) {
         let finding = (run.status, run.fix.or(run.reason.as_deref()));
@@ -72,15 +82,7 @@ pub(super) fn text(report: &Report, args: &Chaos) -> String {
         };
         shown.push((finding, name(run)));
     }
-    for run in report
-        .runs
-        .iter()
-        .filter(|it| it.status == Status::Untested)
-    {
-        let reason = run.reason.as_deref().unwrap_or_default();
-        untested.entry(reason).or_default().push(name(run));
-    }
-    for (reason, faults) in untested {
+    for (reason, faults) in untested(report) {
         let faults = match faults.len() {
             ..=LISTED if faults.concat().len() < 400 => faults.join(", "),
             many => several(many, "fault"),
@@ -96,19 +98,13 @@ pub(super) fn text(report: &Report, args: &Chaos) -> String {
         );
     } else if report.verdict == Verdict::ExactlyOnce {
         text.extend(report.reached.iter().map(|it| format!("reached: {it}\n")));
-        text.extend(
-            report
-                .not_reached
-                .iter()
-                .map(|it| format!("not reached: {it}\n")),
-        );
+        for situation in &report.not_reached {
+            text += &format!("not reached: {situation}\n");
+        }
     }
     text.extend(report.warnings.iter().map(|it| format!("warning: {it}\n")));
     if args.require_complete && report.verdict == Verdict::Inconclusive {
-        let runs = report
-            .runs
-            .iter()
-            .filter(|it| it.status == Status::Untested);
+        let runs = runs(report, Status::Untested);
         let names = Vec::from_iter(runs.filter_map(|it| it.selector.as_deref()));
         if !names.is_empty() {
             let names = quote(&names.join(","));
@@ -127,7 +123,7 @@ pub(super) fn verdict(report: &Report, args: &Chaos) -> &'static str {
         Verdict::Inconclusive if report.is_out_of_time => {
             "Inconclusive, and incomplete because --budget expired"
         }
-        Verdict::ExactlyOnce if count(report, Status::Hung) > 0 => {
+        Verdict::ExactlyOnce if runs(report, Status::Hung).count() > 0 => {
             "No violation in the tested runs, but some needed a restart"
         }
         Verdict::ExactlyOnce if matches!(args.compare, Some(Compared::Distinct)) => {
@@ -145,23 +141,18 @@ pub(super) fn status(status: Status) -> String {
 
 pub(super) fn counts(report: &Report, args: &Chaos) -> String {
     use Status::*;
-    let counts =
-        [Passed, Failed, Hung, Inconclusive, Untested].map(|it| (count(report, it), status(it)));
-    let counts = counts
-        .iter()
+    let counts = [Passed, Failed, Hung, Inconclusive, Untested]
+        .into_iter()
+        .map(|it| (runs(report, it).count(), status(it)))
         .filter(|it| it.0 > 0)
-        .map(|(count, status)| format!("{count} {status}"));
+        .map(|(count, status)| format!("{count} {status}"))
+        .join(", ");
     let facts = [
         (!args.output.is_empty()).then(|| several(report.expected_records, "output record")),
         args.verify.as_ref().map(|_| "--verify".to_owned()),
         Some(seconds(report.seconds)),
     ];
-    let facts = Vec::from_iter(facts.into_iter().flatten());
-    format!(
-        "{} ({})",
-        Vec::from_iter(counts).join(", "),
-        facts.join(", ")
-    )
+    format!("{counts} ({})", facts.iter().flatten().join(", "))
 }
 
 fn details(run: &Run, args: &Chaos) -> String {
@@ -170,13 +161,9 @@ fn details(run: &Run, args: &Chaos) -> String {
     text.extend(run.reason.iter().map(|it| format!("  {it}\n")));
     for violation in &run.violations {
         text += &format!("  {}\n", violation.message);
-        text.extend(
-            violation
-                .records
-                .iter()
-                .take(LISTED)
-                .map(|it| format!("    {it:.200}\n")),
-        );
+        for record in violation.records.iter().take(LISTED) {
+            text += &format!("    {record:.200}\n");
+        }
         if violation.records.len() > LISTED {
             text += &format!("    and {} more\n", violation.records.len() - LISTED);
         }

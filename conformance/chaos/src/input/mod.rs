@@ -32,6 +32,10 @@ pub(crate) struct Input {
 }
 
 impl Input {
+    pub(crate) fn used_partitions(&self) -> usize {
+        self.records.iter().map(|it| &it.0).unique().count()
+    }
+
     pub(crate) fn new(records: &[InputRecord], topics: &[String], partitions: i32) -> Result<Self> {
         let start = start_time(records.len());
         let (mut placed, mut turns) = (Vec::new(), Turns::default());

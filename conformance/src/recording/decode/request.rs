@@ -68,17 +68,14 @@ pub(crate) fn request(
         24 if version >= 4 => Some(additions(&body(version, frame)?)),
         24 => {
             let request: AddPartitionsToTxnRequest = body(version, frame)?;
-            let partitions = request.v3_and_below_topics.iter().flat_map(|topic| {
-                let name = topic.name.to_string();
-                topic.partitions.iter().map(move |it| (name.clone(), *it))
-            });
+            let topics = &request.v3_and_below_topics;
             Some(RecordedRequest::AddPartitions {
                 id: request.v3_and_below_transactional_id.to_string(),
                 producer: (
                     request.v3_and_below_producer_id.0,
                     request.v3_and_below_producer_epoch,
                 ),
-                partitions: partitions.collect(),
+                partitions: partitions(topics, |it| (&it.name, &it.partitions)),
             })
         }
         25 => {
@@ -176,17 +173,11 @@ fn two_phase(mut frame: Bytes) -> Option<RecordedRequest> {
 }
 
 fn additions(request: &AddPartitionsToTxnRequest) -> RecordedRequest {
-    let transactions = request.transactions.iter().map(|it| {
-        let partitions = it.topics.iter().flat_map(|topic| {
-            let name = topic.name.to_string();
-            topic.partitions.iter().map(move |it| (name.clone(), *it))
-        });
-        Addition {
-            id: it.transactional_id.to_string(),
-            producer: (it.producer_id.0, it.producer_epoch),
-            verify_only: it.verify_only,
-            partitions: partitions.collect(),
-        }
+    let transactions = request.transactions.iter().map(|it| Addition {
+        id: it.transactional_id.to_string(),
+        producer: (it.producer_id.0, it.producer_epoch),
+        verify_only: it.verify_only,
+        partitions: partitions(&it.topics, |topic| (&topic.name, &topic.partitions)),
     });
     RecordedRequest::BrokerAdditions {
         transactions: transactions.collect(),
@@ -196,18 +187,13 @@ fn additions(request: &AddPartitionsToTxnRequest) -> RecordedRequest {
 fn markers(version: i16, mut frame: Bytes) -> Option<RecordedRequest> {
     let header = WriteTxnMarkersRequest::header_version(1);
     RequestHeader::decode(&mut frame, header).ok()?;
-    let markers = read_markers(version, frame).ok()?.into_iter().map(|it| {
-        let partitions = it.topics.iter().flat_map(|(name, indexes)| {
-            let name = name.to_string();
-            indexes.iter().map(move |index| (name.clone(), *index))
-        });
-        RecordedMarker {
-            producer: (it.producer_id, it.producer_epoch),
-            commit: it.committed,
-            coordinator_epoch: it.coordinator_epoch,
-            version: it.transaction_version,
-            partitions: partitions.collect(),
-        }
+    let markers = read_markers(version, frame).ok()?;
+    let markers = markers.iter().map(|it| RecordedMarker {
+        producer: (it.producer_id, it.producer_epoch),
+        commit: it.committed,
+        coordinator_epoch: it.coordinator_epoch,
+        version: it.transaction_version,
+        partitions: partitions(&it.topics, |(name, indexes)| (name, indexes)),
     });
     Some(RecordedRequest::WriteTxnMarkers {
         markers: markers.collect(),
@@ -216,33 +202,28 @@ fn markers(version: i16, mut frame: Bytes) -> Option<RecordedRequest> {
 
 /// From version 8 on a request has several groups.
 fn offset_fetch(request: &OffsetFetchRequest) -> RecordedRequest {
-    let one = || {
-        let partitions = request.topics.as_ref().map(|topics| {
-            let all = topics.iter().flat_map(|topic| {
-                let name = topic.name.to_string();
-                let indexes = topic.partition_indexes.iter();
-                indexes.map(move |index| (name.clone(), *index))
-            });
-            all.collect()
-        });
-        vec![(request.group_id.to_string(), partitions)]
-    };
-    let several = request.groups.iter().map(|of| {
-        let partitions = of.topics.as_ref().map(|topics| {
-            let all = topics.iter().flat_map(|topic| {
-                let name = topic.name.to_string();
-                let indexes = topic.partition_indexes.iter();
-                indexes.map(move |index| (name.clone(), *index))
-            });
-            all.collect()
-        });
-        (of.group_id.to_string(), partitions)
-    });
-    let groups: Vec<(String, Option<Vec<PartitionId>>)> = several.collect();
+    let mut groups = Vec::new();
+    for group in &request.groups {
+        let topics = group.topics.as_deref();
+        let all = topics.map(|all| partitions(all, |it| (&it.name, &it.partition_indexes)));
+        groups.push((group.group_id.to_string(), all));
+    }
+    if groups.is_empty() {
+        let topics = request.topics.as_deref();
+        let all = topics.map(|all| partitions(all, |it| (&it.name, &it.partition_indexes)));
+        groups.push((request.group_id.to_string(), all));
+    }
     RecordedRequest::OffsetFetch {
         require_stable: request.require_stable,
-        groups: if groups.is_empty() { one() } else { groups },
+        groups,
     }
+}
+
+/// Flattens a request's topics. `fields` selects a topic's name and partition indexes.
+fn partitions<T>(topics: &[T], fields: impl Fn(&T) -> (&str, &[i32])) -> Vec<PartitionId> {
+    let topics = topics.iter().map(fields);
+    let all = topics.flat_map(|(name, indexes)| indexes.iter().map(|it| (name.to_owned(), *it)));
+    all.collect()
 }
 
 /// Whether this is a Produce with `acks=0`.

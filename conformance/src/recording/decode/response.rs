@@ -184,44 +184,27 @@ fn marked(response: &WriteTxnMarkersResponse) -> RecordedResponse {
 
 /// Up to version 7 the response has a single, unnamed group.
 fn offsets(response: &OffsetFetchResponse) -> RecordedResponse {
-    let whole = OffsetsOf {
-        group: String::new(),
-        error: response.error_code,
-        offsets: response
-            .topics
-            .iter()
-            .flat_map(|topic| {
-                let lines = topic.partitions.iter();
-                lines.map(|it| {
+    // The codec has separate types for the two layouts.
+    macro_rules! offsets_of {
+        ($name:expr, $group:expr) => {{
+            let offsets = $group.topics.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|it| {
                     let at = (topic.name.to_string(), it.partition_index);
                     (at, it.committed_offset, it.error_code)
                 })
-            })
-            .collect(),
-    };
-    let named = response.groups.iter().map(|of| OffsetsOf {
-        group: of.group_id.to_string(),
-        error: of.error_code,
-        offsets: of
-            .topics
-            .iter()
-            .flat_map(|topic| {
-                let lines = topic.partitions.iter();
-                lines.map(|it| {
-                    let at = (topic.name.to_string(), it.partition_index);
-                    (at, it.committed_offset, it.error_code)
-                })
-            })
-            .collect(),
-    });
-    let groups: Vec<OffsetsOf> = named.collect();
-    RecordedResponse::Offsets {
-        groups: if groups.is_empty() {
-            vec![whole]
-        } else {
-            groups
-        },
+            });
+            OffsetsOf {
+                group: $name.to_string(),
+                error: $group.error_code,
+                offsets: offsets.collect(),
+            }
+        }};
     }
+    let groups = match &response.groups[..] {
+        [] => vec![offsets_of!("", response)],
+        all => all.iter().map(|it| offsets_of!(it.group_id, it)).collect(),
+    };
+    RecordedResponse::Offsets { groups }
 }
 
 /// The first error, if any.

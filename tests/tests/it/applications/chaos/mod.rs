@@ -12,7 +12,7 @@ use fencepost_tests::program::{program, root};
 use fencepost_tests::setup::{self, folder, install};
 
 use Application::{Go, Java, Python, Streams};
-use fixture::{Fixture, STATEFUL_FAULTS, assert_mentions, runs, script};
+use fixture::{Fixture, STATEFUL_FAULTS, assert_mentions, for_each, runs, script};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Application {
@@ -65,30 +65,25 @@ impl Application {
     }
 }
 
-/// The runs mostly wait, so they run concurrently.
 fn assert_found(bugs: &[(Application, &str, &str, &str)]) {
-    std::thread::scope(|scope| {
-        for &(application, bug, fault, violation) in bugs {
-            let Some(mut command) = application.command() else {
-                continue;
-            };
-            command.push(bug.to_owned());
-            scope.spawn(move || {
-                let mut options = format!("--fault {fault}");
-                if violation == "no-progress" {
-                    // A stall is a violation only by a deadline that the user has set.
-                    let (report, _) = Fixture::copier().run(&options, &command, 2);
-                    assert_mentions(runs(&report, "inconclusive")[0], &["--stall-timeout"]);
-                    options += " --stall-timeout 20s";
-                }
-                let (report, _) = Fixture::copier().run(&options, &command, 1);
-                let violations = runs(&report, "failed")[0]["violations"].as_array().unwrap();
-                assert!(
-                    violations.iter().any(|it| it["kind"] == violation),
-                    "{bug}: {report:#}"
-                );
-            });
+    for_each(bugs, |&(application, bug, fault, violation)| {
+        let Some(mut command) = application.command() else {
+            return;
+        };
+        command.push(bug.to_owned());
+        let mut options = format!("--fault {fault}");
+        if violation == "no-progress" {
+            // A stall is a violation only by a deadline that the user has set.
+            let (report, _) = Fixture::copier().run(&options, &command, 2);
+            assert_mentions(runs(&report, "inconclusive")[0], &["--stall-timeout"]);
+            options += " --stall-timeout 20s";
         }
+        let (report, _) = Fixture::copier().run(&options, &command, 1);
+        let violations = runs(&report, "failed")[0]["violations"].as_array().unwrap();
+        assert!(
+            violations.iter().any(|it| it["kind"] == violation),
+            "{bug}: {report:#}"
+        );
     });
 }
 
@@ -213,11 +208,8 @@ fn a_failure_that_also_occurs_without_the_fault_is_inconclusive() {
         &command,
         2,
     );
-    assert!(
-        runs(&report, "inconclusive")[0]["reason"]
-            .to_string()
-            .contains("different output")
-    );
+    let reason = &runs(&report, "inconclusive")[0]["reason"];
+    assert_mentions(reason, &["different output"]);
 }
 
 #[test]
@@ -256,7 +248,7 @@ fn results_appear_as_they_arrive_and_survive_ctrl_c() {
         (r#"mkdir "$FENCEPOST_DIR/lock" && exec "$@""#, "| mkdir", "inconclusive"),
         (r#"exec "$@" read-uncommitted"#, "aborted-input: failed", "violation"),
     ];
-    fixture::for_each(&cases, |&(start, notice, verdict)| {
+    for_each(&cases, |&(start, notice, verdict)| {
         let options = "--fault aborted-input,kill@EndTxn:default --jobs 2 --repeat 20";
         let report = Fixture::copier().interrupt(options, &script(start, &go), notice);
         assert_eq!(report["verdict"], verdict, "{report:#}");

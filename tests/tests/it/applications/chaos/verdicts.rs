@@ -17,14 +17,16 @@ fn processor(blocks: &str) -> Option<Vec<String>> {
     )
 }
 
+/// A command with more words, quoted as the value of an option.
+fn hook(command: &[String], words: &str) -> String {
+    let line = shlex::try_join(command.iter().map(String::as_str)).unwrap() + " " + words;
+    shlex::try_quote(&line).unwrap().into_owned()
+}
+
 /// The command of a sink, and the options that check its database.
 fn sink(blocks: &str) -> Option<(Vec<String>, String)> {
     let sink = python("python", &format!("generated/application.py copy {blocks}"))?;
-    let dump = shlex::try_join(sink.iter().map(String::as_str)).unwrap() + " dump";
-    let options = format!(
-        "--input input --verify {}",
-        shlex::try_quote(&dump).unwrap()
-    );
+    let options = format!("--input input --verify {}", hook(&sink, "dump"));
     Some((sink, options))
 }
 
@@ -147,10 +149,9 @@ fn the_default_timeout_convicts_no_relay_that_retries_after_a_lease() {
     let Some(relay) = python("python", "generated/application.py lease long-lease") else {
         return;
     };
-    let fill = shlex::try_join(relay.iter().map(String::as_str)).unwrap() + " fill";
+    let fill = hook(&relay, "fill");
     let options = format!(
-        "--output output --setup {} --compare distinct --fault abortable-error@Produce:default",
-        shlex::try_quote(&fill).unwrap()
+        "--output output --setup {fill} --compare distinct --fault abortable-error@Produce:default"
     );
     let (report, _) = Fixture::new().run(&options, &relay, 2);
     assert_mentions(&report, &["lease expires"]);
@@ -285,8 +286,7 @@ fn the_application_is_offered_the_request_versions_of_the_broker() {
     };
     let fixture = Fixture::copier();
     // `--setup` reaches the broker without a proxy.
-    let setup = shlex::try_join(command.iter().map(String::as_str)).unwrap() + " >direct";
-    let options = format!("--setup {}", shlex::try_quote(&setup).unwrap());
+    let options = format!("--setup {}", hook(&command, ">direct"));
     fixture.run(&options, &script(r#""$@" >>proxied; false"#, &command), 2);
     let read = |name| fs::read_to_string(fixture.0.path().join(name)).unwrap();
     assert_eq!(read("proxied").lines().next(), Some(read("direct").trim()));
