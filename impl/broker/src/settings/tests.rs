@@ -8,12 +8,15 @@ fn an_unknown_key_is_named_with_its_line_and_the_nearest_one() {
     let error = error.expect_err("there is no such key").to_string();
     assert_eq!(
         error,
-        "server.properties, line 4: no setting `num.partition`; did you mean `num.partitions`?"
+        "server.properties, line 4: no setting `num.partition`; did you mean `num.partitions` or `max.partitions` or `num.io.threads`?"
     );
     assert_eq!(settings.default_partitions, 3);
     let upper_case = settings.set_pair("NUM.PARTITIONS=4", "--set");
     let error = upper_case.expect_err("keys are case-sensitive").to_string();
-    assert!(error.ends_with("did you mean `num.partitions`?"), "{error}");
+    assert!(
+        error.contains("did you mean `num.partitions` or"),
+        "{error}"
+    );
 }
 
 #[test]
@@ -136,7 +139,7 @@ fn all_errors_are_reported_with_their_lines() {
     let file = "num.partitions=x\nlog.dirs=/a\nnum.io.thread=8\nlisteners=SSL://a\ndefault.replication.factor=3\n";
     let expected = [
         "f, line 1: `num.partitions` cannot be `x`: expected a number from 1 to 10000",
-        "f, line 3: no setting `num.io.thread`; did you mean `num.io.threads`?",
+        "f, line 3: no setting `num.io.thread`; did you mean `num.io.threads` or `num.network.threads` or `num.partitions`?",
         "f, line 4: `listeners` cannot be `SSL://a`: a has no port",
         "f, line 5: `default.replication.factor` cannot be `3`: there is one broker, so a partition has one replica. A test can set accept.any.replication.factor=true",
     ];
