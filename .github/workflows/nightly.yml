@@ -39,4 +39,5 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/toolchains
-      - run: .ci/nightly "$PART"
+      # At full scale, several parts would exceed the time limit. docs/results/release.md has their durations at this one.
+      - run: FENCEPOST_PERCENT=$(.ci/release --percent "$PART") .ci/nightly "$PART"

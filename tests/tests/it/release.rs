@@ -1,11 +1,11 @@
-//! `.ci/release`, in a repository whose two parts only log that they ran.
+//! `.ci/release`, in a repository whose three parts only log that they ran.
 
 use crate::support::{code, root};
 use std::fs;
 use std::process::Command;
 
 const NIGHTLY: &str = r#"#!/bin/sh
-[ "$1" = --list ] && exec printf 'first\nsimulate\n'
+[ "$1" = --list ] && exec printf 'first\nmutation\nsimulate\n'
 printf '%s=%s ' "$1" "$FENCEPOST_PERCENT" >>ran
 [ -z "$BESIDE" ] || BESIDE= .ci/release "$BESIDE"
 [ "$1" != "$FAILING" ]
@@ -35,9 +35,9 @@ fn a_release_run_repeats_only_what_has_not_passed_on_this_code() {
     assert_eq!(run(COMMIT), "exit 0");
 
     assert_eq!(run(".ci/release first"), "first=100 exit 0");
-    assert!(page().ends_with("| passed |\n\n**Not run:** simulate.\n"));
+    assert!(page().contains("| passed |\n\n**Not run:** simulate.\n"));
     assert_eq!(run("FAILING=simulate .ci/release"), "simulate=1 exit 1");
-    assert!(page().ends_with("| failed |\n"));
+    assert!(page().contains("| failed |\n"));
     assert_eq!(run(".ci/release unknown"), "exit 2");
     assert_eq!(run("echo >>.ci/nightly && .ci/release"), "exit 2");
     run(COMMIT);
@@ -46,4 +46,6 @@ fn a_release_run_repeats_only_what_has_not_passed_on_this_code() {
     assert_eq!(run(".ci/release"), "exit 0");
     run("rm docs/results/release.md && BESIDE=simulate .ci/release first");
     assert_eq!(page().matches("| passed |").count(), 2);
+    assert!(page().ends_with("**Not run:** mutation.\n"));
+    assert_eq!(run(".ci/release --measurements"), "mutation=5 exit 0");
 }
