@@ -20,6 +20,9 @@ use fencepost_model::output::{print_json, print_text};
 use fencepost_model::progress::{self, Pace};
 use fencepost_model::{input, traces, wrap};
 
+/// What a shell reports for a process that Ctrl-C has ended.
+const INTERRUPTED: i32 = 130;
+
 pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit, Failure> {
     let experiment = experiment(args)?;
     let interrupt = Arc::clone(&experiment.interrupt);
@@ -36,6 +39,11 @@ pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit
             Err(error) => html::error(&error.to_string(), args),
         };
         traces::write(path, &page)?;
+    }
+    let is_interrupted = experiment.interrupt.load(Ordering::SeqCst);
+    if is_interrupted && let Err(error) = &result {
+        progress::note(&format!("nothing was checked: {error}"));
+        process::exit(INTERRUPTED);
     }
     let result = result.map_err(|error| Failure::Usage(format!("nothing was checked: {error}")))?;
     match json {
@@ -54,6 +62,9 @@ pub(super) fn run(args: &Chaos, json: bool, shows_progress: bool) -> Result<Exit
     if let Some(path) = &args.junit {
         traces::write(path, &report::junit(&result, args))?;
     }
+    if is_interrupted {
+        process::exit(INTERRUPTED);
+    }
     Ok(match result.verdict {
         Verdict::ExactlyOnce => Exit::AsExpected,
         Verdict::Violation => Exit::Finding,
@@ -68,7 +79,7 @@ fn handle_ctrl_c(interrupt: &AtomicBool) -> io::Result<()> {
     interrupt.store(true, Ordering::SeqCst);
     progress::note("Stopping. Press Ctrl-C again to exit without a report.");
     runtime.block_on(signal::ctrl_c())?;
-    process::exit(130)
+    process::exit(INTERRUPTED)
 }
 
 fn bar(progress: &Progress) -> String {

@@ -108,3 +108,11 @@ fn security() {
         Err(missing) => skip("Kafka's tools", &missing.0),
     }
 }
+
+#[test]
+fn an_application() {
+    match install("python") {
+        Ok(()) => follow(&["test-an-application.md"]),
+        Err(missing) => skip("the chaos guide", &missing.0),
+    }
+}

@@ -74,7 +74,9 @@ impl Fixture {
         let mut lines = BufReader::new(chaos.stderr.take().unwrap()).lines();
         assert!(lines.any(|it| it.unwrap().contains(text)), "no {text:?}");
         fencepost_harness::process::signal(chaos.id(), "INT").unwrap();
-        serde_json::from_slice(&chaos.wait_with_output().unwrap().stdout).unwrap()
+        let output = chaos.wait_with_output().unwrap();
+        assert_eq!(output.status.code(), Some(130));
+        serde_json::from_slice(&output.stdout).unwrap()
     }
 }
 
