@@ -95,6 +95,11 @@ fn a_single_broker() {
 }
 
 #[test]
+fn an_incident() {
+    follow(&["diagnose-an-incident.md"]);
+}
+
+#[test]
 fn clusters() {
     follow(&["run-a-cluster.md"]);
     follow(&["shard-a-cluster.md"]);
