@@ -92,6 +92,10 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         }
         _ => String::new(),
     };
+    let named_trace = match &subject {
+        Subject::Trace(trace) => Some(trace.clone()),
+        Subject::StartPage | Subject::Scenario(..) => None,
+    };
     let trace = subject.trace()?;
     let path = match trace.as_ref().map(|it| (it.target, replay(it))) {
         None => "/".to_owned(),
@@ -107,6 +111,7 @@ pub(crate) fn run(args: &Explore, json: bool) -> Result<Exit, Failure> {
         listener,
         Settings {
             traces: traces.unwrap_or_else(|| PathBuf::from(".")),
+            trace: named_trace,
             models: usize::from(args.models),
             idle: args.idle,
         },

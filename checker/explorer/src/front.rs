@@ -33,6 +33,8 @@ use tokio::sync::Semaphore;
 pub(crate) struct Settings {
     /// The directory of saved traces.
     pub traces: PathBuf,
+    /// The trace that the command line named. The page of its model describes it.
+    pub trace: Option<Trace>,
     /// The maximum number of open models.
     pub models: usize,
     /// How long a model stays open after its last request.
@@ -45,6 +47,7 @@ struct Front {
     actor_models: Models,
     searches: Searches,
     saved: Saved,
+    trace: Option<Trace>,
     /// The redirect target of each counterexample that was found, by its address.
     found: Mutex<HashMap<String, String>>,
     /// One search at a time.
@@ -86,6 +89,7 @@ pub(crate) fn serve(listener: TcpListener, settings: Settings) -> Result<(), Fai
         actor_models: Models::new(settings.models, Duration::MAX),
         searches: Searches::default(),
         saved: Saved::new(settings.traces),
+        trace: settings.trace,
         found: Mutex::default(),
         searching: Semaphore::new(1),
     });
@@ -174,13 +178,20 @@ async fn model(
         return Ok(pages::defect(model, defect).into_response());
     }
     let page = blocking(move || {
-        let read = |name| Some((name, Trace::read(&front.saved.path(name)?).ok()?));
-        Ok(
-            match opened.tour.filter(|number| tour::stop(*number).is_some()) {
-                Some(number) => pages::stop(model, number),
-                None => pages::model(model, property, opened.trace.as_deref().and_then(read)),
-            },
-        )
+        if let Some(number) = opened.tour.filter(|number| tour::stop(*number).is_some()) {
+            return Ok(pages::stop(model, number));
+        }
+        let name = opened.trace.as_deref();
+        let trace = match name {
+            Some(name) => front.saved.path(name).and_then(|it| Trace::read(&it).ok()),
+            None if property.is_some() => None,
+            None => {
+                let is_of_model =
+                    |trace: &Trace| address::page(trace.target) == address::page(model);
+                front.trace.clone().filter(is_of_model)
+            }
+        };
+        Ok(pages::model(model, property, trace.map(|it| (name, it))))
     })
     .await?;
     Ok(page.into_response())

@@ -1,6 +1,6 @@
 //! What a model's page shows for the last step of a run: its entry in a list, its changes, and the state after it.
 
-use fencepost_model::notation::Row;
+use fencepost_model::notation::{Meaning, Row};
 use fencepost_model::output::violation_title;
 use fencepost_model::traces::Execution;
 use fencepost_spec::trace::{Fact, Line};
@@ -15,6 +15,8 @@ pub(crate) fn templates(run: &Execution, headline: Option<Row>) -> Markup {
     html! {
         template data-panel="label" {
             @if let Some((row, step)) = headline.zip(step) {
+                // A log write is named by its entry, as in the chart.
+                @let row = step.event.effects.iter().find(|it| row.is_internal() && matches!(it.meaning, Meaning::Logged(_))).cloned().unwrap_or(row);
                 span { b { @if let Some(sender) = row.sender { (sender) " -> " } (row.actor) } " " (row.text) }
                 small { (details(&step.line)) }
             } @else {

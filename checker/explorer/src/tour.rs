@@ -68,8 +68,8 @@ pub(crate) const STOPS: [Stop; 10] = [
     },
     Stop {
         title: "Epoch exhaustion",
-        says: "An epoch has 15 bits, and the last value is reserved for fencing. At 32766 the coordinator assigns a new \
-         producer ID at epoch 0.",
+        says: "A producer's last epoch is 32766, so this commit moves it from producer ID 42 to 73. NextProducerId holds 73 \
+               while the marker still needs 42. PrevProducerId then keeps 42, so that a retry of the commit is recognized.",
         step: 30,
         trace: "tour/8_last_epoch.trace",
     },

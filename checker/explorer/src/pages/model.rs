@@ -18,7 +18,7 @@ const SCRIPTS: [&str; 3] = ["knockout-3.5.0.js", "/assets/model.js", "app.js"];
 pub(crate) fn model(
     model: Target,
     property: Option<Id>,
-    trace: Option<(&str, Trace)>,
+    trace: Option<(Option<&str>, Trace)>,
 ) -> Html<String> {
     let lasso = trace
         .as_ref()
@@ -125,11 +125,12 @@ fn tools(model: Target, violated: Option<Id>) -> Markup {
 }
 
 /// Describes the property or trace that the page was opened for.
-fn about(model: Target, property: Option<Id>, trace: Option<(&str, Trace)>) -> Markup {
+fn about(model: Target, property: Option<Id>, trace: Option<(Option<&str>, Trace)>) -> Markup {
     html! {
         p.about {
             @if let Some((name, trace)) = trace {
-                (trace.description) " " a href={ "/trace/" (address::encode(name)) } { (name) }
+                (trace.description)
+                @if let Some(name) = name { " " a href={ "/trace/" (address::encode(name)) } { (name) } }
             } @else if let Some(id) = property {
                 b { (fencepost_model::output::property_names([id.name()])) ". " } (model.description())
             } @else {

@@ -107,6 +107,13 @@ fn a_mutant_opens_at_the_last_step_of_its_counterexample_in_every_process() {
 }
 
 #[test]
+fn the_page_of_a_named_trace_shows_its_description() {
+    let explorer = Explorer::start(&["8_last_epoch.trace"]);
+    let page = explorer.get("/explore/exhaustion/tv2/none/").body;
+    assert!(page.contains("At the last epoch a producer gets"), "{page}");
+}
+
+#[test]
 fn a_saved_trace_opens_at_any_step() {
     let name = "counterexample/S1_m08_late_tv1.trace";
     let explorer = Explorer::start(&["--traces", "tests/traces"]);
