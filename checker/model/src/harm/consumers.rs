@@ -218,7 +218,18 @@ pub(super) fn aborted_read(run: &Evidence<'_>) -> Option<Harm> {
             format!("although no marker has committed {transaction}")
         };
         let name = write.name();
-        let text = if write.is_consumer_offset() {
+        let commits_same_offset = |other: Write<'_>| {
+            other.is_consumer_offset()
+                && other.is_committed()
+                && other.record.ghost != ghost
+                && other.record.payload == write.record.payload
+        };
+        let text = if write.is_consumer_offset() && run.writes().any(commits_same_offset) {
+            format!(
+                "The group commits {name}, {reason}. Here another transaction happens to commit \
+                 the same offset. Otherwise the next owner of the input would skip a record."
+            )
+        } else if write.is_consumer_offset() {
             format!(
                 "The group commits {name}, {reason}. The next owner of the input will skip an \
                  input record."

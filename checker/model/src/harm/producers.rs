@@ -74,7 +74,7 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
     let name = producer.index;
     let is_transactional = run.workload(name).transactional_id.is_some();
     let objection = if !is_transactional {
-        "although the batch is valid"
+        "although the application did nothing wrong"
     } else if excused(run.world, run.after, producer, producer.txn) {
         "which is the wrong error for what has happened"
     } else if run.after.budgets.left(Fault::Timer) < run.world.scenario.budgets.left(Fault::Timer) {

@@ -38,7 +38,7 @@ pub(super) fn hanging_transaction(run: &Evidence<'_>) -> Option<Harm> {
         return Some(Harm::to(
             &[ghost],
             format!(
-                "No marker ever follows the {}, so {} hangs. {result}",
+                "The {} is left without a later marker for its producer ID, so {} hangs. {result}",
                 write.name(),
                 run.world.transaction(ghost)
             ),
@@ -103,7 +103,8 @@ pub(super) fn stuck_offset(run: &Evidence<'_>) -> Option<Harm> {
 
 /// L4.
 pub(super) fn stuck_producer(run: &Evidence<'_>) -> Option<Harm> {
-    let producer = run.last.producers.iter().find(|producer| {
+    // The newest instance, because a zombie is not expected to make progress.
+    let producer = run.last.producers.iter().rfind(|producer| {
         let has_no_input = producer.request == Some(RequestKind::OffsetFetch)
             && run
                 .last

@@ -158,6 +158,10 @@ impl Effects<'_> {
                 Some(Stage::Abandoned) => {
                     self.add(&actor, format!("stops its work on {entry}"), Routine)
                 }
+                // A mutant may have put the entry in memory before its append succeeded.
+                None if was
+                    .pending
+                    .is_some_and(|it| it.to.is_some() && it.to == is.metadata) => {}
                 None if was.metadata == is.metadata && !has_loaded => {
                     self.add(&actor, "cancels its change of state", Routine)
                 }
@@ -281,9 +285,10 @@ impl Effects<'_> {
         for pending in old.staged.iter().filter(|pending| !pending.is_tombstone()) {
             let remains = new.staged.iter().any(|other| other.ghost == pending.ghost);
             if !remains && !new.ghost_published.contains(&pending.ghost) {
+                let transaction = self.world.transaction(pending.ghost);
                 self.add(
                     &Actor::Group,
-                    format!("drops pending offset {} from memory", pending.offset.0),
+                    format!("drops the pending offset of {transaction} from memory"),
                     Routine,
                 );
             }

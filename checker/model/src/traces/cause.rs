@@ -21,9 +21,16 @@ impl Cause {
     pub fn of(target: Target, property: Id, run: &Execution) -> Option<Self> {
         let diverges = run.diverges();
         let known = Self::known(target, property).filter(|_| !diverges);
-        known.or_else(|| {
-            Self::of_modification(target).filter(|_| diverges || target.mutant.is_some())
-        })
+        if known.is_some() || !diverges && target.mutant.is_none() {
+            return known;
+        }
+        let mut cause = Self::of_modification(target)?;
+        // One mutant can lead to different harms.
+        if let Some(mutant) = target.mutant.filter(|_| cause.mechanism.is_some()) {
+            let key = format!("{} {}", mutant.id, property.name());
+            cause.mechanism = mechanism(&key).or(cause.mechanism);
+        }
+        Some(cause)
     }
 
     /// The target's mutant or rule change. With both, either may be the cause.

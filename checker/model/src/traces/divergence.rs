@@ -50,7 +50,7 @@ fn hidden_difference<M: Model>(change: &str, actual: &M::State, correct: &M::Sta
     let [actual, correct] = [actual, correct].map(|state| M::facts(state, Wording::Displayed));
     let differences = changes(&actual, &correct);
     let Some(fact) = differences.iter().find(|fact| !fact.is_message()) else {
-        return format!("{change} changes hidden state in this step");
+        return format!("{change} takes effect here");
     };
     let value = fact.after.as_deref().unwrap_or("absent");
     format!(
