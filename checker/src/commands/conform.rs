@@ -2,7 +2,7 @@
 
 use super::conform_plan::{Comparison, Outcome, of_one_producer, selected};
 use super::conform_summary::{self, Coverage, Row};
-use super::{conform_broker, conform_journal, conform_scenarios};
+use super::{conform_broker, conform_divergence, conform_journal, conform_scenarios};
 use crate::args::{Conform, ConformProfile};
 use fencepost_conformance::journal_replay::Replay;
 use fencepost_conformance::suite::Format;
@@ -117,7 +117,9 @@ fn dispatch(args: &Conform, json: bool) -> Result<Exit, Failure> {
         return super::conform_classes::run(args, classpath, json);
     }
     if !args.rule.is_empty() {
-        return Err(Failure::Usage("--rule needs --kafka-classes".to_owned()));
+        let message =
+            "--rule needs --kafka-classes; otherwise, add a line `rule: KEY=VALUE` to the scenario";
+        return Err(Failure::Usage(message.to_owned()));
     }
     if args.rules == fencepost_model::args::RulesArg::Trunk {
         let message = "Fencepost's broker and the wire suite follow Kafka 4.4.0; --rules trunk applies only to the model";
@@ -158,7 +160,6 @@ fn dispatch(args: &Conform, json: bool) -> Result<Exit, Failure> {
 fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let (args, warnings) = &conform_scenarios::resolve(args)?;
     let comparisons = selected(args)?;
-    // A profile, like `overflow`, has many runs, so only those that fail are printed.
     let is_profile = args.names.iter().all(|name| overflow::is_selected_by(name));
     let must_be_whole = is_profile && args.profile != ConformProfile::Pairs;
     let is_cut = |it: &Compared| must_be_whole && it.coverage == Coverage::Partial;
@@ -166,13 +167,20 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
         let (text, passed) = match outcome {
             Outcome::Lockstep(compared) => {
                 save(args.traces.as_deref(), &compared.run)?;
-                (text(compared), compared.run.is_ok() && !is_cut(compared))
+                let text = match &compared.run.divergence {
+                    Some(divergence) if !args.verbose => {
+                        conform_divergence::text(&compared.run, divergence)
+                    }
+                    _ => text(compared),
+                };
+                (text, compared.run.is_ok() && !is_cut(compared))
             }
             Outcome::Replayed(replay) => {
                 (conform_journal::text(replay), replay.divergence.is_none())
             }
         };
-        if json || is_profile && passed {
+        // A profile, like `overflow`, has too many runs to print those that pass.
+        if json || passed && (is_profile || !args.verbose) {
             Ok(())
         } else {
             print_text(&wrap::for_stream(&stdout(), &text))
@@ -189,9 +197,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             Outcome::Replayed(replay) => conform_journal::row(comparison.scenario.kind, replay),
         });
     let rows = Vec::from_iter(rows);
-    if is_profile && !json {
-        print_text(&conform_summary::text(&rows, args.verbose))?;
-    }
+    let summary = conform_summary::text(&rows, args.verbose);
     let established = conform_summary::established(&rows);
     let (mut compared, mut journal) = (Vec::new(), Vec::new());
     for outcome in outcomes {
@@ -254,6 +260,9 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
             },
         )?;
     } else {
+        if ok || is_profile {
+            print_text(&wrap::for_stream(&stdout(), &summary))?;
+        }
         if let Some(walks) = &walks {
             let (seed, steps) = (walks.seed, walks.steps);
             let verdict = strayed.map_or("agree".to_owned(), |found| format!("DIVERGED\n{found}"));
@@ -268,17 +277,13 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
                 cases.passed, cases.skipped, cases.exchanges
             ))?;
         }
-        let claim = match (is_profile, ok) {
-            (true, true) => format!("{established}\nOK: the implementation agrees with the model."),
-            (true, false) => {
-                "\nFAILED: conformance is not established; see the runs above.".to_owned()
-            }
-            (false, _) => wrap::for_stream(&stdout(), &claim),
+        let warnings = wrap::for_stream(&stdout(), &fencepost_model::warnings::text(warnings));
+        let verdict = if ok {
+            format!("{established}\nOK: the implementation agrees with the model.")
+        } else {
+            "\nFAILED: conformance is not established; see the runs above.".to_owned()
         };
-        print_text(&format!(
-            "{}{claim}\n",
-            fencepost_model::warnings::text(warnings)
-        ))?;
+        print_text(&format!("{warnings}{verdict}\n"))?;
     }
     Ok(Exit::of_report(ok))
 }

@@ -56,7 +56,10 @@ pub(crate) fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
             row.reason
         );
     }
-    print_text(&text)?;
+    print_text(&fencepost_model::wrap::for_stream(
+        &std::io::stdout(),
+        &text,
+    ))?;
     Ok(Exit::AsExpected)
 }
 

@@ -127,7 +127,7 @@ fn table(rows: &[Row<'_>]) -> String {
 
 fn left_out(rows: &[Row<'_>]) -> String {
     let mut text =
-        "Left out (`fencepost conform SCENARIO` and --json have the details):\n".to_owned();
+        "Left out (`conform SCENARIO --verbose` and --json have the details):\n".to_owned();
     let with = |coverage| rows.iter().filter(move |row| row.coverage == coverage);
     let excluded = BTreeSet::from_iter(with(Coverage::Excluded).map(|row| row.scenario));
     if !excluded.is_empty() {

@@ -6,7 +6,9 @@ use fencepost_model::builtin_traces;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_report;
 use fencepost_model::traces::Trace;
+use fencepost_model::wrap;
 use serde::Serialize;
+use std::io::stdout;
 use std::path::Path;
 
 #[derive(Serialize)]
@@ -41,12 +43,11 @@ fn row(trace: &'static str) -> Result<Row, Failure> {
 }
 
 fn text(report: &Report) -> String {
-    let longest = report.traces.iter().map(|row| row.trace.len()).max();
-    let width = longest.unwrap_or(0);
     let lines = report.traces.iter().map(|row| {
         let mark = if row.drivable { "*" } else { " " };
-        format!("{mark} {:<width$}  {}\n", row.trace, row.story)
+        format!("{mark} {}  {}\n", row.trace, row.story)
     });
     let lines: String = lines.collect();
-    format!("{lines}* also runs against a broker: --bootstrap HOST:PORT\n")
+    let text = format!("{lines}* also runs against a broker: --bootstrap HOST:PORT\n");
+    wrap::for_stream(&stdout(), &text)
 }

@@ -18,6 +18,7 @@ use crate::args::{LogFormat, Serve};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_text;
+use fencepost_model::wrap;
 
 /// Runs the broker until it receives a signal or the disk fails.
 pub(super) fn run(args: &Serve, json: bool) -> Result<Exit, Failure> {
@@ -197,10 +198,8 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
     }
     for key in keys {
         let value = (key.get)(settings);
-        print_text(&format!(
-            "# {} ({})\n{}={value}\n",
-            key.says, key.expected, key.name
-        ))?;
+        let comment = wrap::comment(&format!("{} ({})", key.says, key.expected));
+        print_text(&format!("{comment}{}={value}\n", key.name))?;
     }
     for (key, value) in settings.listener_overrides() {
         print_text(&format!("{key}={value}\n"))?;

@@ -52,6 +52,7 @@ fn listings_and_the_summary_of_a_profile_fit() {
         "properties S1 S7",
         "rules",
         "mutants --list",
+        "conform sequence-wrap",
         "check --rules upgrade",
     ] {
         let text = printed(arguments);
@@ -60,27 +61,54 @@ fn listings_and_the_summary_of_a_profile_fit() {
     }
 }
 
+/// What a terminal shows; `None` if no terminal can be opened.
+fn in_terminal(arguments: &str) -> Option<String> {
+    let program = shlex::try_quote(program().to_str().expect("a UTF-8 path")).expect("no NUL");
+    let output = Command::new("script")
+        .args(["-qc", &format!("{program} {arguments}"), "/dev/null"])
+        .current_dir(root())
+        .env("NO_COLOR", "1")
+        .output();
+    let output = output.ok().filter(|output| output.status.success())?;
+    let shown = String::from_utf8_lossy(&output.stdout);
+    // A progress line is overwritten after a carriage return.
+    let visible = shown.lines().filter_map(|line| line.rsplit('\r').next());
+    Some(Vec::from_iter(visible).join("\n"))
+}
+
+#[test]
+fn wide_listings_and_a_divergence_fit_in_a_terminal() {
+    for (arguments, expected) in [
+        ("conform --list", "epoch/02"),
+        ("serve --settings", "num.partitions=1"),
+        ("replay --list", "overflow_retry.trace"),
+        ("table end_txn", "-> CONCURRENT_TRANSACTIONS"),
+        (
+            "conform 'like: rotation;rule: overflow.retry_by_prev_producer_id=off' --rules tv2",
+            ". P -> coordinator: EndTxn",
+        ),
+    ] {
+        let Some(shown) = in_terminal(arguments) else {
+            return skip("output in a terminal", "install util-linux's `script`");
+        };
+        assert!(shown.contains(expected), "{shown}");
+        assert_fits(arguments, &shown);
+    }
+}
+
 #[test]
 fn errors_and_verdicts_wrap_only_in_a_terminal() {
-    let program = shlex::try_quote(program().to_str().expect("a UTF-8 path")).expect("no NUL");
     for arguments in [
         "check --rules tv3",
         "check upgrade --rules tv1",
         "check smoke --rule nosuch=on",
         "check smoke --rules tv2 --engine stateright",
     ] {
-        let in_terminal = Command::new("script")
-            .args(["-qc", &format!("{program} {arguments}"), "/dev/null"])
-            .current_dir(root())
-            .env("NO_COLOR", "1")
-            .output();
-        let Some(output) = in_terminal.ok().filter(|output| output.status.success()) else {
+        let Some(shown) = in_terminal(arguments) else {
             return skip("output in a terminal", "install util-linux's `script`");
         };
-        let (shown, piped) = (String::from_utf8_lossy(&output.stdout), printed(arguments));
-        // A progress line is overwritten after a carriage return.
-        let visible = shown.lines().filter_map(|line| line.rsplit('\r').next());
-        assert_fits(arguments, &Vec::from_iter(visible).join("\n"));
+        assert_fits(arguments, &shown);
+        let piped = printed(arguments);
         let long = piped
             .lines()
             .rfind(|line| line.len() > 80)

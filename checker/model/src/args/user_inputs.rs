@@ -1,6 +1,7 @@
 //! User-supplied inputs: scenario files and rule overrides.
 
 use crate::exit::Failure;
+use crate::model::Target;
 use crate::{input, program};
 use clap::Args;
 use fencepost_spec::rules::Setting;
@@ -52,6 +53,30 @@ impl UserInputs {
         settings: &[Setting],
     ) -> (&'static Entry, RuleSet) {
         (entry.with_settings(settings), rules)
+    }
+
+    /// The arguments that select a target in another command. They name its file if it has one, instead of quoting its text.
+    pub(crate) fn arguments(&self, target: Target) -> String {
+        let settings = self.settings().unwrap_or_default();
+        // A pipe cannot be read again, and /dev/stdin means something else to the next command.
+        let is_source = |path: &&PathBuf| {
+            path.is_file()
+                && !path.starts_with("/dev")
+                && entry(path).is_ok_and(|entry| {
+                    Some(entry.with_settings(&settings).word())
+                        == target.scenario.entry().map(Entry::word)
+                })
+        };
+        let path = self.files.iter().find(is_source).and_then(|it| it.to_str());
+        let Some(path) = path.and_then(|path| shlex::try_quote(path).ok()) else {
+            return target.arguments();
+        };
+        let rules = settings.iter().map(|setting| format!(" --rule {setting}"));
+        format!(
+            "--scenario {path}{} {}",
+            String::from_iter(rules),
+            target.options()
+        )
     }
 
     /// The overrides, formatted for a title; `None` if there are none.

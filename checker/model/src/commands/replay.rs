@@ -82,7 +82,14 @@ pub fn run(path: &Path, json: bool) -> Result<Exit, Failure> {
 /// Whether the run is as its header claims, and the cause and harm of its violation.
 fn conclusion(trace: &Trace, replay: &Replay) -> String {
     let run = &replay.execution;
-    let violated = match run.violated.as_slice() {
+    // A cycle violates its property as a whole, not in its last state.
+    let mut violated = run.violated.clone();
+    violated.extend(
+        replay
+            .violation(trace)
+            .filter(|id| !run.violated.contains(id)),
+    );
+    let violated = match violated.as_slice() {
         [] => "nothing".to_owned(),
         ids => property_names(ids.iter().map(|id| id.name())),
     };
@@ -91,7 +98,8 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
     } else {
         "NOT AS EXPECTED"
     };
-    let mut text = wrap::after("  Violated at the end: ", &format!("{violated}."));
+    let mut text = text::ending(trace, false).map_or_else(String::new, |it| format!("  {it}\n"));
+    text += &wrap::after("  Violated at the end: ", &format!("{violated}."));
     text += &wrap::for_stream(
         &io::stdout(),
         &format!("  Expected: {}: {verdict}.\n", expectation(&trace.expect)),
@@ -127,8 +135,7 @@ pub fn list(json: bool) -> Result<Exit, Failure> {
     });
     let traces = traces.collect::<Result<_, Failure>>()?;
     print_report(json, true, &List { traces }, |List { traces }| {
-        let width = traces.iter().map(|it| it.trace.len()).max().unwrap_or(0);
-        let line = |it: &Listed| format!("{:<width$}  {}\n", it.trace, it.story);
-        traces.iter().map(line).collect()
+        let line = |it: &Listed| format!("{}  {}\n", it.trace, it.story);
+        wrap::for_stream(&io::stdout(), &String::from_iter(traces.iter().map(line)))
     })
 }

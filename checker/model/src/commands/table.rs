@@ -5,10 +5,12 @@ use crate::args::{RulesArg, Table};
 use crate::exit::{Exit, Failure};
 use crate::output::{bold, print_json, print_text};
 use crate::tables::{Request, Row, rows};
+use crate::wrap;
 use fencepost_spec::rules::{Rules, Setting};
 use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::types::TransactionVersion;
 use serde::Serialize;
+use std::io::{self, IsTerminal};
 
 #[derive(Serialize)]
 struct Report {
@@ -58,8 +60,7 @@ fn label(text: &str) -> String {
         .fold(text.to_owned(), |text, (key, term)| text.replace(key, term))
 }
 
-const LEGEND: &str =
-    "5/3 is the current producer ID and epoch; 5/4 is the same ID after an epoch bump.\n";
+const LEGEND: &str = "5/3 is the current producer ID and epoch; 5/4 is the same ID after a bump.\n";
 
 /// Runs the command.
 pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
@@ -97,7 +98,13 @@ pub(super) fn run(args: &Table, json: bool) -> Result<Exit, Failure> {
     if json {
         print_json(true, &report)?;
     } else {
-        let text = text(&report);
+        // The Markdown tables are too wide for a terminal.
+        let layout = if io::stdout().is_terminal() {
+            list
+        } else {
+            markdown
+        };
+        let text = text(&report, layout);
         let legend = match text.contains(" 5/") {
             true => LEGEND,
             false => "",
@@ -130,7 +137,7 @@ fn versions(rules: RulesArg) -> Vec<TransactionVersion> {
     versions
 }
 
-fn text(report: &Report) -> String {
+fn text(report: &Report, layout: fn(&[Row]) -> String) -> String {
     let mut text = String::new();
     // Versions with identical rows share one table.
     for tables in report.tables.chunk_by(|a, b| a.rows == b.rows) {
@@ -139,9 +146,28 @@ fn text(report: &Report) -> String {
         text.push_str(&format!("{}\n", bold(&title)));
         for rows in tables[0].rows.chunk_by(|a, b| a.request == b.request) {
             text.push_str(&format!("\n## {}\n\n", label(&rows[0].request)));
-            text.push_str(&markdown(rows));
+            text.push_str(&layout(rows));
         }
         text.push('\n');
+    }
+    text
+}
+
+/// One line for each row, under the name of its state.
+fn list(rows: &[Row]) -> String {
+    let mut text = String::new();
+    for rows in rows.chunk_by(|a, b| a.state == b.state) {
+        text += &format!("{}\n", label(&rows[0].state));
+        for row in rows {
+            let mut conditions = vec![row.given.as_str(), row.partition];
+            conditions.retain(|it| !it.is_empty());
+            let mut line = format!("  {} -> {}", conditions.join(", "), row.answer);
+            if !row.effect.is_empty() {
+                line += &format!(", {}", row.effect);
+            }
+            line.push('\n');
+            text += &wrap::lines(&label(&line));
+        }
     }
     text
 }
@@ -207,7 +233,7 @@ mod tests {
                 request: request.name(),
                 tables,
             };
-            insta::assert_snapshot!(request.name(), text(&report));
+            insta::assert_snapshot!(request.name(), text(&report, markdown));
         }
     }
 }

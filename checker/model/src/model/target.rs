@@ -176,9 +176,14 @@ impl Target {
             .scenario
             .entry()
             .map_or_else(|| self.scenario.name.to_owned(), user_inputs::argument);
+        format!("{scenario} {}", self.options())
+    }
+
+    /// The arguments after the scenario.
+    pub(crate) fn options(self) -> String {
         let mutant = self.mutant_id().map(|id| format!(" --mutant {id}"));
         format!(
-            "{scenario} --rules {}{}",
+            "--rules {}{}",
             self.rules_name(),
             mutant.unwrap_or_default()
         )

@@ -99,6 +99,14 @@ impl Execution {
         self.steps.iter().any(|step| step.divergence.is_some())
     }
 
+    /// The run without its comparison to the unchanged rules.
+    pub fn without_remarks(mut self) -> Self {
+        for step in &mut self.steps {
+            (step.divergence, step.defect) = (None, None);
+        }
+        self
+    }
+
     /// The result of step `at` where that is noteworthy, then every change.
     pub fn effects(&self, at: usize) -> Vec<String> {
         let step = &self.steps[at];

@@ -45,7 +45,7 @@ impl Trace {
         })
     }
 
-    fn parse(text: &str) -> Result<Self, Unreadable> {
+    pub fn parse(text: &str) -> Result<Self, Unreadable> {
         let parts = Parts::of(text)?;
         let name = parts.get("scenario")?.1;
         let written = || Some(Source::Protocol(scenario::named(name).ok()?).into());

@@ -193,6 +193,19 @@ fn conform_reads_scenario_files_and_warns_that_a_rule_change_is_only_the_models(
 }
 
 #[test]
+fn the_commands_that_check_suggests_name_the_scenario_file() {
+    let file = saved(b"P: send p0\n");
+    let rule = "--rule=fetch.bound_by_lso=off";
+    let check = ["check", "--scenario", path(&file), "--rules=tv2", rule];
+    let text = stdout(&fencepost(&check));
+    let (_, hint) = text.split_once("steps:  fencepost ").expect(&text);
+    let hint = shlex::split(hint.lines().next().expect("a line")).expect("a command");
+    assert!(hint.iter().any(|word| word == path(&file)), "{hint:?}");
+    let repeated = fencepost(&Vec::from_iter(hint.iter().map(String::as_str)));
+    assert!(stdout(&repeated).contains("Violated: no aborted read"));
+}
+
+#[test]
 fn a_waived_violation_is_not_counted_as_new() {
     let scenario = "P: send p0;faults: operator-marker 1";
     let text = stdout(&fencepost(&["check", scenario, "--rules", "tv2-fixed"]));

@@ -201,7 +201,8 @@ impl RunReport {
         } = checked;
         let mut known = target.known_violations();
         let (stats, mut observed) = (searched.stats, searched.observed);
-        let mut check = format!("{} check {}", program::name(), target.arguments());
+        let arguments = args.inputs.arguments(target);
+        let mut check = format!("{} check {arguments}", program::name());
         let mut bounds = with_model!(target, |model| model.bounds());
         let (mut engine, mut disabled_reductions) = (None, Vec::new());
         if args.engine == Engine::Stateright {
@@ -368,7 +369,7 @@ impl Violation {
                 target.known_violations().contains(&id),
                 format!(
                     "{program} explore {} --at {} --ui stateright",
-                    target.arguments(),
+                    args.inputs.arguments(target),
                     id.name()
                 ),
                 address::end_of(trace.target, &replay(trace)?.choices),
@@ -377,7 +378,7 @@ impl Violation {
                 target.known_violations().contains(&id),
                 format!(
                     "{program} explore {} --at {}",
-                    target.arguments(),
+                    args.inputs.arguments(target),
                     id.name()
                 ),
                 address::counterexample(target, id),

@@ -52,6 +52,8 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
             it.known,
             !kills_mutant(it),
             Defect::rank(it.target(), it.found.property),
+            // An application only observes the consequences of S9, which other properties describe.
+            it.found.property == Id::S9,
             it.path.steps,
         )
     });
@@ -316,7 +318,7 @@ fn names(ids: impl IntoIterator<Item = Id>) -> String {
 fn list(others: &[&Violation]) -> String {
     let mut out = others
         .first()
-        .map_or("", |_| "\nAlso violated:\n")
+        .map_or("", |_| "\nAlso violated (--verbose shows each):\n")
         .to_owned();
     for it in others.iter().take(LISTED) {
         let (scenario, rules) = (it.target().scenario.name, it.target().rules_name());

@@ -1,0 +1,31 @@
+//! A divergence in lockstep, in the notation of counterexamples.
+
+use fencepost_lockstep::{Divergence, Run};
+use fencepost_model::output::{bold, property_names};
+use fencepost_model::traces::{Trace, replay, text as steps};
+use fencepost_model::wrap;
+
+/// The model's steps up to the divergence, and what differs after the last one.
+pub(super) fn text(run: &Run, divergence: &Divergence) -> String {
+    let title = format!("{} under {}: DIVERGED", run.scenario, run.rules);
+    let trace = Trace::parse(&divergence.trace).ok();
+    // The last step may be one that only the implementation can take.
+    let Some(replayed) = trace.and_then(|trace| replay(&trace).ok()) else {
+        return format!("{}\n{divergence}\n", bold(&title));
+    };
+    let mut text = format!("{} in step {}\n", bold(&title), divergence.steps);
+    // The remarks would point at differences from Kafka, which both sides share.
+    text += &steps::all_steps(&replayed.execution.without_remarks(), None);
+    text += "  These are the model's steps. In the last one, the sides differ:\n";
+    if let Some(request) = &divergence.waiting {
+        text += &wrap::after("  - ", &format!("the model defers this request: {request}"));
+    }
+    for difference in &divergence.differences {
+        text += &wrap::after("  - ", difference);
+    }
+    if !divergence.broken.is_empty() {
+        let properties = property_names(&divergence.broken);
+        text += &wrap::after("  ", &format!("The implementation violates {properties}."));
+    }
+    text + "  --verbose adds both sides' states, and --traces DIR saves the trace.\n\n"
+}
