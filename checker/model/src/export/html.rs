@@ -20,7 +20,10 @@ pub fn cause(trace: &Trace, replay: &Replay) -> Option<Markup> {
             p { b { "Cause: " } (cause.text) "."
                 @for name in &cause.references { " " (reference(name)) } }
         }
-        @if let Some(harm) = run.harm(id) { p.harm { b { "Harm: " } (harm.text) } }
+        @if let Some(harm) = run.harm(id) {
+            p.harm { b { "Harm: " } (harm.text) }
+            @if let Some(consequence) = &harm.consequence { p { b { "Then: " } (consequence) } }
+        }
         p.hint {
             "Key steps: " (shown.len()) " of " (run.steps.len()) ". "
             @if let Some(ending) = text::ending(trace, row.kind == Kind::Liveness) { (ending) " " }

@@ -40,7 +40,7 @@ pub(super) fn memory_differs(run: &Evidence<'_>) -> Option<Harm> {
         Some(entry) => run.world.entry(Some(&entry)),
     };
     Some(Harm::new(format!(
-        "The coordinator has {} in memory, but {} in its log. It acts on the first, and a successor would act on the second. A producer's valid request can therefore be rejected, or its transaction can be ended twice or never.",
+        "The coordinator has {} in memory, but {} in its log. It acts on the first, and a successor would act on the second. A producer can therefore get different responses before and after a failover.",
         describe(slot.metadata),
         describe(*logged)
     )))
@@ -182,7 +182,7 @@ pub(super) fn changed_decision(run: &Evidence<'_>) -> Option<Harm> {
             "The coordinator acts on a transaction that the producer has not begun."
         }
         _ => {
-            "A transaction that was already decided is decided again, so the application and the partitions can get different outcomes."
+            "A transaction that was already decided is decided again. Its new markers can end the producer's next transaction, or give this one another outcome."
         }
     };
     Some(Harm::new(format!(

@@ -10,6 +10,8 @@ use fencepost_spec::world::{State, World};
 pub struct Harm {
     /// Whole sentences.
     pub text: String,
+    /// For a violation inside a broker, what an application can observe if the run continues.
+    pub consequence: Option<String>,
     /// The damaged transactions, which the chart follows. If there are none, it follows all.
     pub(crate) transactions: Vec<Ghost>,
 }
@@ -22,7 +24,11 @@ impl Harm {
     pub(crate) fn to(transactions: &[Ghost], text: String) -> Self {
         let mut transactions = transactions.to_vec();
         transactions.retain(|ghost| *ghost != Ghost::NONE);
-        Self { text, transactions }
+        Self {
+            text,
+            consequence: None,
+            transactions,
+        }
     }
 }
 

@@ -141,7 +141,8 @@ pub(super) fn reused_epoch(run: &Evidence<'_>) -> Option<Harm> {
     if let Some(wrapped) = in_use.find(|identity| identity.producer_epoch.0 < 0) {
         return Some(Harm::new(format!(
             "The epoch has overflowed to {wrapped}. It is now lower than every earlier one, so \
-             partitions reject its markers and writes as outdated."
+             partitions reject its markers and writes as outdated. The application's writes fail, and \
+             any open record blocks read_committed consumers."
         )));
     }
     for (at, producer) in producers.iter().enumerate() {

@@ -202,6 +202,10 @@ pub(crate) fn event(
             (Message::AppendTxnRecord(append), _) => {
                 format!("decides to log {}", world.entry(append.value.as_ref()))
             }
+            // The model keeps a request in flight in place of a retriable error and a retry.
+            _ if row.text == headline.text && row.sender == headline.sender => {
+                "will retry that request".to_owned()
+            }
             // A request is drawn where it arrives.
             _ => format!("sends \"{}\" to {}", row.text, row.actor),
         };

@@ -106,8 +106,11 @@ impl Effects<'_> {
     fn coordinator(&mut self, old: &Coordinator, new: &Coordinator) {
         let actor = self.world.coordinator(new.broker);
         if new.role != Role::Leader {
-            if old.slots != new.slots {
+            let is_empty = new.slots.iter().all(|slot| slot.metadata.is_none());
+            if old.slots != new.slots && is_empty {
                 self.add(&actor, "clears its memory", Internal);
+            } else if old.slots != new.slots {
+                self.add(&actor, "drops its unfinished work", Internal);
             }
             return;
         }

@@ -1,6 +1,6 @@
 //! A run of any model, described as events, facts and changes. All text and charts are rendered from it.
 
-use crate::harm::Harm;
+use crate::harm::{Harm, History};
 use crate::model::Model;
 use crate::notation::{Event, Meaning, Row};
 use fencepost_spec::error_code::ErrorCode;
@@ -127,6 +127,17 @@ impl Execution {
     pub fn harm(&self, property: Id) -> Option<&Harm> {
         let (_, harm) = self.harms.iter().find(|(id, _)| *id == property)?;
         Some(harm)
+    }
+
+    /// The evidence for the harm of a violated property. `states` are those that the run was built from.
+    pub(super) fn history<'a, S>(&'a self, states: &'a [S], property: Id) -> History<'a, S> {
+        let violates = |step: &Step| step.violates.contains(&property);
+        let violating = self.steps.iter().rposition(violates);
+        History {
+            states,
+            events: self.steps.iter().map(|step| &step.event).collect(),
+            since: violating.map_or(self.steps.len(), |at| at + 1),
+        }
     }
 
     /// The step that sent the message which step `at` receives.

@@ -2,6 +2,7 @@
 
 mod causality;
 mod cause;
+mod consequence;
 mod divergence;
 mod execution;
 mod file;

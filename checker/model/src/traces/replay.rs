@@ -1,11 +1,12 @@
 //! Runs a trace on its model.
 
 use super::causality::mark_overtaken;
+use super::consequence::consequence;
 use super::divergence::{divergence, missing_step};
 use super::execution::Execution;
 use super::file::Trace;
 use crate::exit::Failure;
-use crate::harm::{Harm, History};
+use crate::harm::Harm;
 use crate::model::{Model, Target, with_model};
 use fencepost_spec::extended::{Expect, Id, WITH_LASSOS};
 use serde::Serialize;
@@ -72,7 +73,11 @@ fn replay_on<M: Model>(
     }
     let mut execution = Execution::of(model, &actions, &states);
     mark_overtaken(model, &actions, &states, &mut execution);
-    if let Some(modification) = trace.target.modification() {
+    if let Some(mut modification) = trace.target.modification() {
+        // A list of rules would drown the remark.
+        if trace.target.mutant.is_none() && trace.target.changed_rules().len() > 2 {
+            modification = "the rule changes".to_owned();
+        }
         let unmodified = M::unmodified(entry, trace.target);
         for (at, step) in execution.steps.iter_mut().enumerate() {
             step.divergence = divergence(
@@ -117,7 +122,7 @@ fn replay_on<M: Model>(
         Expect::Violates(ids) => ids.iter().all(|id| execution.violated.contains(id)),
         Expect::Witness(_) | Expect::Lasso(..) => model.confirms(&trace.expect, &actions, &states),
     };
-    execution.harms = harms(model, trace, &states, &execution, as_expected);
+    execution.harms = harms(model, trace, (&actions, &states), &execution, as_expected);
     Ok(Replay {
         execution,
         choices,
@@ -136,7 +141,7 @@ fn position(enabled: &[String], text: &str) -> Option<usize> {
 fn harms<M: Model>(
     model: &M,
     trace: &Trace,
-    states: &[M::State],
+    (actions, states): (&[M::Action], &[M::State]),
     run: &Execution,
     as_expected: bool,
 ) -> Vec<(Id, Harm)> {
@@ -145,16 +150,12 @@ fn harms<M: Model>(
         .filter(|id| as_expected && !run.violated.contains(id));
     let properties = run.violated.iter().copied().chain(on_cycle);
     let explain = |property| {
-        let violating = run
-            .steps
-            .iter()
-            .rposition(|step| step.violates.contains(&property));
-        let history = History {
-            states,
-            events: run.steps.iter().map(|step| &step.event).collect(),
-            since: violating.map_or(run.steps.len(), |at| at + 1),
-        };
-        Some((property, model.harm(property, &history)?))
+        let mut harm = model.harm(property, &run.history(states, property))?;
+        if trace.violates() == Some(property) {
+            let known = trace.target.known_violations();
+            harm.consequence = consequence(model, property, &known, actions, states);
+        }
+        Some((property, harm))
     };
     properties.filter_map(explain).collect()
 }

@@ -109,6 +109,15 @@ fn every_saved_counterexample_has_its_faults_and_its_harm_within_80_columns() {
 }
 
 #[test]
+fn a_violation_inside_a_broker_is_followed_until_an_application_notices() {
+    let trace = Trace::read("S9_m57_re_election_tv1.trace".as_ref()).expect("a built-in trace");
+    let run = replay(&trace).expect("it replays").execution;
+    let harm = run.harm(Id::S9).expect("a harm");
+    let consequence = harm.consequence.as_deref().expect("a consequence");
+    assert!(consequence.contains("more step"), "{consequence}");
+}
+
+#[test]
 fn the_harm_names_the_records_and_the_chart_follows_their_transaction() {
     for (name, harm, shown, omitted) in [
         (

@@ -94,8 +94,14 @@ pub fn cause(cause: &Cause) -> String {
 
 /// The closing paragraph of a counterexample.
 pub fn harm(run: &Execution, property: Id) -> String {
-    let harm = run.harm(property);
-    harm.map_or_else(String::new, |harm| wrap::after("  Harm: ", &harm.text))
+    let Some(harm) = run.harm(property) else {
+        return String::new();
+    };
+    let mut text = wrap::after("  Harm: ", &harm.text);
+    if let Some(consequence) = &harm.consequence {
+        text += &wrap::after("  Then: ", consequence);
+    }
+    text
 }
 
 /// How a counterexample continues, if that is part of the violation.

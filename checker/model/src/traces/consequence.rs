@@ -1,0 +1,74 @@
+//! Continues a run that violates an invariant inside a broker, until an application notices.
+
+use super::execution::Execution;
+use crate::model::Model;
+use crate::numbers::several;
+use fencepost_spec::extended::Id;
+use std::collections::HashSet;
+
+/// The invariants whose violation an application cannot observe directly.
+const INTERNAL: [Id; 7] = [Id::S8, Id::S9, Id::S10, Id::S11, Id::S12, Id::S14, Id::S15];
+
+/// Keeps a replay quick. A consequence that lies further away is not reported.
+const MAX_STATES: usize = 5_000;
+
+/// The nearest harm to an application that can follow `property`'s violation. Kafka's `known` violations would occur anyway.
+pub(super) fn consequence<M: Model>(
+    model: &M,
+    property: Id,
+    known: &[Id],
+    actions: &[M::Action],
+    states: &[M::State],
+) -> Option<String> {
+    if !INTERNAL.contains(&property) {
+        return None;
+    }
+    let is_observable = |id: &Id| !INTERNAL.contains(id) && !known.contains(id);
+    let (observed, steps) = nearest(model, states.last()?, is_observable)?;
+    let further = steps.len();
+    let (mut actions, mut states) = (actions.to_vec(), states.to_vec());
+    for (action, state) in steps {
+        actions.push(action);
+        states.push(state);
+    }
+    let run = Execution::of(model, &actions, &states);
+    let harm = model.harm(observed, &run.history(&states, observed))?;
+    if further == 0 {
+        return Some(harm.text);
+    }
+    let further = several(further, "more step");
+    Some(format!("After {further}, this can happen. {}", harm.text))
+}
+
+type Steps<M> = Vec<(
+    <M as stateright::Model>::Action,
+    <M as stateright::Model>::State,
+)>;
+
+/// The shortest continuation of `start` that violates a wanted property.
+fn nearest<M: Model>(
+    model: &M,
+    start: &M::State,
+    is_wanted: impl Fn(&Id) -> bool,
+) -> Option<(Id, Steps<M>)> {
+    let mut seen = HashSet::from([start.clone()]);
+    // Each state, with its predecessor's index and the action that leads from there.
+    let mut queue = vec![(start.clone(), None::<(usize, M::Action)>)];
+    for at in 0..MAX_STATES {
+        let (state, _) = queue.get(at)?;
+        if let Some(id) = Id::in_mask(model.final_violations(state)).find(&is_wanted) {
+            let (mut steps, mut current) = (Vec::new(), at);
+            while let (state, Some((previous, action))) = &queue[current] {
+                steps.insert(0, (*action, state.clone()));
+                current = *previous;
+            }
+            return Some((id, steps));
+        }
+        for (action, next) in model.successors(state) {
+            if seen.insert(next.clone()) {
+                queue.push((next, Some((at, action))));
+            }
+        }
+    }
+    None
+}
