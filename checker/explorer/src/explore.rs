@@ -6,6 +6,7 @@ use crate::front::{Settings, listen, serve};
 use crate::stateright_ui::Server;
 use fencepost_model::address;
 use fencepost_model::args::RulesArg;
+use fencepost_model::args::user_inputs::is_scenario_file;
 use fencepost_model::defects::Defect;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::model::{self, Target};
@@ -164,7 +165,11 @@ fn subject(args: &Explore) -> Result<Subject, Failure> {
         !is_scenario
             && (Path::new(name).is_file() || builtin_traces::find(Path::new(name)).is_some())
     };
-    let scenario = match (args.target.as_deref(), args.inputs.entries()?.as_slice()) {
+    let (mut name, mut inputs) = (args.target.as_deref(), args.inputs.clone());
+    if let Some(file) = name.take_if(|name| is_scenario_file(name)) {
+        inputs.files.push(file.into());
+    }
+    let scenario = match (name, inputs.entries()?.as_slice()) {
         (Some(name), []) if is_trace(name) => {
             if has_options || args.mutant.is_some() {
                 return usage(

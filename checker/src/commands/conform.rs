@@ -23,7 +23,7 @@ use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::io::stdout;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::thread::available_parallelism;
 
 #[derive(Serialize)]
@@ -166,10 +166,10 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
     let print = |outcome: &Outcome<Compared>| {
         let (text, passed) = match outcome {
             Outcome::Lockstep(compared) => {
-                save(args.traces.as_deref(), &compared.run)?;
+                let saved = save(args.traces.as_deref(), &compared.run)?;
                 let text = match &compared.run.divergence {
                     Some(divergence) if !args.verbose => {
-                        conform_divergence::text(&compared.run, divergence)
+                        conform_divergence::text(&compared.run, divergence, saved.as_deref())
                     }
                     _ => text(compared),
                 };
@@ -360,12 +360,14 @@ fn walks(args: &Conform) -> Option<Walks> {
 }
 
 /// Saves the trace of a run's divergence, if a directory is given.
-fn save(directory: Option<&Path>, run: &Run) -> Result<(), Failure> {
+fn save(directory: Option<&Path>, run: &Run) -> Result<Option<PathBuf>, Failure> {
     let (Some(directory), Some(divergence)) = (directory, &run.divergence) else {
-        return Ok(());
+        return Ok(None);
     };
     let name = format!("{}_{}.trace", run.scenario.replace('-', "_"), run.rules);
-    traces::write(&directory.join(name), &divergence.to_string())
+    let path = directory.join(name);
+    traces::write(&path, &divergence.to_string())?;
+    Ok(Some(path))
 }
 
 fn text(

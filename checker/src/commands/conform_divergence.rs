@@ -4,9 +4,10 @@ use fencepost_lockstep::{Divergence, Run};
 use fencepost_model::output::{bold, property_names};
 use fencepost_model::traces::{Trace, replay, text as steps};
 use fencepost_model::wrap;
+use std::path::Path;
 
 /// The model's steps up to the divergence, and what differs after the last one.
-pub(super) fn text(run: &Run, divergence: &Divergence) -> String {
+pub(super) fn text(run: &Run, divergence: &Divergence, saved: Option<&Path>) -> String {
     let title = format!("{} under {}: DIVERGED", run.scenario, run.rules);
     let trace = Trace::parse(&divergence.trace).ok();
     // The last step may be one that only the implementation can take.
@@ -16,7 +17,7 @@ pub(super) fn text(run: &Run, divergence: &Divergence) -> String {
     let mut text = format!("{} in step {}\n", bold(&title), divergence.steps);
     // The remarks would point at differences from Kafka, which both sides share.
     text += &steps::all_steps(&replayed.execution.without_remarks(), None);
-    text += "  These are the model's steps. In the last one, the sides differ:\n";
+    text += "  In that step, the model and the implementation (\"production\") differ:\n";
     if let Some(request) = &divergence.waiting {
         text += &wrap::after("  - ", &format!("the model defers this request: {request}"));
     }
@@ -27,5 +28,11 @@ pub(super) fn text(run: &Run, divergence: &Divergence) -> String {
         let properties = property_names(&divergence.broken);
         text += &wrap::after("  ", &format!("The implementation violates {properties}."));
     }
-    text + "  --verbose adds both sides' states, and --traces DIR saves the trace.\n\n"
+    text += &match saved {
+        Some(path) => format!("  Saved with both sides' states: {}\n\n", path.display()),
+        None => {
+            "  --verbose adds both sides' states, and --traces DIR saves the trace.\n\n".to_owned()
+        }
+    };
+    text
 }

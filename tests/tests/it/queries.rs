@@ -108,14 +108,18 @@ fn rule_overrides_combine_and_contradictory_ones_are_rejected() {
 }
 
 #[test]
-fn a_scenario_file_as_a_positional_argument_suggests_the_option() {
+fn a_scenario_file_as_a_positional_argument_is_read_or_suggests_the_option() {
     let file = saved(b"scenario: mine\nP: id 0, send p0\n");
     let hint = "is a scenario: run `fencepost check --scenario ";
-    for command in ["check", "explain", "replay", "coverage"] {
+    for command in ["explain", "replay", "coverage"] {
         refused(&[command, path(&file)], hint);
     }
+    let report = json(&fencepost(&["check", path(&file), "--json"]));
+    assert_eq!(report["runs"][0]["scenario"], "mine");
     // Another process may be using the default port.
-    refused(&["explore", path(&file), "--address", "127.0.0.1:0"], hint);
+    let explore = ["explore", path(&file), "--at=S1", "--address=127.0.0.1:0"];
+    let output = fencepost(&explore);
+    assert!(stderr(&output).contains("mine"), "{}", stderr(&output));
 }
 
 #[test]

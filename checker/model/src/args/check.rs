@@ -61,7 +61,7 @@ pub enum Switch {
 }
 
 /// `fencepost check`.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 #[command(mut_args = help::grouped(&[
     ("What to check", "rules mutant scenario rule profile shard"),
     ("How to search", "engine mode seed walks symmetry"),

@@ -1,8 +1,9 @@
 //! User-supplied inputs: scenario files and rule overrides.
 
 use crate::exit::Failure;
-use crate::model::Target;
-use crate::{input, program};
+use crate::file_kind::is_scenario;
+use crate::model::{self, Target};
+use crate::{input, program, select};
 use clap::Args;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
@@ -47,6 +48,12 @@ impl UserInputs {
         self.files.iter().map(|path| entry(path)).collect()
     }
 
+    /// Moves the positional arguments that are scenario files to `files`.
+    pub(crate) fn take_files(&mut self, names: &mut Vec<String>) {
+        let files = names.extract_if(.., |name| is_scenario_file(name));
+        self.files.extend(files.map(PathBuf::from));
+    }
+
     /// The same run with the rule overrides applied.
     pub fn changed(
         (entry, rules): (&'static Entry, RuleSet),
@@ -83,6 +90,15 @@ impl UserInputs {
     pub fn title(&self) -> Option<String> {
         (!self.changes.is_empty()).then(|| self.changes.join(", "))
     }
+}
+
+/// Whether a positional argument is a scenario file. A built-in name takes precedence.
+pub fn is_scenario_file(name: &str) -> bool {
+    let path = Path::new(name);
+    if model::built_in(name).is_some() || select::is_known(name) || !path.is_file() {
+        return false;
+    }
+    input::small_text(path).is_ok_and(|text| is_scenario(&text))
 }
 
 /// Rejects conflicting rule overrides.

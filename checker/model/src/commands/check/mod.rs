@@ -25,6 +25,9 @@ use thread_allocation::ThreadAllocation;
 
 pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
     let started = Instant::now();
+    let mut args = args.clone();
+    args.inputs.take_files(&mut args.scenarios);
+    let args = &args;
     let mut selected = select(args)?;
     if let Some(shard) = args.shard {
         selected = shard.select(selected)?;

@@ -318,7 +318,10 @@ fn names(ids: impl IntoIterator<Item = Id>) -> String {
 fn list(others: &[&Violation]) -> String {
     let mut out = others
         .first()
-        .map_or("", |_| "\nAlso violated (--verbose shows each):\n")
+        .map_or(
+            "",
+            |_| "\nAlso violated (to see one, change the Explorer's --at):\n",
+        )
         .to_owned();
     for it in others.iter().take(LISTED) {
         let (scenario, rules) = (it.target().scenario.name, it.target().rules_name());
