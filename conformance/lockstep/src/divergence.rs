@@ -166,7 +166,8 @@ impl Divergence {
     /// The divergence of a trace's last step.
     pub(super) fn new(model: &ExtendedWorld, place: Location<'_>, mismatch: &Mismatch) -> Self {
         let differences = mismatch.lines();
-        let first = differences.first().cloned().unwrap_or_default();
+        // A message that differs takes two lines, one for each side.
+        let first = differences[..differences.len().min(2)].join("; ");
         let steps = place.lines.len();
         let mut violated = model.violated(place.after);
         if model.next_states(place.after).is_empty() {
