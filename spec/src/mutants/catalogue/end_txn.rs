@@ -186,7 +186,7 @@ pub(super) const M19D: Mutant = Mutant {
 pub(super) const M16A_COMMIT: Mutant = Mutant {
     id: "M16a-commit",
     bug: "B16",
-    says: "EndTxn in PrepareCommit accepts an abort.",
+    says: "The coordinator accepts another EndTxn while it is preparing a commit.",
     edit: |r| {
         r.end_txn.guards_tv1 = [
             EndTxnGuard::MappingExists,
@@ -210,7 +210,7 @@ pub(super) const M16A_COMMIT: Mutant = Mutant {
 pub(super) const M17_M46: Mutant = Mutant {
     id: "M17+M46",
     bug: "B17",
-    says: "A retried commit gets INVALID_TXN_STATE, so the client reports every EndTxn error as success.",
+    says: "The client reports every EndTxn error as success, to work around a broker that rejects retried commits.",
     edit: |r| {
         r.override_cell((
             EndTxnCell {

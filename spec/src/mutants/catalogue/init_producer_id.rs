@@ -24,7 +24,7 @@ pub(super) const M07: Mutant = Mutant {
 pub(super) const M19A: Mutant = Mutant {
     id: "M19a",
     bug: "B19",
-    says: "Fencing and the abort that follows both bump the epoch.",
+    says: "A timeout or a new instance bumps the epoch twice: once to fence, and once to abort.",
     edit: |r| r.init.fence_single_bump = false,
     plans: &[killed(Tv2, "exhaustion", S8), killed(Tv2, "exhaustion", L2)],
 };

@@ -72,7 +72,7 @@ pub(super) const M06A: Mutant = Mutant {
 pub(super) const M14C: Mutant = Mutant {
     id: "M14c",
     bug: "B14",
-    says: "A batch is acknowledged before it is replicated.",
+    says: "A partition acknowledges a batch or a marker before it is replicated.",
     edit: |r| r.produce.ack_after_replication = false,
     plans: &[killed(Tv1, "storage", S1), killed(Tv2, "storage", S1)],
 };

@@ -289,8 +289,11 @@ impl Definition {
         };
         let ids = words.map(|word| {
             let known = || {
-                let names = Vec::from_iter(PROPERTIES.iter().map(|row| row.id.name()));
-                format!("one of {}", names.join(", "))
+                // Spaces separate the properties here.
+                let names = Vec::from_iter(PROPERTIES.iter().map(|row| row.name.replace(' ', "-")));
+                let rows = PROPERTIES.iter().zip(&names);
+                let known = rows.flat_map(|(row, name)| [row.id.name(), name.as_str()]);
+                spelling::expected("a property", word, known)
             };
             Id::parse(word).ok_or_else(|| (format!("no property `{word}`"), known()))
         });
