@@ -4,7 +4,7 @@
 //! follows that request on the same connection, or its connection was accepted later. Every other connection may have a request that
 //! the client has long since retried. The fence *retires* those connections, and the broker closes one instead of serving it.
 //!
-//! `docs/internals/connection-fence.md` explains each clause. N01 to N11 are their mutants in the model.
+//! `docs/internals/connection-fence.md` explains each clause. N01 to N12 are their mutants in the model.
 
 use std::collections::BTreeMap;
 
@@ -141,8 +141,8 @@ impl ConnectionFence {
         ConnectionOrder(self.accepted)
     }
 
-    /// Retires every connection so far for every producer. A new leader does this, because another may have served a retry (N07).
-    pub fn retire_all(&mut self) {
+    /// Retires every connection so far for every producer.
+    fn retire_all(&mut self) {
         self.common = self.barrier(None);
         self.producers.clear();
         self.bytes = 0;

@@ -68,6 +68,10 @@ impl Connections {
     pub(super) fn begin_term(&self, state: &mut State, leader: Node) {
         let retires = self.rules.election_retires.applies(state.has_led(leader));
         clear(state, state.leader(leader.shard));
+        if retires && self.rules.election_closes && state.has_led(leader) {
+            // The client notices this before it learns of the new leader.
+            state.connections.retain(|it| it.node != leader);
+        }
         for connection in state.connections_to(leader) {
             connection.predates_term = retires;
         }

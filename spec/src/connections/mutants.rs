@@ -96,4 +96,11 @@ pub const MUTANTS: &[Mutant] = &[
         violates: S1,
         edit: |rules| rules.follower_redirects = false,
     },
+    Mutant {
+        id: "N12",
+        description: "A node that leads again closes a retired connection only when a request arrives on it, which fails KafkaJS's commit.",
+        scenario: "connections-elections",
+        violates: S7,
+        edit: |rules| rules.election_closes = false,
+    },
 ];

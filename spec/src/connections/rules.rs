@@ -41,6 +41,8 @@ pub(super) struct Rules {
     pub abort_retires_writes: When,
     /// A new leader retires all its connections. The sign is that it may have led before.
     pub election_retires: When,
+    /// A node that leads again closes them at once, so that no client sends a request on a retired one.
+    pub election_closes: bool,
     /// What one epoch has retired, the next may use.
     pub new_epoch_resets: bool,
     /// A request with an earlier epoch changes nothing in the fence.
@@ -57,6 +59,7 @@ impl Rules {
         offsets_retire: true,
         abort_retires_writes: When::Suspected,
         election_retires: When::Suspected,
+        election_closes: true,
         new_epoch_resets: true,
         ignores_old_epochs: true,
         follower_redirects: true,

@@ -63,7 +63,7 @@ pub(super) struct Producer {
     pub is_rejected: bool,
     /// How often the fence has closed a connection on the current request.
     pub disconnects: u8,
-    /// How often it may: once for each spare connection of a pool, and once more for each connection after a fault.
+    /// How often it may: once for each spare connection of a pool, and once more for each connection after a timeout.
     pub ghost_allowed_disconnects: u8,
 }
 

@@ -102,12 +102,10 @@ impl Connections {
             }
             Action::Elect(node) => {
                 state.faults.elections -= 1;
-                state.producer.ghost_allowed_disconnects += u8::from(from.has_led(node));
                 self.begin_term(&mut state, node);
             }
             Action::Restart(node) => {
                 state.faults.restarts -= 1;
-                state.producer.ghost_allowed_disconnects += 1;
                 state.connections.retain(|it| it.node != node);
                 self.begin_term(&mut state, node);
             }

@@ -26,6 +26,7 @@ use crate::security::credentials::ScramMechanism;
 use crate::state::connections;
 use crate::state::topology::{LeaderId, Topology};
 
+const LEADS_AGAIN: &str = "the node leads again, so an older connection may hold a late request";
 const LEADER_CHANGED: &str = "the leader changed while a request was in progress";
 
 /// One broker of a cluster.
@@ -287,12 +288,13 @@ impl Member {
         leader
             .node
             .set_spare_bytes(self.membership.status().spare_bytes);
+        // A connection may still deliver a request whose retry another leader has served (mutants N07 and N08). Closing it only
+        // when a request arrives would fail KafkaJS, which does not retry EndTxn (N12).
+        if self.may_have_led && self.config.connection_fence {
+            self.dispatcher().close_where(|_| true, LEADS_AGAIN);
+        }
         for event in self.clients.opened() {
             leader.step(event, self.clock);
-        }
-        // One of them may still deliver a request whose retry another leader has served (mutants N07 and N08).
-        if self.may_have_led {
-            leader.node.retire_connections();
         }
         self.may_have_led = true;
         self.nodes.leader = Some(leader);

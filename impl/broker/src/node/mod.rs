@@ -188,11 +188,6 @@ impl Node {
         self.state.replicas.topics.former_placements = former.clone();
     }
 
-    /// Stops serving TV1 requests on the connections that are open now.
-    pub(crate) fn retire_connections(&mut self) {
-        self.state.connections.fence.retire_all();
-    }
-
     /// See [`registration::register`].
     pub(crate) fn register_shard(&mut self, candidate: Candidate<'_>) -> Result<(), String> {
         registration::register(&mut self.state, candidate)

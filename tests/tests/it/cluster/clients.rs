@@ -14,16 +14,19 @@ use fencepost_tests::program::program;
 use fencepost_tests::setup::skip;
 use tempfile::TempDir;
 
-use crate::cluster::support::{SLOW_ELECTIONS, followers};
+use crate::cluster::support::{SLOW_ELECTIONS, followers, transfer_leader};
 
 pub(crate) const SETTINGS: [&str; 2] = [
     "group.initial.rebalance.delay.ms=0",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
 ];
 
-/// Kills the leader while the step `isolation` has a transaction open and a consumer waiting for it.
-fn fail_over(client: &Client) -> Result<Vec<Outcome>, Missing> {
-    let mut cluster = Cluster::start(3, &SETTINGS);
+/// Disturbs the cluster while the step `isolation` has a transaction open and a consumer waiting for it.
+fn commit_after(
+    client: &Client,
+    mut cluster: Cluster,
+    disturb: impl Fn(&mut Cluster),
+) -> Result<Vec<Outcome>, Missing> {
     let directory = TempDir::new().unwrap();
     let pipe = directory.path().join("pause").display().to_string();
     assert!(
@@ -41,11 +44,7 @@ fn fail_over(client: &Client) -> Result<Vec<Outcome>, Missing> {
             scope.spawn(|| client.run_with(&bootstrap, &[("TEST_PAUSE", &pipe)], &["isolation"]));
         while !step.is_finished() {
             if let Ok(pause) = paused.recv_timeout(Duration::from_millis(100)) {
-                // kafka-python discards its request if the coordinator refuses the connection (docs/guides/test-an-application.md).
-                match client.name.starts_with("kafka-python") {
-                    true => cluster.network.isolate(&[cluster.leader()]),
-                    false => cluster.destroy(cluster.leader()),
-                }
+                disturb(&mut cluster);
                 drop(pause);
                 return step.join().unwrap();
             }
@@ -61,10 +60,32 @@ fn every_client_commits_an_open_transaction_after_a_fail_over() {
     // With `SLOW_ELECTIONS`, franz-go can fail under load with "connection refused".
     let _cores = cpu::reserve(3);
     for client in &CLIENTS {
-        match fail_over(client) {
+        // kafka-python discards its request if the coordinator refuses the connection (docs/guides/test-an-application.md).
+        let fail_over = |cluster: &mut Cluster| match client.name.starts_with("kafka-python") {
+            true => cluster.network.isolate(&[cluster.leader()]),
+            false => cluster.destroy(cluster.leader()),
+        };
+        match commit_after(client, Cluster::start(3, &SETTINGS), fail_over) {
             Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed], "{}", client.name),
             Err(Missing(what)) => skip(client.name, &what),
         }
+    }
+}
+
+/// KafkaJS does not retry EndTxn, so the connection fence must not wait for that request to close its connection.
+#[test]
+fn kafkajs_commits_an_open_transaction_after_its_coordinator_is_elected_again() {
+    let _cores = cpu::reserve(1);
+    let client = CLIENTS.iter().find(|it| it.name.starts_with("kafkajs"));
+    let cluster = Cluster::start(3, &[SETTINGS[0], SLOW_ELECTIONS]);
+    let elect_again = |cluster: &mut Cluster| {
+        let leader = cluster.leader();
+        transfer_leader(cluster, followers(cluster, leader)[0]);
+        transfer_leader(cluster, leader);
+    };
+    match commit_after(client.unwrap(), cluster, elect_again) {
+        Ok(outcomes) => assert_eq!(outcomes, [Outcome::Passed]),
+        Err(Missing(what)) => skip("kafkajs", &what),
     }
 }
 
