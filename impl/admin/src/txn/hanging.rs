@@ -1,4 +1,4 @@
-//! Transactions that a partition holds open and no coordinator will end (KIP-664).
+//! Transactions that a partition holds open, and that no coordinator will end (KIP-664) or that are past their deadline.
 //!
 //! The order of the requests is the argument: partitions, coordinators, partitions again. A transaction that is open at the
 //! same offset both times was open while its coordinator responded, so a healthy one is in that response.
@@ -155,6 +155,16 @@ fn objection(suspect: &Suspect, current: &OpenTransaction, options: &Options) ->
             let advice = "its producer has a transaction in progress; fence it first with `fencepost txn abort`";
             return Some(advice.to_owned());
         }
+        Verdict::OverdueTimeout => {
+            let advice =
+                "it is past its timeout; abort it at its coordinator with `fencepost txn abort`";
+            return Some(advice.to_owned());
+        }
+        Verdict::OverdueCommit if !is_forced => {
+            return Some(format!(
+                "it is committed, but its marker is overdue; a new coordinator sends that again, and --force {id} discards its records"
+            ));
+        }
         Verdict::PossiblyCommitted if !is_forced => {
             return Some(format!(
                 "it may be a commit whose marker was lost (KAFKA-20734); --force {id} discards its records"
@@ -169,6 +179,8 @@ fn objection(suspect: &Suspect, current: &OpenTransaction, options: &Options) ->
             return Some(format!("its coordinator's state is unknown ({reason})"));
         }
         Verdict::Hanging
+        | Verdict::OverdueCommit
+        | Verdict::OverdueAbort
         | Verdict::Unrecorded
         | Verdict::Superseded
         | Verdict::PossiblyCommitted

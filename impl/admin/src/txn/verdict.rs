@@ -2,6 +2,13 @@
 
 use fencepost_wire::{TopicPartition, TransactionDescription};
 
+use super::age_ms;
+
+/// A coordinator looks for timed-out transactions every 10 s by default.
+const TIMEOUT_CHECK_MS: i64 = 15_000;
+/// Kafka's default `transaction.max.timeout.ms`. It limits a two-phase transaction, which has no timeout, once that is decided.
+const MAX_DECIDED_MS: i64 = 900_000;
+
 /// The coordinator-side evidence about a producer ID.
 #[derive(Clone, Copy)]
 pub(super) enum Evidence<'a> {
@@ -16,6 +23,12 @@ pub(super) enum Evidence<'a> {
 pub(super) enum Verdict {
     /// The coordinator will write a marker to the partition.
     Healthy,
+    /// The coordinator should have aborted it after its timeout.
+    OverdueTimeout,
+    /// The coordinator has committed it, but its deadline has passed without the marker.
+    OverdueCommit,
+    /// The same for an abort.
+    OverdueAbort,
     /// No coordinator will write a marker, and it has begun no transaction at this epoch, so none has committed.
     Hanging,
     /// Hanging, and nothing indicates a commit. But the coordinator has forgotten the ID, or any earlier transaction of this epoch.
@@ -40,7 +53,7 @@ pub(super) fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<
     let epochs_ahead = i32::from(coordinator.producer.epoch) - i32::from(epoch);
     match (coordinator.state.as_str(), epochs_ahead) {
         ("Ongoing" | "PrepareCommit" | "PrepareAbort" | "PrepareEpochFence", _) if is_included => {
-            Verdict::Healthy
+            by_deadline(coordinator)
         }
         (_, ..0) => Verdict::Inconclusive(
             "the coordinator holds an older producer epoch than the partition".to_owned(),
@@ -60,6 +73,22 @@ pub(super) fn decide(partition: &TopicPartition, epoch: i16, evidence: Evidence<
     }
 }
 
+/// The verdict on a transaction whose coordinator lists the partition.
+fn by_deadline(coordinator: &TransactionDescription) -> Verdict {
+    let timeout = i64::from(coordinator.timeout_ms);
+    let (deadline, verdict) = match coordinator.state.as_str() {
+        "PrepareCommit" => (timeout.min(MAX_DECIDED_MS), Verdict::OverdueCommit),
+        "PrepareAbort" => (timeout.min(MAX_DECIDED_MS), Verdict::OverdueAbort),
+        // Only its transaction manager may end a two-phase transaction (KIP-939).
+        _ if coordinator.timeout_ms == i32::MAX => return Verdict::Healthy,
+        _ => (timeout + TIMEOUT_CHECK_MS, Verdict::OverdueTimeout),
+    };
+    match age_ms(coordinator.start_time_ms) {
+        Some(age) if age > deadline => verdict,
+        Some(_) | None => Verdict::Healthy,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use fencepost_wire::{ErrorCode, Producer};
@@ -73,7 +102,7 @@ mod tests {
             state: state.to_owned(),
             producer: Producer { id: 7, epoch },
             timeout_ms: 60_000,
-            start_time_ms: 0,
+            start_time_ms: -1,
             partitions: vec![TopicPartition::new("orders", included)],
         };
         let partition = TopicPartition::new("orders", 0);
