@@ -17,7 +17,7 @@ pub const MAX_STEPS: usize = 2_000;
 
 /// The path segments that name a target, before encoding.
 pub fn segments(target: Target) -> [String; 3] {
-    let rules = target.rules.name().to_owned() + if target.fair { FAIR } else { "" };
+    let rules = target.rules_word().to_owned() + if target.fair { FAIR } else { "" };
     let mutant = target.mutant_id().unwrap_or(NO_MUTANT);
     [target.scenario.key().to_owned(), rules, mutant.to_owned()]
 }
@@ -28,15 +28,13 @@ pub fn target(scenario: &str, rules: &str, mutant: &str) -> Result<Target, Failu
     let fair = rules
         .strip_suffix(FAIR)
         .filter(|_| scenario.entry().is_some());
-    let parsed = RuleSet::parse(fair.unwrap_or(rules));
-    let Some(rules) = scenario.rule_sets().find(|it| Some(*it) == parsed) else {
+    let Some(mut target) = Target::under(scenario, fair.unwrap_or(rules)) else {
         return Err(Failure::unknown(
             "rules of this scenario",
             rules,
             scenario.rule_sets().map(RuleSet::name),
         ));
     };
-    let mut target = Target::new(scenario, rules);
     target.fair = fair.is_some();
     target.with_mutant(
         (mutant != NO_MUTANT)

@@ -148,7 +148,11 @@ pub(super) fn takes_snapshots(frame: &Frame<'_>) -> bool {
 
 /// Keeps only each producer's last batch.
 pub(super) fn forget_batches(partition: &mut Partition) {
-    for entry in &mut partition.producers {
+    let in_snapshot = partition
+        .snapshot
+        .iter_mut()
+        .flat_map(|it| &mut it.producers);
+    for entry in partition.producers.iter_mut().chain(in_snapshot) {
         let forgotten = entry.batches.len().saturating_sub(1);
         entry.batches.drain(..forgotten);
     }

@@ -1,5 +1,6 @@
 //! The model's rule for each of production's protocol fixes.
 
+use crate::Deviation;
 use fencepost::protocol_fixes::ProtocolFixes;
 use fencepost_spec::rules::{Rules, Setting};
 
@@ -7,8 +8,8 @@ const GUARD_ONLY_FOR_TV1: &str = "repair.guard_only_for_tv1=on";
 
 type Switch = fn(&mut ProtocolFixes) -> &mut bool;
 
-/// The fixes that a broker has whatever its settings, as `--rule` takes them.
-pub(crate) const BY_DEFAULT: &[(&str, Switch)] = &[
+/// The fixes that production can turn off one by one, as `--rule` takes them.
+const SWITCHES: &[(&str, Switch)] = &[
     ("init.ongoing_compares_epoch=on", |fixes| {
         &mut fixes.ongoing_compares_epoch
     }),
@@ -25,10 +26,6 @@ pub(crate) const BY_DEFAULT: &[(&str, Switch)] = &[
     ("repair.sequence_follows_state=on", |fixes| {
         &mut fixes.sequence_follows_state
     }),
-];
-
-/// What `transaction.protocol.fixes.enable` adds, besides F2 and F4.
-pub(crate) const FURTHER: &[(&str, Switch)] = &[
     ("repair.bump_needs_mapping=on", |fixes| {
         &mut fixes.bump_needs_mapping
     }),
@@ -44,8 +41,8 @@ pub(crate) const FURTHER: &[(&str, Switch)] = &[
 /// Gives the model the fixes that a broker has by default.
 #[doc(hidden)]
 pub fn enable_default_fixes(rules: &mut Rules) {
-    for (rule, _) in BY_DEFAULT {
-        setting(rule).apply(rules);
+    for fix in Deviation::default_fixes() {
+        fix.setting().apply(rules);
     }
 }
 
@@ -53,19 +50,9 @@ pub fn enable_default_fixes(rules: &mut Rules) {
 #[doc(hidden)]
 pub fn enable_protocol_fixes(rules: &mut Rules) {
     enable_default_fixes(rules);
-    for rule in of_setting() {
-        setting(rule).apply(rules);
+    for fix in Deviation::optional_fixes() {
+        fix.setting().apply(rules);
     }
-}
-
-/// All that the setting adds.
-pub(crate) fn of_setting() -> impl Iterator<Item = &'static str> {
-    let further = FURTHER.iter().map(|(rule, _)| *rule);
-    let f2_and_f4 = [
-        "log.refused_completion_clears_pending=off",
-        GUARD_ONLY_FOR_TV1,
-    ];
-    further.chain(f2_and_f4)
 }
 
 /// Whether the model has both F2 and F4, which stand for the setting. A mutant with only one of them must still diverge.
@@ -79,18 +66,19 @@ pub fn are_enabled(rules: &Rules) -> bool {
 pub(crate) fn of(rules: &Rules) -> ProtocolFixes {
     let has_setting = are_enabled(rules);
     let mut fixes = ProtocolFixes::of_setting(has_setting);
-    for (rule, switch) in BY_DEFAULT.iter().chain(FURTHER) {
+    for (rule, switch) in SWITCHES {
         *switch(&mut fixes) &= is_in_effect(rule, rules);
     }
+    // `--rules fencepost` has these two without the setting, because the node gives them their effect.
+    fixes.guard_only_for_tv1 |= is_in_effect(GUARD_ONLY_FOR_TV1, rules);
+    fixes.entry_version_follows_epoch |=
+        is_in_effect("repair.entry_version_follows_epoch=on", rules);
     fixes
 }
 
 /// Whether production can run with and without this rule.
 pub(crate) fn has_switch(rule: &str) -> bool {
-    BY_DEFAULT
-        .iter()
-        .chain(FURTHER)
-        .any(|(fix, _)| *fix == rule)
+    SWITCHES.iter().any(|(fix, _)| *fix == rule)
 }
 
 pub(crate) fn setting(rule: &str) -> Setting {

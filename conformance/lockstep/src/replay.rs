@@ -111,12 +111,7 @@ pub fn disabled_fixes(trace: &TraceFile) -> Vec<(usize, Deviation)> {
 #[doc(hidden)]
 pub fn unapplied_rules(trace: &TraceFile) -> Vec<(usize, Deviation)> {
     let actions = trace_actions(trace).unwrap_or_default();
-    changed_steps(
-        trace,
-        &actions,
-        crate::deviations::outside_lockstep().collect(),
-    )
-    .collect()
+    changed_steps(trace, &actions, crate::deviations::outside_lockstep()).collect()
 }
 
 fn changed_steps(

@@ -4,7 +4,7 @@
 //! from any others. An `allow.*` rule lifts an assumption of `World`.
 
 use super::ExtendedWorld;
-use super::action::{Action, LoadError, Pause, Variation};
+use super::action::{Action, AppendError, LoadError, Pause, Variation};
 use super::state::{State, Work};
 use super::tail::has_tail;
 use crate::fault::{ExtendedFault, Fault};
@@ -25,6 +25,11 @@ impl ExtendedWorld {
         let is_possible = match (*base, variation) {
             (_, Variation::LoadFails(LoadError::KafkaStorageError)) => {
                 return self.awaits_high_watermark(state);
+            }
+            (_, Variation::AppendFails(AppendError::MessageTooLarge))
+                if self.rules.log_has_no_size_limit =>
+            {
+                false
             }
             // The leader would keep unreplicated records, so there must be none.
             (_, Variation::InPlace) => log.appended.is_empty(),
@@ -107,6 +112,9 @@ impl ExtendedWorld {
     }
 
     pub(crate) fn is_lost(&self, state: &State, message: &Message) -> bool {
+        if self.world.is_fenced(&state.world, message) {
+            return true;
+        }
         if !self.rules.changes_environment() {
             return false;
         }

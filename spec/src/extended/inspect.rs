@@ -31,7 +31,7 @@ impl State {
 }
 
 impl ExtendedWorld {
-    /// Whether an `assume` rule drops this message instead of delivering it.
+    /// Whether an `assume` rule or the connection fence drops this message instead of delivering it.
     #[doc(hidden)]
     pub fn drops(&self, state: &State, message: &Message) -> bool {
         self.is_lost(state, message)

@@ -34,9 +34,11 @@ impl Partition {
             return Step::NotEnabled;
         }
         let mut producers = self.producers.clone();
-        for entry in &mut producers {
-            let older = entry.batches.len().saturating_sub(1);
-            entry.batches.drain(..older);
+        if !rules.repairs().snapshot_keeps_batches {
+            for entry in &mut producers {
+                let older = entry.batches.len().saturating_sub(1);
+                entry.batches.drain(..older);
+            }
         }
         if !rules.storage.snapshot_open_txns {
             producers.iter_mut().for_each(|e| e.open = None);

@@ -24,6 +24,12 @@ impl Faults {
         left.filter_map(|(event, budget)| Some((event.fault()?, budget)))
     }
 
+    /// Replaces the unclean elections by clean ones, as Raft does.
+    #[doc(hidden)]
+    pub fn make_elections_clean(&mut self) {
+        self.elections += std::mem::take(&mut self.unclean_elections);
+    }
+
     /// The budgets after an event; `None` if its budget is used up.
     pub(super) fn after(mut self, event: Event) -> Option<Self> {
         let budget = match event {

@@ -35,6 +35,8 @@ switches! {
     repair.errors_are_retried = "KAFKA-9749",
     /// As `repair.errors_are_retried`, except that a request fails with the error of its own append, and that a marker is not retried after a fencing error.
     repair.internal_errors_are_retried = "KAFKA-9749",
+    /// No append to the transaction log fails with MESSAGE_TOO_LARGE.
+    repair.log_has_no_size_limit = "KIP-98",
     /// A group coordinator confirms its leadership before it responds to OffsetFetch.
     repair.group_confirms_leadership = "KIP-447",
     /// A transaction coordinator confirms its leadership before it handles a request, so a deposed one handles none.

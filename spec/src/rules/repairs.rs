@@ -13,6 +13,8 @@ pub(crate) struct Repairs {
     pub last_bump_can_be_retried: bool,
     pub retried_bump_keeps_outcome: bool,
     pub aborting_bump_can_be_retried: bool,
+    pub snapshot_keeps_batches: bool,
+    pub connection_fence: bool,
     pub empty_commit: bool,
     pub follower_rejects_requests: bool,
     pub empty_log_starts_at_0: bool,
@@ -67,5 +69,17 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "Under TV1, as under TV2, an epoch bump that has aborted its sender's own transaction succeeds when it is retried.",
         source: "KIP-360",
         field: |it| Box::new(&mut it.repairs.aborting_bump_can_be_retried),
+    },
+    Rule {
+        key: "repair.snapshot_keeps_batches",
+        description: "A producer snapshot has each producer's last five batches, not only the last one.",
+        source: "KIP-98",
+        field: |it| Box::new(&mut it.repairs.snapshot_keeps_batches),
+    },
+    Rule {
+        key: "repair.connection_fence",
+        description: "No copy of a retried TV1 request acts on a later transaction. This excludes Produce, and a producer that has given up a write.",
+        source: "KAFKA-17754",
+        field: |it| Box::new(&mut it.repairs.connection_fence),
     },
 ];

@@ -1,8 +1,8 @@
 //! Three variants of Kafka's rules. `trunk` has the changes merged since 4.4.0. `tv2-fixed` has changes that remove the known
-//! violations, none of which alters the format of a request or response. `fencepost` has the rules of our broker.
+//! violations, none of which alters the format of a request or response. [`fencepost`] has the rules of our broker.
 
-use super::Scenario;
 use super::rule_set::RuleSet;
+use super::{Scenario, fencepost};
 use crate::client::{Item, Workload, misuse_of_offsets};
 use crate::fault::Fault;
 use crate::property_id::Id::{self, *};
@@ -59,44 +59,6 @@ const FIXES: &[&str] = &[
     "repair.group_confirms_leadership=on",
 ];
 
-/// Our broker with its default settings, and our client.
-const SHIPPED: &[&str] = &[
-    "markers.drop_leaderless=off",
-    "storage.compact_after_replicas=on",
-    "client.drain_before_bump=on",
-    "client.end_waits_for_registration=on",
-    "init.ongoing_compares_epoch=on",
-    "log.log_last_epoch=on",
-    "repair.retry_needs_tv2=on",
-    "repair.aborting_bump_can_be_retried=on",
-    "repair.last_bump_can_be_retried=on",
-    "repair.retried_bump_keeps_outcome=on",
-    "repair.sequence_follows_state=on",
-    "repair.callbacks_check_epoch=on",
-    "repair.internal_errors_are_retried=on",
-    // A Raft leader loads only committed records, and responds only after a quorum round.
-    "later.load_waits_for_high_watermark=on",
-    "repair.coordinator_confirms_leadership=on",
-    "repair.group_confirms_leadership=on",
-    // One thread runs each handler to its end.
-    "repair.timeout_rechecks_transaction=on",
-    "repair.fence_is_exclusive=on",
-    "repair.prepare_stays_pending=on",
-];
-
-/// Whether the rules of our broker remove a cause of violations that these scenario lines remove.
-pub(super) fn is_shipped(remedy: &str) -> bool {
-    // Confirming the leadership replaces both.
-    let of_deposed = [
-        "routing: shared",
-        "log.refused_completion_clears_pending=off",
-    ];
-    let mut lines = remedy
-        .split(';')
-        .map(|line| line.trim_start_matches("rule: "));
-    lines.all(|line| SHIPPED.contains(&line) || of_deposed.contains(&line))
-}
-
 /// The rules that a scenario's own settings change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Variant {
@@ -110,25 +72,23 @@ pub(super) enum Variant {
 impl Variant {
     /// Its value of `--rules` under a rule set.
     pub(super) fn name(self, rules: RuleSet) -> &'static str {
-        match (self, rules) {
-            (Self::Release, _) => rules.name(),
-            (Self::Trunk, _) => TRUNK,
-            (Self::Fixed, _) => TV2_FIXED,
-            (Self::Fencepost, RuleSet::Tv1) => "fencepost-tv1",
-            (Self::Fencepost, RuleSet::Tv2) => "fencepost",
-            (Self::Fencepost, RuleSet::Upgrade) => "fencepost-upgrade",
+        match self {
+            Self::Release => rules.name(),
+            Self::Trunk => TRUNK,
+            Self::Fixed => TV2_FIXED,
+            Self::Fencepost => fencepost::name(rules),
         }
     }
 
     pub(super) fn settings(self) -> impl Iterator<Item = Setting> {
         let lines = match self {
-            Self::Release => &[][..],
-            Self::Trunk => MERGED,
-            Self::Fixed => FIXES,
-            Self::Fencepost => SHIPPED,
+            Self::Release => Vec::new(),
+            Self::Trunk => MERGED.to_vec(),
+            Self::Fixed => FIXES.to_vec(),
+            Self::Fencepost => fencepost::default_rules().collect(),
         };
         lines
-            .iter()
+            .into_iter()
             .map(|line| Setting::read(line).expect("a rule of the model"))
     }
 }

@@ -4,8 +4,8 @@
 use super::entry::{Entry, RuleSet};
 use super::fixes::TRUNK;
 use super::lookup::find;
-use super::overflow;
 use super::pairs::reasons;
+use super::{fencepost, overflow};
 use crate::property_id::extended::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
@@ -321,14 +321,18 @@ impl Entry {
             return Some(cause);
         }
         let name = overflow::original(name);
-        extended_cause(name, self.rules_name(rules)).or_else(|| {
+        let mut cause = extended_cause(name, self.rules_name(rules)).or_else(|| {
             let known = KnownBreak::of(name, rules)?;
             Some(Cause {
                 says: known.says,
                 reported: known.reported,
                 remedy: remedy(name, rules),
             })
-        })
+        })?;
+        if self.is_on_fencepost() {
+            cause.says = fencepost::cause(name).unwrap_or(cause.says);
+        }
+        Some(cause)
     }
 
     /// Scenario lines that remove the causes of the known violations.

@@ -5,6 +5,8 @@ mod catalogue;
 mod combination;
 mod compat;
 mod entry;
+#[doc(hidden)]
+pub mod fencepost;
 mod file_format;
 mod fixes;
 mod known_violations;

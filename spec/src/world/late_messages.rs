@@ -2,9 +2,10 @@
 
 use super::{State, World};
 use crate::client::Outcome;
-use crate::message::Message;
+use crate::message::{Message, TxnOffsetCommit};
 use crate::partition::ParkedRequest;
 use crate::types::Ghost;
+use crate::types::TransactionVersion::Tv1;
 
 /// A kind of late message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,6 +16,29 @@ pub(crate) enum Late {
 }
 
 impl World {
+    /// Whether `repair.connection_fence` drops the message. This is what [`crate::connections`] shows that the fence achieves.
+    pub(crate) fn is_fenced(&self, state: &State, message: &Message) -> bool {
+        if !self.rules.repairs().connection_fence {
+            return false;
+        }
+        // An abandoned write has no retry that would retire its connection.
+        let is_retried = |request: TxnOffsetCommit| {
+            let sender = state
+                .producers
+                .get(usize::from(request.correlation.producer.0));
+            request.version == Tv1 && sender.is_some_and(|producer| !producer.ghost_gave_up)
+        };
+        let is_covered = match (*message, awaiting_write(state, message)) {
+            (Message::EndTxn(request), _) => request.version == Tv1,
+            (Message::AddPartitionsToTxn(_) | Message::AddOffsetsToTxn(_), _) => true,
+            (Message::TxnOffsetCommit(request), _) => is_retried(request),
+            // Nor can a copy wait until the next transaction, because our broker lets no marker overtake its verification.
+            (_, Some(ParkedRequest::TxnOffsetCommit(request))) => is_retried(request),
+            (_, _) => false,
+        };
+        is_covered && self.lateness(state, message).is_some()
+    }
+
     /// `None` if the message is in time.
     pub(crate) fn lateness(&self, state: &State, message: &Message) -> Option<Late> {
         let sender = |ghost: Ghost| {
@@ -34,17 +58,8 @@ impl World {
             Message::Produce(request) => (Late::Write, is_ending(request.ghost)),
             Message::TxnOffsetCommit(request) => (Late::Write, is_ending(request.ghost)),
             // The write that waits for this response would be appended now.
-            Message::VerifyAnswer {
-                partition,
-                identity,
-                sequence,
-                ..
-            } => {
-                let parked = &state.partitions[usize::from(partition.0)].parked;
-                let mut writes = parked.iter().map(|parked| parked.request);
-                let write = writes
-                    .find(|write| (write.identity(), write.sequence()) == (*identity, *sequence));
-                let ghost = match write? {
+            Message::VerifyAnswer { .. } => {
+                let ghost = match awaiting_write(state, message)? {
                     ParkedRequest::Produce(request) => request.ghost,
                     ParkedRequest::TxnOffsetCommit(request) => request.ghost,
                 };
@@ -61,4 +76,20 @@ impl World {
         };
         is_late.then_some(kind)
     }
+}
+
+/// The write that waits for this message, if that is a verification response.
+fn awaiting_write(state: &State, message: &Message) -> Option<ParkedRequest> {
+    let Message::VerifyAnswer {
+        partition,
+        identity,
+        sequence,
+        ..
+    } = *message
+    else {
+        return None;
+    };
+    let parked = &state.partitions[usize::from(partition.0)].parked;
+    let mut writes = parked.iter().map(|parked| parked.request);
+    writes.find(|write| (write.identity(), write.sequence()) == (identity, sequence))
 }

@@ -16,6 +16,7 @@ mod command_config;
 mod conform;
 mod crashes;
 mod defects;
+mod differences;
 mod docs;
 mod evidence;
 mod explorer;

@@ -108,6 +108,11 @@ impl RulesArg {
         }
     }
 
+    /// Whether it selects the rules of our broker.
+    pub fn is_fencepost(self) -> bool {
+        self.variant() == Some("fencepost")
+    }
+
     /// The rule sets meant.
     pub fn sets(self) -> Vec<RuleSet> {
         match self {

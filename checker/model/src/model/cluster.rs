@@ -44,7 +44,10 @@ impl Model for Cluster {
 
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
-        Self::new(entry, target.rules, mutant)
+        let mut model = Self::new(entry, target.rules, mutant);
+        target.apply_our_rules(&mut model.leader.rules.protocol);
+        target.apply_our_rules(&mut model.leader.world.rules);
+        model
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

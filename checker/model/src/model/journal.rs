@@ -71,6 +71,7 @@ impl Model for Node {
                 guard_off(&mut node.rules);
             }
         }
+        target.apply_our_rules(&mut node.rules.protocol);
         Self::new(node.scenario, node.rules)
     }
 

@@ -40,7 +40,12 @@ impl Model for Replicas {
 
     fn build(entry: &Entry, target: Target) -> Self {
         let mutant = MUTANTS.iter().find(|it| Some(it.id) == target.mutant_id());
-        Self::new(entry, target.rules, mutant)
+        let mut model = Self::new(entry, target.rules, mutant);
+        target.apply_our_rules(&mut model.world.rules);
+        if target.has_our_rules {
+            model.scenario.faults.make_elections_clean();
+        }
+        model
     }
 
     fn assumptions(&self) -> Vec<&'static str> {

@@ -8,8 +8,8 @@ use crate::run;
 use crate::select::Run;
 use fencepost_spec::extended::{Id, WITH_LASSOS};
 use fencepost_spec::fault::AllBudgets;
-use fencepost_spec::rules::Setting;
-use fencepost_spec::scenario::{Entry, Granularity, RuleSet};
+use fencepost_spec::rules::{Rules, Setting};
+use fencepost_spec::scenario::{Entry, Granularity, RuleSet, fencepost};
 
 /// A scenario under a rule set, optionally with a mutant.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +21,8 @@ pub struct Target {
     pub disabled_guard: Option<&'static str>,
     /// Whether liveness is checked on fair cycles. Retriable errors are then sent instead of delaying the request.
     pub fair: bool,
+    /// Whether a model other than the protocol model has our broker's rules. A protocol scenario says that itself.
+    pub has_our_rules: bool,
 }
 
 impl From<Run> for Target {
@@ -37,6 +39,27 @@ impl Target {
             mutant: None,
             disabled_guard: None,
             fair: false,
+            has_our_rules: false,
+        }
+    }
+
+    /// The inverse of [`Self::rules_word`]; `None` if the scenario does not run under these rules.
+    pub fn under(scenario: Scenario, word: &str) -> Option<Self> {
+        let mut sets = scenario.rule_sets();
+        if let Some(rules) = RuleSet::parse(word) {
+            return sets
+                .find(|it| *it == rules)
+                .map(|it| Self::new(scenario, it));
+        }
+        let mut ours = Self::all(scenario, RulesArg::Fencepost);
+        ours.find(|target| target.rules_word() == word)
+    }
+
+    /// Its rules in a trace or URL, beside the scenario's key.
+    pub fn rules_word(self) -> &'static str {
+        match self.has_our_rules {
+            true => fencepost::name(self.rules),
+            false => self.rules.name(),
         }
     }
 
@@ -55,7 +78,17 @@ impl Target {
         let sets = scenario
             .rule_sets()
             .filter(move |rules| applies && selected.sets().contains(rules));
-        sets.map(move |rules| Self::new(scenario, rules).edited(|it| selected.applied_to(it)))
+        sets.map(move |rules| Self {
+            has_our_rules: selected.is_fencepost() && scenario.entry().is_none(),
+            ..Self::new(scenario, rules).edited(|it| selected.applied_to(it))
+        })
+    }
+
+    /// Changes the rules of the actors in a model other than the protocol model, if this target has our broker's.
+    pub(super) fn apply_our_rules(self, rules: &mut Rules) {
+        if self.has_our_rules {
+            fencepost::apply_to_actors(rules);
+        }
     }
 
     /// Fails if the mutant belongs to another model.
@@ -129,7 +162,7 @@ impl Target {
     /// The value of `--rules` that selects it.
     pub fn rules_name(self) -> &'static str {
         let entry = self.scenario.entry();
-        entry.map_or(self.rules.name(), |it| it.rules_name(self.rules))
+        entry.map_or(self.rules_word(), |it| it.rules_name(self.rules))
     }
 
     pub fn mutant_id(self) -> Option<&'static str> {
@@ -191,6 +224,9 @@ impl Target {
 
     /// The properties that the unmodified rules are known to violate.
     pub fn known_violations(self) -> Vec<Id> {
+        if self.has_our_rules && fencepost::cause(self.scenario.name).is_none() {
+            return Vec::new();
+        }
         let ids = self.scenario.known_violations(self.rules).into_iter();
         ids.filter(|id| !self.fair || WITH_LASSOS.contains(id))
             .collect()

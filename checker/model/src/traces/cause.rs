@@ -3,8 +3,8 @@
 use super::execution::Execution;
 use crate::model::{Mutant, Target};
 use fencepost_spec::extended::Id;
-use fencepost_spec::scenario::overflow;
 use fencepost_spec::scenario::pairs::reasons;
+use fencepost_spec::scenario::{fencepost, overflow};
 use std::fmt;
 
 pub struct Cause {
@@ -60,9 +60,10 @@ impl Cause {
         let name = target.scenario.key();
         let mechanism = of_scenario(name).or_else(|| of_scenario(overflow::original(name)));
         let Some((entry, rules)) = target.entry() else {
+            let ours = fencepost::cause(name).filter(|_| target.has_our_rules);
             return Some(Self {
                 mechanism,
-                ..Self::new(target.scenario.description, &[])
+                ..Self::new(ours.unwrap_or(target.scenario.description), &[])
             });
         };
         let (text, reference) = match entry.strike() {

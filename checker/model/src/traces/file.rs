@@ -62,14 +62,10 @@ impl Trace {
             .filter(|scenario| !scenario.entry().is_some_and(is_released))
         {
             Some(scenario) => {
-                let find = |name: &str| {
-                    scenario
-                        .rule_sets()
-                        .find(|it| Some(*it) == RuleSet::parse(name))
-                };
-                let rules = parts.named("rules", find, scenario.rule_sets().map(RuleSet::name))?;
+                let find = |word: &str| Target::under(scenario, word);
+                let target = parts.named("rules", find, scenario.rule_sets().map(RuleSet::name))?;
                 let lines = parts.actions.iter().map(|(at, it)| (*at, it.to_string()));
-                (Target::new(scenario, rules), lines.collect())
+                (target, lines.collect())
             }
             // The protocol model has a vocabulary, which distinguishes a typo from an action that is not enabled.
             None => {
@@ -149,7 +145,7 @@ impl fmt::Display for Trace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "story: {}", self.description)?;
         writeln!(f, "scenario: {}", self.target.scenario.key())?;
-        writeln!(f, "rules: {}", self.target.rules.name())?;
+        writeln!(f, "rules: {}", self.target.rules_word())?;
         writeln!(f, "mutant: {}", self.target.mutant_id().unwrap_or("none"))?;
         writeln!(f, "expect: {}\n", self.expect)?;
         self.lines

@@ -8,11 +8,11 @@ use crate::fault::{Budgets, ExtendedBudgets, ExtendedFault, Fault};
 use crate::property_id::extended::{Id, PROPERTIES};
 use crate::rules::{NoSetting, Setting};
 use crate::scenario::entry::Definition;
-use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing, is_shipped};
+use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
 use crate::scenario::known_violations::on_trunk;
 use crate::scenario::lookup::find;
 use crate::scenario::seed::Seed;
-use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario};
+use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario, fencepost};
 use crate::spelling;
 use crate::syntax::Unreadable;
 use crate::types::IsolationLevel;
@@ -208,10 +208,7 @@ impl Definition {
     pub(super) fn select_fencepost(&mut self, sets: Vec<RuleSet>) {
         let known = |set| {
             let origin = find(self.like?)?;
-            origin
-                .remedy(set)
-                .is_none_or(|remedy| !is_shipped(&remedy))
-                .then(|| origin.known_violations(set))
+            (!fencepost::repairs(origin, set)).then(|| origin.known_violations(set))
         };
         self.runs = sets
             .into_iter()

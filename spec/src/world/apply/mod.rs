@@ -26,6 +26,9 @@ impl World {
     ) -> Step {
         match *action {
             Action::Deliver { message, broker } if take_message(state, &message) => {
+                if self.is_fenced(state, &message) {
+                    return Step::Handled;
+                }
                 self.deliver(ctx, state, &message, broker, out)
             }
             Action::Deliver { .. } => Step::NotEnabled,

@@ -39,6 +39,9 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     let known: Vec<_> = report.violations().filter(|it| it.known).collect();
     if args.is_of_all() && mutant.is_none() && !known.is_empty() {
         out += &match args.profile {
+            CheckProfile::Default | CheckProfile::Nightly if args.rules.is_fencepost() => {
+                remaining(&known)
+            }
             CheckProfile::Default | CheckProfile::Nightly => by_scenario(&known),
             CheckProfile::Pairs | CheckProfile::Triples => by_cause(&known),
         };
@@ -285,11 +288,28 @@ fn by_scenario(known: &[&Violation]) -> String {
     out
 }
 
-fn by_cause(known: &[&Violation]) -> String {
+fn grouped_by_cause<'a>(known: &[&'a Violation]) -> BTreeMap<String, Vec<&'a Violation>> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for violation in known {
         groups.entry(cause(violation)).or_default().push(*violation);
     }
+    groups
+}
+
+/// Every cause of our broker's violations, under any rule set.
+fn remaining(known: &[&Violation]) -> String {
+    let mut out = "\nViolations that our broker has, by cause:\n".to_owned();
+    for (cause, group) in grouped_by_cause(known) {
+        let scenarios = group.iter().map(|it| it.target().scenario.name);
+        let scenarios = Vec::from_iter(BTreeSet::from_iter(scenarios)).join(", ");
+        out += &wrap::after("  ", &format!("{cause}."));
+        out += &wrap::after("    ", &format!("{scenarios}: {}", properties(&group)));
+    }
+    out
+}
+
+fn by_cause(known: &[&Violation]) -> String {
+    let groups = grouped_by_cause(known);
     let mut out = "\nKnown violations, by cause:\n".to_owned();
     for (cause, group) in groups.iter().filter(|(cause, _)| !cause.is_empty()) {
         out += &format!(

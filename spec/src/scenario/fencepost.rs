@@ -1,0 +1,352 @@
+//! The one description of our broker: how it differs from Kafka 4.4.0, and which violations it still has.
+//!
+//! `--rules fencepost`, lockstep and `replay --on impl` read it. Tests compare it with the "Fencepost:" entries of
+//! `docs/results/kafka-violations.md`, and reproduce each [`Limit`] on the broker.
+
+use super::{Entry, RuleSet, overflow};
+use crate::client::Workload;
+use crate::fault::ExtendedFault::{
+    LateCallback, OffsetsFailOver, UnexpectedError, UnreplicatedTail,
+};
+use crate::fault::{AnyFault, Fault};
+use crate::rules::{Rules, Setting};
+use crate::types::TransactionVersion::Tv2;
+use Scope::{Adapted, DefaultFix, Node, Optional, StateMachines};
+
+/// A rule that our broker has instead of Kafka's.
+#[derive(Clone, Copy, Debug)]
+pub struct Difference {
+    /// The rule and our value as `--rule` takes them, or else the name of an [`Adapted`] difference.
+    pub rule: &'static str,
+    /// How the two brokers differ.
+    pub reason: &'static str,
+    /// What implements it.
+    pub scope: Scope,
+    /// The experiments on Kafka whose outcome it changes.
+    pub findings: &'static [&'static str],
+}
+
+/// What implements a difference, which decides how lockstep treats it.
+#[derive(Clone, Copy, Debug)]
+pub enum Scope {
+    /// The state machines always have it. It can affect the runs that the function selects.
+    StateMachines(fn(&Entry, RuleSet) -> bool),
+    /// The broker always turns it on, but the state machines can follow a trace of Kafka without it.
+    DefaultFix,
+    /// `transaction.protocol.fixes.enable` turns it on.
+    Optional,
+    /// The node around the state machines has it, so lockstep does not.
+    Node,
+    /// Lockstep adapts or excludes the steps that it affects. These rules have the same effect.
+    Adapted(&'static [&'static str]),
+}
+
+impl Difference {
+    /// Its rules for a broker with the default settings.
+    pub fn default_rules(&'static self) -> &'static [&'static str] {
+        match self.scope {
+            StateMachines(_) | DefaultFix | Node => std::slice::from_ref(&self.rule),
+            Optional => &[],
+            Adapted(rules) => rules,
+        }
+    }
+}
+
+/// The replicas model has it in its `-fixed` scenarios.
+pub const COMPACTION: Difference = Difference {
+    rule: "storage.compact_after_replicas=on",
+    reason: "a lagging Kafka replica can miss a compacted marker, and Fencepost's replicas cannot",
+    scope: StateMachines(|entry, rules| {
+        has(entry, rules, Fault::Compaction) && entry.scenario(rules).follower
+    }),
+    findings: &["compacted_marker", "compacted_tombstone"],
+};
+
+/// Lockstep also excludes a request to the deposed group coordinator.
+pub const DEPOSED_GROUP: Difference = Difference {
+    rule: "repair.group_confirms_leadership=on",
+    reason: "a deposed Kafka group coordinator serves OffsetFetch, and Fencepost's needs a quorum",
+    scope: StateMachines(|entry, rules| has(entry, rules, OffsetsFailOver)),
+    findings: &[],
+};
+
+/// `--rules fencepost` makes these elections clean.
+pub const UNCLEAN_ELECTION: Difference = Difference {
+    rule: "unclean.leader.election.enable=true",
+    reason: "Fencepost's Raft cluster never elects a replica that lacks a committed record, so only its state machines take this step",
+    scope: Adapted(&[]),
+    findings: &["unclean_election"],
+};
+
+/// The consumer group model has it in its `-fixed` scenario.
+pub const LAGGING_MEMBER: Difference = Difference {
+    rule: "lagging_member_commits=own-partitions",
+    reason: "Kafka lets a KIP-848 member behind the group epoch commit any partition, and Fencepost only those that it holds (F8)",
+    scope: Adapted(&[]),
+    findings: &["two_revocations"],
+};
+
+/// Only an arbitrary client meets it.
+pub const KEEP_PREPARED: Difference = Difference {
+    rule: "keep_prepared_txn=tv2-only",
+    reason: "the model accepts keepPreparedTxn with TV1, which KIP-939 does not specify, and Fencepost rejects it",
+    scope: Adapted(&[]),
+    findings: &[],
+};
+
+/// Lockstep applies it only where it changes a result, so that other runs keep the states of `check`.
+pub const SNAPSHOTS: Difference = Difference {
+    rule: "producer_snapshot=complete",
+    reason: "after a restart Kafka knows only the last batch of each producer in its snapshot, and Fencepost all that the log has",
+    scope: Adapted(&["repair.snapshot_keeps_batches=on"]),
+    findings: &[],
+};
+
+/// Lockstep excludes the steps of this fault.
+pub const ONE_THREAD: Difference = Difference {
+    rule: "paused-handler=0",
+    reason: "one thread runs Fencepost's handlers and timers, so none can pause halfway",
+    scope: Adapted(&[
+        "repair.timeout_rechecks_transaction=on",
+        "repair.fence_is_exclusive=on",
+        "repair.prepare_stays_pending=on",
+    ]),
+    findings: &[],
+};
+
+const CONNECTION_FENCE: Difference = Difference {
+    rule: "repair.connection_fence=on",
+    reason: "our broker closes the connection of a TV1 request whose retry it has served",
+    scope: Node,
+    findings: &[],
+};
+
+const NO_GUARD: &str =
+    "our broker handles verifications and markers in order, so it needs no verification guard";
+
+/// Every difference that a model can show.
+pub const DIFFERENCES: &[Difference] = &[
+    Difference {
+        rule: "markers.drop_leaderless=off",
+        reason: "Kafka drops the marker of a leaderless partition, and Fencepost retries it",
+        scope: StateMachines(|entry, rules| has(entry, rules, Fault::Leaderless)),
+        findings: &["leaderless"],
+    },
+    COMPACTION,
+    Difference {
+        rule: "client.drain_before_bump=on",
+        reason: "Kafka's idempotent producer renumbers batches that are in flight, and Fencepost's waits for them",
+        scope: StateMachines(|entry, rules| {
+            let is_idempotent = |workload: &Workload| workload.transactional_id.is_none();
+            entry.scenario(rules).workloads.iter().any(is_idempotent)
+        }),
+        findings: &[],
+    },
+    Difference {
+        rule: "client.end_waits_for_registration=on",
+        reason: "the EndTxn of Kafka's producer can overtake its first batch, and that of Fencepost's cannot",
+        scope: StateMachines(|entry, rules| entry.rules(rules).transaction_version == Tv2),
+        findings: &[],
+    },
+    Difference {
+        rule: "repair.retry_needs_tv2=on",
+        reason: "Kafka can return the epoch of a TV1 successor to a fenced instance's EndTxn v5, and Fencepost rejects the request",
+        scope: StateMachines(|entry, rules| {
+            entry.rules(rules).upgrade || has(entry, rules, Fault::Stranger)
+        }),
+        findings: &["zombie_abort"],
+    },
+    Difference {
+        rule: "later.load_waits_for_high_watermark=on",
+        reason: "Kafka's coordinator loads unreplicated records, and Fencepost's only committed ones",
+        scope: StateMachines(|entry, rules| has(entry, rules, UnreplicatedTail)),
+        findings: &["unreplicated_commit", "unreplicated_begin"],
+    },
+    Difference {
+        rule: "repair.callbacks_check_epoch=on",
+        reason: "Kafka runs the callbacks of an earlier coordinator epoch, and Fencepost ignores them",
+        scope: StateMachines(|entry, rules| has(entry, rules, LateCallback)),
+        findings: &[],
+    },
+    Difference {
+        rule: "repair.internal_errors_are_retried=on",
+        reason: "after a rare error Kafka drops a completion or serves a partial load, and Fencepost does not",
+        scope: StateMachines(|entry, rules| has(entry, rules, UnexpectedError)),
+        findings: &[],
+    },
+    DEPOSED_GROUP,
+    Difference {
+        rule: "repair.coordinator_confirms_leadership=on",
+        reason: "our coordinator responds only after a quorum has confirmed its leadership",
+        scope: Node,
+        findings: &["stale_verification", "stale_rejection", "failed_completion"],
+    },
+    CONNECTION_FENCE,
+    Difference {
+        rule: "assume.no_late_marker=on",
+        reason: "our node writes its own markers at once, and a shard discards one that others have overtaken",
+        scope: Node,
+        findings: &["duplicate_marker"],
+    },
+    Difference {
+        rule: "repair.guard_only_for_tv1=on",
+        reason: NO_GUARD,
+        scope: Node,
+        findings: &["expired_batch"],
+    },
+    Difference {
+        rule: "repair.entry_version_follows_epoch=on",
+        reason: NO_GUARD,
+        scope: Node,
+        findings: &["mixed_versions"],
+    },
+    Difference {
+        rule: "repair.log_has_no_size_limit=on",
+        reason: "our transaction log accepts a record of any size",
+        scope: Node,
+        findings: &[],
+    },
+    optional("repair.bump_needs_mapping=on", &["expired_id"]),
+    optional("repair.entry_version_follows_epoch=on", &[]),
+    optional(
+        "end_txn.cell=tv2:complete_abort:commit:retry:TRANSACTION_ABORTABLE",
+        &["late_commit"],
+    ),
+    optional("log.refused_completion_clears_pending=off", &[]),
+    optional("repair.guard_only_for_tv1=on", &[]),
+    default_fix("init.ongoing_compares_epoch=on", &["late_bump"]),
+    default_fix("log.log_last_epoch=on", &["retried_bump"]),
+    default_fix("repair.aborting_bump_can_be_retried=on", &["aborting_bump"]),
+    default_fix(
+        "repair.last_bump_can_be_retried=on",
+        &["retried_last_bump", "retried_rotation"],
+    ),
+    default_fix("repair.retried_bump_keeps_outcome=on", &["bump_copy"]),
+    default_fix("repair.sequence_follows_state=on", &["late_duplicate"]),
+    UNCLEAN_ELECTION,
+    LAGGING_MEMBER,
+    KEEP_PREPARED,
+    SNAPSHOTS,
+    ONE_THREAD,
+];
+
+const fn default_fix(rule: &'static str, findings: &'static [&'static str]) -> Difference {
+    Difference {
+        rule,
+        reason: "Kafka rejects a healthy producer without these, and Fencepost does not",
+        scope: DefaultFix,
+        findings,
+    }
+}
+
+const fn optional(rule: &'static str, findings: &'static [&'static str]) -> Difference {
+    Difference {
+        rule,
+        reason: "`transaction.protocol.fixes.enable` selects it",
+        scope: Optional,
+        findings,
+    }
+}
+
+fn has(entry: &Entry, rules: RuleSet, fault: impl Into<AnyFault>) -> bool {
+    entry.budgets(rules).left(fault.into()) > 0
+}
+
+/// The value of `--rules` for our broker under a rule set.
+pub fn name(rules: RuleSet) -> &'static str {
+    match rules {
+        RuleSet::Tv1 => "fencepost-tv1",
+        RuleSet::Tv2 => "fencepost",
+        RuleSet::Upgrade => "fencepost-upgrade",
+    }
+}
+
+/// The rules of `--rules fencepost`.
+pub(super) fn default_rules() -> impl Iterator<Item = &'static str> {
+    let rules = DIFFERENCES.iter().flat_map(Difference::default_rules);
+    rules.copied()
+}
+
+/// Gives our broker's rules to the actors of a model that has its own storage, replication and elections.
+pub fn apply_to_actors(rules: &mut Rules) {
+    let fixes = DIFFERENCES.iter();
+    let fixes = fixes.filter(|difference| matches!(difference.scope, DefaultFix));
+    for difference in fixes.chain([&CONNECTION_FENCE]) {
+        let setting = Setting::read(difference.rule).expect("a rule of the model");
+        setting.apply(rules);
+    }
+}
+
+/// Whether our rules remove every cause of this run's known violations.
+pub(super) fn repairs(entry: &Entry, rules: RuleSet) -> bool {
+    let is_removed = |line: &str| match line.trim_start_matches("rule: ") {
+        // Confirming the leadership replaces both.
+        "routing: shared" | "log.refused_completion_clears_pending=off" => true,
+        // The connection fence stops the late copy of any request but Produce, and no write that its client has given up.
+        "assume.no_late_coordinator_request=on" => true,
+        "assume.no_late_write=on" => {
+            !has(entry, rules, Fault::GiveUp) && !has(entry, rules, Fault::ResendBatch)
+        }
+        line => default_rules().any(|rule| rule == line),
+    };
+    let remedy = entry.remedy(rules);
+    remedy.is_some_and(|remedy| remedy.split(';').all(is_removed))
+}
+
+/// The cause of a violation that our broker has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Limit {
+    /// As on Kafka (KIP-664).
+    OperatorAbort,
+    /// As on Kafka. A correct cluster causes no such rejection, but an operator's marker can.
+    AbandonedMarker,
+    /// Only TxnOffsetCommit v6 has topic IDs.
+    RecreatedTopic,
+    /// The operator has traded durability for speed.
+    NoFsync,
+    /// As on Kafka (KAFKA-12671).
+    NoVerification,
+    /// The connection fence cannot tell it from a healthy write.
+    AbandonedWrite,
+}
+
+/// Each limit, the built-in scenario that shows it, and a sentence for reports.
+pub const LIMITS: [(Limit, &str, &str); 6] = [
+    (
+        Limit::OperatorAbort,
+        "operator",
+        "An operator aborts on one partition a transaction that the coordinator commits",
+    ),
+    (
+        Limit::AbandonedMarker,
+        "unexpected-error",
+        "A partition rejects a marker as outdated, as after an operator's marker with a higher epoch, and the coordinator abandons it",
+    ),
+    (
+        Limit::RecreatedTopic,
+        "group-deleted-topic-by-name",
+        "An operator recreates a topic, and TxnOffsetCommit before v6 commits the old topic's offset for it",
+    ),
+    (
+        Limit::NoFsync,
+        "fsync-never-power-cut",
+        "With fsync=never, a power loss discards acknowledged writes",
+    ),
+    (
+        Limit::NoVerification,
+        "hanging",
+        "With transaction.partition.verification.enable=false, a late TV1 batch opens a hanging transaction",
+    ),
+    (
+        Limit::AbandonedWrite,
+        "connections-unprotected",
+        "A TV1 client abandons a write on a separate connection and keeps its epoch, so the write joins its next transaction",
+    ),
+];
+
+/// Why our broker violates a property in this built-in scenario, if that shows one of its limits.
+pub fn cause(scenario: &str) -> Option<&'static str> {
+    let scenario = overflow::original(scenario);
+    let limit = LIMITS.iter().find(|(_, name, _)| *name == scenario);
+    limit.map(|(.., cause)| *cause)
+}

@@ -1,0 +1,225 @@
+//! Compares the list of our broker's differences and limits with the manual, with `check --rules fencepost` and with the broker.
+
+use std::collections::BTreeSet;
+
+use fencepost_broker::test_support::{self, Client, requests};
+use fencepost_conformance::suite::wire::TransactionResult::{Abort, Commit};
+use fencepost_conformance::suite::wire::{
+    Batch, Connection, ErrorCode, GroupMember, IsolationLevel, Marker, Producer, TopicPartition,
+    TxnOffsetCommit,
+};
+use fencepost_model::args::RulesArg;
+use fencepost_model::defects::DEFECTS;
+use fencepost_model::model::{SCENARIOS, Target};
+use fencepost_spec::scenario::Profile;
+use fencepost_spec::scenario::fencepost::{DIFFERENCES, LIMITS, Limit, Scope};
+use fencepost_storage::{Fsync, Options, SimDisk};
+use fencepost_tests::cpu;
+use fencepost_tests::program::program;
+use fencepost_tests::serve::Serve;
+
+use crate::support::{fencepost, json, root};
+use crate::txn::fixture::{Fixture, eventually};
+
+const ID: &str = "shop";
+
+fn manual() -> String {
+    std::fs::read_to_string(root().join("docs/results/kafka-violations.md")).unwrap()
+}
+
+/// `findings::on_fencepost` checks the same entries against the experiments.
+#[test]
+fn the_manual_has_the_entries_that_follow_from_the_list() {
+    let page = manual();
+    let mut unmentioned = BTreeSet::from_iter(DIFFERENCES.iter().flat_map(|it| it.findings));
+    for line in page.lines() {
+        let Some((evidence, entry)) = line.split_once(" Fencepost: ") else {
+            continue;
+        };
+        let finding = evidence.split(['=', '`']).nth(2).expect(line);
+        let difference = DIFFERENCES.iter().find(|it| it.findings.contains(&finding));
+        let expected = match difference.map(|it| it.scope) {
+            None => "as Kafka.",
+            Some(Scope::Optional) => "as Kafka; with the setting, ",
+            Some(_) => "unaffected.",
+        };
+        assert!(entry.starts_with(expected), "{finding}: {entry}");
+        unmentioned.retain(|it| **it != finding);
+    }
+    assert!(unmentioned.is_empty(), "{unmentioned:?}");
+    for (_, scenario, cause) in LIMITS {
+        let row = format!("| `{scenario}` | {cause} |");
+        assert!(
+            page.replace('`', "").contains(&row.replace('`', "")),
+            "{row}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn our_rules_have_a_defect_of_kafka_only_if_the_manual_says_so() {
+    let _cores = cpu::reserve(1);
+    let page = manual();
+    for defect in DEFECTS.iter() {
+        let heading = format!("\n### {}. ", defect.number);
+        let section = page.split(&heading).nth(1).unwrap().split("\n##").next();
+        let Some((_, entry)) = section.unwrap().split_once(" Fencepost: ") else {
+            continue;
+        };
+        let rules = format!("fencepost-{}", defect.rules).replace("-tv2", "");
+        let output = fencepost(&["check", defect.scenario, "--rules", &rules, "--json"]);
+        let is_shared = entry.starts_with("as Kafka");
+        let expected = if is_shared { "violated" } else { "holds" };
+        assert_eq!(json(&output)["runs"][0]["verdict"], expected, "{defect:?}");
+    }
+}
+
+/// `check --rules fencepost` fails for any other violation.
+#[test]
+fn the_limits_are_the_known_violations_of_our_rules() {
+    let ours = SCENARIOS.iter().filter(|scenario| {
+        let mut targets = Target::all(**scenario, RulesArg::Fencepost);
+        let is_ours = scenario.profile == Profile::Default || scenario.entry().is_none();
+        is_ours && targets.any(|target| !target.known_violations().is_empty())
+    });
+    assert_eq!(
+        BTreeSet::from_iter(ours.map(|scenario| scenario.name)),
+        BTreeSet::from_iter(LIMITS.map(|(_, scenario, _)| scenario))
+    );
+}
+
+#[test]
+fn the_broker_has_each_limit() {
+    let on_broker = |setting: Option<&str>, reproduce: fn(Fixture, TopicPartition)| {
+        let broker = Serve::start(program(), setting.as_slice()).unwrap();
+        let cluster = Fixture(broker.address());
+        reproduce(cluster, cluster.topic("orders", 1));
+    };
+    for (limit, ..) in LIMITS {
+        match limit {
+            Limit::OperatorAbort => on_broker(None, operator_abort),
+            // To `txn hanging`, every transaction of this broker is past its deadline.
+            Limit::AbandonedMarker => {
+                on_broker(Some("--set=clock.offset.ms=-3600000"), abandoned_marker)
+            }
+            Limit::RecreatedTopic => on_broker(None, recreated_topic),
+            Limit::NoFsync => {
+                assert!(loses_a_write(Fsync::Never) && !loses_a_write(Options::default().fsync))
+            }
+            Limit::NoVerification => on_broker(
+                Some("--set=transaction.partition.verification.enable=false"),
+                late_batch,
+            ),
+            Limit::AbandonedWrite => on_broker(None, abandoned_write),
+        }
+    }
+}
+
+fn abort_as_operator(cluster: Fixture, at: &TopicPartition, producer: Producer, epoch: i32) {
+    let marker = Marker {
+        producer,
+        result: Abort,
+        coordinator_epoch: epoch,
+        transaction_version: 0,
+        partition: at.clone(),
+    };
+    let error = cluster.connect().write_txn_markers(1, &marker);
+    assert_eq!(error.unwrap(), ErrorCode::NONE);
+}
+
+fn add(coordinator: &mut Connection, producer: Producer, at: &TopicPartition) {
+    eventually(|| {
+        let added = coordinator.add_partitions_to_txn(3, ID, producer, std::slice::from_ref(at));
+        (added.unwrap()[0].1 == ErrorCode::NONE).then_some(())
+    });
+}
+
+/// Aborts a transaction whose batch has not arrived.
+fn abort_without_batch(coordinator: &mut Connection, producer: Producer, at: &TopicPartition) {
+    add(coordinator, producer, at);
+    let ended = coordinator.end_txn(3, ID, producer, Abort);
+    assert_eq!(ended.unwrap().error, ErrorCode::NONE);
+}
+
+fn operator_abort(cluster: Fixture, orders: TopicPartition) {
+    let stock = cluster.topic("stock", 1);
+    let producer = cluster.begin_on(ID, &[orders.clone(), stock.clone()]);
+    abort_as_operator(cluster, &orders, producer, 0);
+    cluster.commit(ID, producer);
+    let first_markers = [orders, stock].map(|at| cluster.markers(&at)[0]);
+    assert_eq!(first_markers, [false, true]);
+}
+
+fn abandoned_marker(cluster: Fixture, orders: TopicPartition) {
+    abort_as_operator(cluster, &orders, cluster.init(ID), 1000);
+    let producer = cluster.begin(ID, &orders);
+    let reported = |state: &str, reason: &str| {
+        let row = &cluster.expect(1, "hanging --abort --min-age 0")["hanging"][0];
+        assert_eq!(row["state"], state);
+        assert!(row["reason"].to_string().contains(reason), "{row}");
+    };
+    reported("Ongoing", "past its timeout");
+    cluster.commit(ID, producer);
+    reported("PrepareCommit", "marker is overdue");
+}
+
+fn recreated_topic(cluster: Fixture, orders: TopicPartition) {
+    let (producer, mut connection) = (cluster.init(ID), cluster.connect());
+    let added = connection.add_offsets_to_txn(3, ID, producer, ID);
+    assert_eq!(added.unwrap(), ErrorCode::NONE);
+    assert_eq!(connection.delete_topic("orders").unwrap(), ErrorCode::NONE);
+    cluster.topic("orders", 1);
+    let commit = TxnOffsetCommit {
+        transactional_id: ID,
+        producer,
+        group_id: ID,
+        member: GroupMember::unknown(),
+        partition: orders.clone(),
+        offset: 7,
+    };
+    connection.txn_offset_commit(3, &commit).unwrap();
+    cluster.commit(ID, producer);
+    let committed = connection.offset_fetch(ID, &orders, true).unwrap();
+    assert_eq!(committed.offset, 7, "an offset in an empty topic");
+}
+
+/// Only a simulated disk can lose its power.
+fn loses_a_write(fsync: Fsync) -> bool {
+    (0..10).any(|seed| {
+        let options = Options {
+            fsync,
+            ..Options::default()
+        };
+        let mut broker = test_support::Fixture::on(SimDisk::new(seed), options, |_| {});
+        broker.create_topic("orders", 1);
+        broker.succeed(9, &requests::produce_value("orders", 0, "acknowledged"));
+        broker.disk.lose_power();
+        broker.restart();
+        let end = broker.succeed(7, &requests::list_offsets("orders", -1));
+        end.topics[0].partitions[0].offset == 0
+    })
+}
+
+fn late_batch(cluster: Fixture, orders: TopicPartition) {
+    let producer = cluster.init(ID);
+    abort_without_batch(&mut cluster.connect(), producer, &orders);
+    cluster.write(ID, producer, &orders);
+    let report = cluster.expect(1, "hanging");
+    assert_eq!(report["hanging"][0]["state"], "CompleteAbort");
+}
+
+fn abandoned_write(cluster: Fixture, orders: TopicPartition) {
+    let producer = cluster.init(ID);
+    let (mut stalled, mut coordinator) = (cluster.connect(), cluster.connect());
+    stalled.brokers().unwrap();
+    abort_without_batch(&mut coordinator, producer, &orders);
+    add(&mut coordinator, producer, &orders);
+    let batch = Batch::transactional(producer, 0, "abandoned");
+    stalled.produce(9, Some(ID), &orders, &batch).unwrap();
+    coordinator.end_txn(3, ID, producer, Commit).unwrap();
+    let log = coordinator.fetch(&orders, 0, IsolationLevel::ReadCommitted);
+    let batches = log.unwrap().batches;
+    let markers = batches.iter().map(|it| Some(it.control?.committed));
+    assert_eq!(Vec::from_iter(markers), [Some(false), None, Some(true)]);
+}
