@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use fencepost_broker::backup::{self, Error, Manifest, Network, Options, mebibytes};
+use fencepost_broker::backup::{self, Error, Manifest, Network, Options, format_bytes};
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_storage::{Disk, RealDisk};
@@ -66,11 +66,11 @@ pub(super) fn run(args: &Backup, json: bool) -> Result<Exit, Failure> {
         print_json(true, &fields)?;
     } else {
         let mut text = format!(
-            "{} holds generation {generation} of cluster {}: {}, of which {} were copied now.\n",
+            "{} holds generation {generation} of cluster {}.\nIt has {}, of which {} were copied now.\n",
             args.to.display(),
             shards[0].cluster_id.escape_debug(),
-            mebibytes(summary.total_bytes),
-            mebibytes(summary.copied_bytes.min(summary.total_bytes)),
+            format_bytes(summary.total_bytes),
+            format_bytes(summary.copied_bytes.min(summary.total_bytes)),
         );
         if shards.len() > 1 {
             text += &format!("Responses were held for at most {pause_ms} ms.\n");
@@ -163,8 +163,8 @@ impl Network for Sockets {
             self.reported = Instant::now();
             eprintln!(
                 "{} copied, {} left",
-                mebibytes(copied),
-                mebibytes(remaining)
+                format_bytes(copied),
+                format_bytes(remaining)
             );
         }
     }

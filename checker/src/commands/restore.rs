@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use fencepost::types::Timestamp;
-use fencepost_broker::backup::{self, Point, Verified, mebibytes};
+use fencepost_broker::backup::{self, Point, Verified, format_bytes};
 use fencepost_broker::node::timestamp;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::{print_json, print_text};
+use fencepost_model::wrap;
 use fencepost_storage::backup::{Target, is_ignorable};
 use fencepost_storage::{Disk, METADATA_TOPIC_ID, PartitionId, RealDisk};
 use itertools::Itertools;
@@ -48,7 +49,11 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
             match json {
                 true => print_json(false, &json!({ "corruption": error.to_string() }))?,
                 false => print_text(&format!(
-                    "This generation cannot be restored:\n{error}\nIf the cluster still runs, move these files away and take another backup. Otherwise choose an older generation with --list and --generation, or give up the unreadable records with --drop-corrupt-records.\n"
+                    "This generation cannot be restored:\n{error}\n{}",
+                    wrap::after(
+                        "",
+                        "If the cluster still runs, move these files away and take another backup. Otherwise choose an older generation with --list and --generation, or give up the unreadable records with --drop-corrupt-records."
+                    )
                 ))?,
             }
             return Ok(Exit::Finding);
@@ -63,23 +68,24 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
         .join("");
     let generation = backup.manifest.generation;
     text += &if dropped.is_empty() {
-        format!("Generation {generation} is intact. ")
+        format!("Generation {generation} is intact.\n")
     } else {
-        format!("The rest of generation {generation} is intact. ")
+        format!("The rest of generation {generation} is intact.\n")
     };
     text += &describe(&backup.manifest.shards, &topics, now);
     let mut fields = json!({ "generation": generation, "shards": backup.manifest.shards, "end_offsets": topics, "dropped_segments": dropped });
     if let Some(to) = args.to.as_ref().filter(|_| !args.dry_run) {
-        let (cluster, nodes) = restore(&backup, to, &args.peers, now)?;
+        let is_single_broker = backup.manifest.is_single_broker();
+        let (cluster, nodes) = restore(backup, to, &args.peers, now)?;
         text += "\nAdd your listener, security and other settings, and start:\n";
         text.extend(nodes.iter().map(|node| format!("  {}\n", node.command)));
-        if !backup.manifest.is_single_broker() {
+        if !is_single_broker {
             let members = nodes
                 .iter()
                 .filter_map(|node| node.member.as_ref())
                 .join(", ");
             text += &format!(
-                "The new cluster ID is {cluster}. Each shard has one voter ({members}); add the others with `fencepost cluster add`.\n"
+                "The new cluster ID is {cluster}.\nEach shard has one voter ({members}).\nAdd the others with `fencepost cluster add`.\n"
             );
             fields["cluster_id"] = json!(cluster);
         }
@@ -108,7 +114,7 @@ fn list(from: &Arc<dyn Disk>, json: bool) -> Result<Exit, Failure> {
     } else {
         let mut text = format!("generation  {:19}  {:>14}\n", "time (UTC)", "size");
         for generation in &catalog.generations {
-            let size = mebibytes(generation.total_bytes);
+            let size = format_bytes(generation.total_bytes);
             text += &format!(
                 "{:>10}  {:19}  {size:>14}\n",
                 generation.number,
@@ -134,12 +140,12 @@ fn utc(unix_ms: i64) -> String {
 }
 
 fn restore(
-    backup: &Verified,
+    backup: Verified,
     to: &Path,
     peers: &[String],
     now: Timestamp,
 ) -> Result<(String, Vec<Node>), Failure> {
-    let shards = &backup.manifest.shards;
+    let shards = backup.manifest.shards.clone();
     let peers = match peers {
         [] => shards
             .iter()
@@ -178,7 +184,7 @@ fn restore(
     });
     let cluster =
         backup::restore(backup, &targets.collect::<Result<Vec<_>, _>>()?, now).map_err(failed)?;
-    for point in shards {
+    for point in &shards {
         std::fs::rename(staged(point), to.join(name(point))).map_err(|error| {
             Failure::Usage(format!(
                 "cannot rename {}: {error}",
@@ -256,7 +262,7 @@ fn end_offsets(backup: &Verified) -> BTreeMap<&str, Vec<i64>> {
 fn describe(shards: &[Point], topics: &BTreeMap<&str, Vec<i64>>, now: Timestamp) -> String {
     let minutes = now.millis_since(Timestamp::from_millis(shards[0].unix_ms)) / 60_000;
     let mut text = format!(
-        "It was taken from cluster {}, {} h {} min ago; that time does not count towards retention.\n",
+        "It was taken from cluster {}, {} h {} min ago.\nThat time does not count towards retention.\n",
         shards[0].cluster_id.escape_debug(),
         minutes / 60,
         minutes % 60
@@ -276,7 +282,7 @@ fn describe(shards: &[Point], topics: &BTreeMap<&str, Vec<i64>>, now: Timestamp)
         .map(|id| format!("  {id:?}\n"))
         .join("");
     if !two_phase.is_empty() {
-        text += "\nThese two-phase transactions stay open. Commit one only if it was prepared before the backup, because it may otherwise lack records:\n";
+        text += "\nThese two-phase transactions stay open. Commit one only if it was prepared before\nthe backup, because it may otherwise lack records:\n";
         text += &two_phase;
     }
     text

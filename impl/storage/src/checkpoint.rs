@@ -244,7 +244,10 @@ fn take_log(from: &mut Bytes) -> Result<StoredLog, FormatError> {
         let epoch = epoch.ok_or(FormatError::Field("leader epoch"))?;
         log.epochs.push((epoch, take_offset(from)?));
     }
-    for _ in 0..take_count(from, SEGMENT_LEN)? {
+    let segments = take_count(from, SEGMENT_LEN)?;
+    // Most logs have one segment, and a first push would allocate four.
+    log.segments.reserve_exact(segments);
+    for _ in 0..segments {
         log.segments.push(Segment {
             base: take_offset(from)?,
             end: take_offset(from)?,

@@ -15,5 +15,5 @@ pub use directory::Catalog;
 pub use leaders::{Error, Network};
 pub use manifest::{Generation, Manifest};
 pub use restore::{Verified, list, restore, verify};
-pub use space::mebibytes;
+pub use space::format_bytes;
 pub use take::{Options, Summary, announce, take};

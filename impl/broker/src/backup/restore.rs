@@ -139,7 +139,7 @@ impl Verified {
 /// Fills one empty directory for each shard, whose only voter gets that peer address. They must not be used unless this succeeds.
 /// Returns the cluster ID for `cluster init --join`.
 pub fn restore(
-    backup: &Verified,
+    backup: Verified,
     targets: &[(Arc<dyn Disk>, String)],
     now: Timestamp,
 ) -> io::Result<String> {
@@ -166,9 +166,13 @@ pub fn restore(
         seconds,
     );
     let term = i32::try_from(term).map_err(io::Error::other)?;
+    // With many partitions, the backup's indexes and an open directory together would need too much memory.
+    drop(backup.contents);
+    for (copy, (disk, _)) in backup.copies.into_iter().zip(targets) {
+        copy.unpack(&Target::new(disk).disk(), term)?;
+    }
     for (point, (disk, _)) in shards.iter().zip(targets) {
         let disk = &Target::new(disk).disk();
-        backup.copies[usize::from(point.shard)].unpack(disk, term)?;
         let (mut storage, recovered) =
             Storage::open(disk.clone(), Options::default()).map_err(io::Error::other)?;
         let next_id = engine::producer_id_after_recovery(

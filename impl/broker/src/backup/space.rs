@@ -11,8 +11,12 @@ use super::prune::{Paths, Pruner, stored_bytes};
 /// A broker rejects writes once less than two journal files and its backlog would fit. This is four files of the default size.
 const BROKER_HEADROOM: u64 = 256 << 20;
 
-pub fn mebibytes(bytes: u64) -> String {
-    format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20))
+pub fn format_bytes(bytes: u64) -> String {
+    match bytes {
+        ..0x400 => format!("{bytes} B"),
+        0x400..0x10_0000 => format!("{:.1} KiB", bytes as f64 / 1024.0),
+        _ => format!("{:.1} MiB", bytes as f64 / 1024.0 / 1024.0),
+    }
 }
 
 pub(super) struct Space<'a> {
@@ -55,13 +59,13 @@ impl<'a> Space<'a> {
         let mut text = format!(
             "not enough space in {}: the backup has {} to copy, and the volume lacks {}",
             self.disk.display(""),
-            mebibytes(needed),
-            mebibytes(shortfall)
+            format_bytes(needed),
+            format_bytes(shortfall)
         );
         if self.headroom > Some(0) {
             text += &format!(
                 ". It leaves {} free, in case a broker uses the same volume",
-                mebibytes(BROKER_HEADROOM)
+                format_bytes(BROKER_HEADROOM)
             );
         }
         text

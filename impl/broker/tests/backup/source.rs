@@ -78,7 +78,7 @@ pub(crate) fn restore(
     now: Timestamp,
 ) -> io::Result<String> {
     backup::restore(
-        &backup::verify(from, generation, false)?,
+        backup::verify(from, generation, false)?,
         &[(to, String::new())],
         now,
     )

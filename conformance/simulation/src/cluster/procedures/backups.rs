@@ -130,7 +130,7 @@ fn restore(cluster: &mut Deployment, disk: &Arc<dyn Disk>) {
         .bed
         .monitor()
         .expect_consistency(cluster.bed.clock().now.as_millis());
-    backup::restore(&verified, &targets, cluster.bed.clock().now)
+    backup::restore(verified, &targets, cluster.bed.clock().now)
         .expect("an intact backup can be restored");
     for host in cluster.all_hosts() {
         cluster.bed.disks[&host].lose_power();
