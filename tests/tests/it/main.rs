@@ -21,6 +21,8 @@ mod docs;
 mod evidence;
 mod explorer;
 mod fixed;
+#[cfg(target_os = "linux")]
+mod hosts;
 mod json;
 mod kafka_classes;
 mod kafka_tools;

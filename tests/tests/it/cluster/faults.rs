@@ -1,6 +1,7 @@
 //! Java clients through kills, pauses and network partitions, checked by the history checker.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::thread::sleep;
@@ -146,8 +147,12 @@ pub(crate) fn start_load(cluster: &Cluster) -> Option<Load> {
 }
 
 pub(crate) fn assert_exactly_once(cluster: &Cluster, load: Load, rounds: usize) {
+    assert_history(load, || cluster.leader_address(), rounds);
+}
+
+pub(crate) fn assert_history(load: Load, leader: impl FnOnce() -> SocketAddr, rounds: usize) {
     let failures = load.failures();
-    let report = load.finish(|| cluster.leader_address()).unwrap();
+    let report = load.finish(leader).unwrap();
     println!(
         "{rounds} rounds: {} transactions committed, {failures} failed",
         report.committed()
