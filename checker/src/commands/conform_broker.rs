@@ -176,7 +176,7 @@ fn options(args: &Conform, broker: Option<Judge>) -> Result<Options, Failure> {
         ..Options::default()
     };
     if let Some(shard) = args.shard {
-        options.globs = shard.select(cases::selected_ids(&options).map_err(failure)?)?;
+        options.globs = shard.select(cases::assessed_ids(&options).map_err(failure)?)?;
     }
     Ok(options)
 }

@@ -46,6 +46,8 @@ pub use coverage::{Coverage, CoverageItems};
 pub use observer::{Observer, SharedObserver};
 pub use plan::{Batch, End, Fault, FaultKind, Plan, Processor, Producer, Transaction};
 pub use report::Counts;
+#[doc(hidden)]
+pub use shrink::minimise;
 pub use shrink::{Counterexample, shrink};
 pub use world::Outcome;
 

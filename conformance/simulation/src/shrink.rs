@@ -37,7 +37,7 @@ pub fn shrink(
 }
 
 /// Removes ever smaller ranges of a plan's parts for as long as it still `fails`.
-pub(crate) fn minimise<P>(
+pub fn minimise<P>(
     mut plan: P,
     mut tries: usize,
     parts: fn(&P) -> usize,

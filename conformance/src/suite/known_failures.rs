@@ -40,8 +40,8 @@ impl KnownFailures {
             if id.is_empty() {
                 continue;
             }
-            let walk = super::walk::named(id).is_some();
-            if !walk && !cases.iter().any(|case| case.id == id) {
+            let is_seeded = super::runner::seeded(id).is_some_and(|case| case.id == id);
+            if !is_seeded && !cases.iter().any(|case| case.id == id) {
                 return Err(UnreadableLine {
                     line: index + 1,
                     text: line.to_owned(),

@@ -36,6 +36,7 @@ mod trace_replay;
 mod versions;
 mod walk;
 mod watchdog;
+mod workload;
 
 pub use case::{Case, Level, Need, Requirement};
 pub use context::Exchange;
@@ -56,7 +57,9 @@ pub use probe::{
 pub use program::{assess_program, run_on_program};
 pub use report::{Format, UnknownFormat};
 pub use result::{Assessment, CaseResult, Report, Verdict};
-pub use runner::{Options, assess, other_levels, run, run_concurrently, run_on, selected_ids};
+pub use runner::{
+    Options, assess, assessed_ids, other_levels, run, run_concurrently, run_on, selected_ids,
+};
 pub use tour::{Command, UNDRIVEN, Undriven, is_toured};
 pub use trace_replay::{NotDrivable, plan, replay, replay_on};
 pub use walk::Walks;

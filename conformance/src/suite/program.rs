@@ -10,7 +10,7 @@ use super::case::{Case, Need};
 use super::error::SuiteError;
 use super::managed_broker::{Configuration, ManagedBroker};
 use super::result::{Assessment, CaseResult, Report};
-use super::runner::{Options, chosen, run_cases};
+use super::runner::{Options, assessed, run_cases};
 use super::walk::Walks;
 
 /// Starts `program`, which accepts the arguments of `fencepost serve`, and runs the selected cases concurrently.
@@ -42,7 +42,7 @@ pub fn assess_program(
     let mut groups: BTreeMap<Configuration, Vec<Case>> = BTreeMap::new();
     // The process comes first, and runs the walks even if it has no case.
     groups.insert(Configuration::OneNode, Vec::new());
-    for case in chosen(options)? {
+    for case in assessed(options)? {
         groups
             .entry(required_configuration(&case))
             .or_default()

@@ -7,6 +7,7 @@ use super::case::{Case, Level};
 use super::context::{Exchange, RunConfig, Stop, TestContext};
 use super::steps::coordinator::DEFAULT_TIMEOUT_MS;
 use super::steps::{cleanup, observe, setup};
+use super::workload;
 
 /// The result of running a case.
 pub(super) struct CaseRun {
@@ -54,7 +55,10 @@ fn allowing_for_timeout(stop: Stop, elapsed: Duration) -> Stop {
 
 /// Runs a case on its own thread. After the time limit, the thread is left to its socket timeout.
 pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseRun {
+    let is_workload = case.area() == workload::AREA;
     let (timeout, may_restart_slowly) = match case.level {
+        // It waits for a transaction timeout, and has limits of its own.
+        Level::Core if is_workload => (20, false),
         // 32,766 sequential epoch bumps, each with an fsync.
         Level::Slow => (20, false),
         Level::Fault if case.area() == "epoch" => (20, false),
@@ -71,7 +75,7 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
     let visibility = setting
         .verdicts
         .as_ref()
-        .map_or(Duration::ZERO, |_| setting.case_limit);
+        .map_or(Duration::ZERO, |_| setting.outcome_limit);
     let grace = case_limit + visibility + setting.timeout * 4;
     let (sender, receiver) = mpsc::channel();
     let thread = std::thread::Builder::new()
@@ -94,6 +98,10 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
                         )));
                         Vec::new()
                     });
+                // No other case tests what the workload does, so the guarantees are open unless it has finished.
+                if is_workload && stop.is_some() && !s.history.has_violation() {
+                    verdicts.could_not_read(case.id);
+                }
                 s.history.report(case.id, overdue, verdicts);
             }
             let left = cleanup::remove_resources(&mut s);

@@ -23,6 +23,7 @@ use super::result::{Assessment, CaseResult, Report, Verdict};
 use super::run_case::{CaseRun, run_case};
 use super::walk::{self, Walks};
 use super::watchdog::{GIVEN_UP, OUT_OF_TIME, Watchdog};
+use super::workload;
 
 /// Case selection and time limits.
 #[derive(Clone, Debug)]
@@ -115,7 +116,8 @@ pub fn run_on(
     )
 }
 
-/// As [`run_on`], and judges the guarantees. Cases therefore continue after a difference.
+/// As [`run_on`], and judges the guarantees. Cases therefore continue after a difference, and a run of the whole core
+/// level ends with a workload of concurrent clients.
 ///
 /// # Errors
 /// As [`run`].
@@ -126,7 +128,7 @@ pub fn assess(
     progress: impl FnMut(&CaseResult),
 ) -> Result<Assessment, SuiteError> {
     let verdicts = Arc::default();
-    let (broker, cases) = (bootstrap.clone(), chosen(options)?);
+    let (broker, cases) = (bootstrap.clone(), assessed(options)?);
     let report = run_cases(broker, cases, options, Some(&verdicts), at_once, progress)?;
     Ok(Assessment::new(report, &verdicts))
 }
@@ -153,6 +155,7 @@ pub(super) fn run_cases(
         bootstrap,
         timeout: options.timeout,
         case_limit: options.case_limit,
+        outcome_limit: options.case_limit,
         prefix: fresh_prefix(),
         apis: response.apis.clone(),
         transaction_version: response.transaction_version(),
@@ -166,7 +169,8 @@ pub(super) fn run_cases(
     let listed = super::all();
     let run_one = |case: Case| {
         // Walks and unlisted cases delete records, advance the clock, and need the model to choose their steps.
-        let is_judged = listed.iter().any(|other| other.id == case.id);
+        let is_judged =
+            case.area() == workload::AREA || listed.iter().any(|other| other.id == case.id);
         let setting = RunConfig {
             verdicts: verdicts.filter(|_| is_judged).cloned(),
             ..setting.clone()
@@ -217,6 +221,30 @@ pub fn selected_ids(options: &Options) -> Result<Vec<String>, SuiteError> {
         .collect())
 }
 
+/// The same for [`assess`].
+///
+/// # Errors
+/// As [`selected_ids`].
+#[doc(hidden)]
+pub fn assessed_ids(options: &Options) -> Result<Vec<String>, SuiteError> {
+    let cases = assessed(options)?;
+    Ok(cases.iter().map(|case| case.id.to_owned()).collect())
+}
+
+/// The chosen cases, and the workload if they include the whole core level.
+pub(super) fn assessed(options: &Options) -> Result<Vec<Case>, SuiteError> {
+    let mut cases = chosen(options)?;
+    if options.globs.is_empty() && cases.iter().any(|case| case.level == Level::Core) {
+        cases.extend(workload::named(workload::AREA));
+    }
+    Ok(cases)
+}
+
+/// The walk or workload that an ID names by its seed.
+pub(super) fn seeded(id: &str) -> Option<Case> {
+    walk::named(id).or_else(|| workload::named(id))
+}
+
 pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
     let level = match (options.level, options.globs.is_empty()) {
         (None, true) => Some(Level::Core),
@@ -238,7 +266,7 @@ pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
     cases.retain(|case| level.is_none_or(|level| level.includes(case.level)));
     // A mistyped pattern must not pass because another one matches.
     let mut unmatched = options.globs.clone();
-    unmatched.retain(|glob| !matches_any(glob, &cases) && walk::named(glob).is_none());
+    unmatched.retain(|glob| !matches_any(glob, &cases) && seeded(glob).is_none());
     if !unmatched.is_empty() {
         let level = level.map_or("any level", Level::name);
         return Err(SuiteError::NoCase(format!(
@@ -246,7 +274,7 @@ pub(super) fn chosen(options: &Options) -> Result<Vec<Case>, SuiteError> {
             unmatched.join(" ")
         )));
     }
-    cases.extend(options.globs.iter().filter_map(|id| walk::named(id)));
+    cases.extend(options.globs.iter().filter_map(|id| seeded(id)));
     Ok(cases)
 }
 

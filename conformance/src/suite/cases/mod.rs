@@ -106,7 +106,7 @@ const TV1: Need = Need::TransactionVersion(1);
 const TV2: Need = Need::TransactionVersion(2);
 
 /// What a transaction of one record needs.
-const ONE_TRANSACTION: &[Need] = &[INIT_4, ADD_3, PRODUCE_11, END_4];
+pub(super) const ONE_TRANSACTION: &[Need] = &[INIT_4, ADD_3, PRODUCE_11, END_4];
 /// What a transaction of one record needs under TV2.
 const ONE_TV2: &[Need] = &[INIT_4, PRODUCE_12, END_5, TV2];
 /// What EndTxn v5 needs where the partition is added by the client.

@@ -20,6 +20,8 @@ pub(crate) struct RunConfig {
     pub timeout: Duration,
     /// For a whole case.
     pub case_limit: Duration,
+    /// For a case's outcome to become visible.
+    pub outcome_limit: Duration,
     /// The prefix of resource names.
     pub prefix: String,
     /// The supported API versions.

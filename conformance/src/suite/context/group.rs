@@ -11,6 +11,8 @@ type ConsumerName = (&'static str, Option<&'static str>);
 #[derive(Debug)]
 pub(crate) struct Group {
     id: String,
+    /// The IDs of further groups, which have only offsets.
+    pub others: Vec<String>,
     /// The classic member that the model knows.
     member: Option<GroupMember>,
     /// A second one, whose JoinGroup keeps a rebalance open.
@@ -27,6 +29,7 @@ impl Group {
     pub(super) fn new(prefix: &str) -> Self {
         Self {
             id: format!("{prefix}-group"),
+            others: Vec::new(),
             member: None,
             joining: None,
             waiting: Vec::new(),

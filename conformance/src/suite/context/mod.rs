@@ -48,7 +48,7 @@ const UNASSIGNED_ON_THE_WIRE: i64 = i64::MAX / 2;
 pub(super) const TRANSIENT: [i16; 4] = [14, 15, 16, 6];
 /// UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, REQUEST_TIMED_OUT, NETWORK_EXCEPTION, both NOT_ENOUGH_REPLICAS errors,
 /// CONCURRENT_TRANSACTIONS and KAFKA_STORAGE_ERROR: clients also retry these.
-const RETRIABLE: [i16; 8] = [3, 5, 7, 13, 19, 20, 51, 56];
+pub(super) const RETRIABLE: [i16; 8] = [3, 5, 7, 13, 19, 20, 51, 56];
 /// The attempts at a request without the oracle. Their delays double, and add up to five seconds.
 const ATTEMPTS: u32 = 11;
 /// The delay before a request is repeated.
@@ -71,6 +71,8 @@ pub(super) struct TestContext {
     pub transcript: Transcript,
     pub verifications: Arc<RwLock<()>>,
     pub history: History,
+    /// How long the outcome of a request may take to become visible.
+    pub outcome_limit: Duration,
     /// The first response that was not allowed.
     difference: Option<String>,
     is_comparing: bool,
@@ -114,12 +116,18 @@ impl TestContext {
             transcript: Transcript::default(),
             verifications: Arc::clone(&config.verifications),
             history,
+            outcome_limit: config.outcome_limit,
             difference: None,
             is_comparing: true,
             mode: SendMode::Retrying,
             responses: Vec::new(),
             cells: BTreeSet::new(),
         }
+    }
+
+    /// How long a timed-out transaction may block consumers: 90 s by default. Kafka looks for such transactions every 10 s.
+    pub(super) fn hang_limit(&self) -> Duration {
+        self.outcome_limit * 3
     }
 
     /// Whether the oracle still follows the broker.

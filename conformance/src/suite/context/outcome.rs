@@ -63,7 +63,7 @@ impl ResponseFailure {
     }
 
     /// Whether the response was malformed, or the connection closed.
-    pub(super) fn is_malformed(&self) -> bool {
+    pub(crate) fn is_malformed(&self) -> bool {
         self.kind == Kind::Malformed
     }
 

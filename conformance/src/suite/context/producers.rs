@@ -11,6 +11,8 @@ pub(super) const UNASSIGNED: ProducerId = ProducerId(200);
 #[derive(Debug)]
 pub(crate) struct Producers {
     ids: [String; 2],
+    /// Further IDs, which the model does not know.
+    pub others: Vec<String>,
     /// What each ID's client holds, after its first InitProducerId.
     identities: [Option<Identity>; 2],
     active: usize,
@@ -21,6 +23,7 @@ impl Producers {
     pub(super) fn new(prefix: &str) -> Self {
         Self {
             ids: [format!("{prefix}-p"), format!("{prefix}-q")],
+            others: Vec::new(),
             identities: [None; 2],
             active: 0,
             payload: 0,

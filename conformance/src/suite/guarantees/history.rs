@@ -41,6 +41,8 @@ pub(crate) struct History {
     reads: BTreeMap<PartitionIndex, Vec<(usize, Read)>>,
     /// IDs whose last InitProducerId found the broker busy ending a transaction.
     aborting: BTreeSet<TransactionalId>,
+    /// Whether a replaced producer has tried to write or to end a transaction.
+    has_zombie: bool,
     tested: BTreeSet<Guarantee>,
     /// The first of each guarantee.
     violations: BTreeMap<Guarantee, Violation>,
@@ -103,19 +105,18 @@ impl History {
         let sender = match *request {
             Message::Produce(produce) => produce.transactional_id.zip(Some(produce.identity)),
             Message::EndTxn(end) => Some((end.transactional_id, end.identity)),
-            Message::InitProducerId(init) => {
-                self.aborting
-                    .retain(|id| Some(*id) != init.transactional_id);
-                let is_aborting = error == ErrorCode::CONCURRENT_TRANSACTIONS;
-                self.aborting
-                    .extend(init.transactional_id.filter(|_| is_aborting));
-                None
-            }
             _ => None,
         };
         let standing = sender.and_then(|sender| self.transactions.standing(sender));
-        if self.is_judged() && standing == Some(Fate::Fenced) {
-            self.tested.insert(Fencing);
+        self.has_zombie |= standing == Some(Fate::Fenced);
+        if let Message::InitProducerId(init) = request
+            && let Some(id) = init.transactional_id
+        {
+            if error == ErrorCode::CONCURRENT_TRANSACTIONS {
+                self.aborting.insert(id);
+            } else {
+                self.aborting.remove(&id);
+            }
         }
     }
 
@@ -153,6 +154,10 @@ impl History {
             if read.is_complete && write.is_acknowledged && txn.fate.objection().is_some() {
                 self.tested.insert(NoAbortedRead);
             }
+            // Rejecting a zombie's request tests nothing, unless the zombie had a write that could have appeared.
+            if self.has_zombie && read.is_complete && txn.fate == Fate::Fenced {
+                self.tested.insert(Fencing);
+            }
         }
         found.into_iter().for_each(|violation| self.add(violation));
         self.reads.entry(partition).or_default().push((step, read));
@@ -172,9 +177,11 @@ impl History {
         let fates = sources.map(|(txn, _)| txn.fate);
         // Offsets repeat, so the most favourable source counts.
         let fate = fates.min_by_key(|fate| (fate.objection().is_some(), *fate == Fate::Fenced));
-        if let Some(fate) = fate.filter(|_| is_complete) {
+        if is_complete && let Some(fate) = fate {
             let what = format!("OffsetFetch returned offset {offset}");
-            exposed(Offsets, fate, &what, step).for_each(|violation| self.add(violation));
+            for violation in exposed(Offsets, fate, &what, step) {
+                self.add(violation);
+            }
         }
         if require_stable && (is_complete || error == ErrorCode::UNSTABLE_OFFSET_COMMIT) {
             let read = Read {
@@ -186,30 +193,34 @@ impl History {
         }
     }
 
+    /// Whether a transaction blocked the latest read of this partition, although none may be open.
+    pub(crate) fn blocked(&self, partition: PartitionIndex) -> Option<Violation> {
+        let (step, read) = self.reads.get(&partition)?.last()?;
+        if read.is_complete || self.may_be_open() {
+            return None;
+        }
+        let reason = "a consumer stays blocked after every transaction ended or timed out";
+        Some(violation(NoHangingTransaction, reason, &[*step]))
+    }
+
+    fn may_be_open(&self) -> bool {
+        !self.transactions.unfinished.is_subset(&self.aborting)
+    }
+
     /// What the latest reads still lack. These are violations only if waiting does not resolve them.
     pub(crate) fn outstanding(&mut self) -> Vec<Violation> {
-        let mut found = Vec::new();
-        if self.is_waived || !self.transactions.unfinished.is_subset(&self.aborting) {
-            return found;
+        if self.is_waived || self.may_be_open() {
+            return Vec::new();
         }
-        for (step, read) in self.reads.values().filter_map(|reads| reads.last()) {
-            if !read.is_complete {
-                let reason = "a consumer stays blocked after every transaction was ended";
-                found.push(violation(NoHangingTransaction, reason, &[*step]));
+        let mut found = Vec::from_iter(self.reads.keys().filter_map(|it| self.blocked(*it)));
+        for txn in &self.transactions.all {
+            if txn.producer.is_none() {
+                continue;
             }
-        }
-        for txn in self
-            .transactions
-            .all
-            .iter()
-            .filter(|txn| txn.producer.is_some())
-        {
             let effects = txn.acknowledged().filter_map(|write| self.effect(write));
             let (present, absent): (Vec<_>, Vec<_>) = effects.partition(|effect| effect.is_present);
-            let lost = absent.iter().find(|effect| effect.partition != OFFSETS);
-            if let Some(lost) = lost.filter(|_| txn.fate == Fate::Committed) {
-                let reason = format!("read_committed never delivered committed {}", lost.name);
-                found.push(violation(NoLostCommit, reason, &[lost.step]));
+            if !present.is_empty() || !absent.is_empty() {
+                self.tested.insert(NoHangingTransaction);
             }
             if let Some((a, b)) = present.first().zip(absent.first()) {
                 let reason = format!(
@@ -218,21 +229,38 @@ impl History {
                 );
                 found.push(violation(Atomicity, reason, &[a.step, b.step]));
             }
-            self.tested.extend(
-                present
-                    .first()
-                    .or(absent.first())
-                    .map(|_| NoHangingTransaction),
-            );
-            for effect in present.iter().filter(|_| txn.fate == Fate::Committed) {
+            if txn.fate != Fate::Committed {
+                continue;
+            }
+            if let Some(lost) = absent.iter().find(|effect| effect.partition != OFFSETS) {
+                let reason = format!("read_committed never delivered committed {}", lost.name);
+                found.push(violation(NoLostCommit, reason, &[lost.step]));
+            }
+            for effect in &present {
                 let is_offset = effect.partition == OFFSETS;
                 self.tested
                     .insert(if is_offset { Offsets } else { NoLostCommit });
-                self.tested
-                    .extend((effect.partition != present[0].partition).then_some(Atomicity));
+                if effect.partition != present[0].partition {
+                    self.tested.insert(Atomicity);
+                }
             }
         }
         found
+    }
+
+    /// Adds a violation that was judged elsewhere, with the lines of its history.
+    pub(crate) fn add_violation(&mut self, guarantee: Guarantee, reason: &str, lines: &[String]) {
+        let steps = Vec::from_iter(lines.iter().filter_map(|it| self.step(it.clone(), true)));
+        self.add(violation(guarantee, reason, &steps));
+    }
+
+    /// Adds guarantees that were judged elsewhere, and could have been broken.
+    pub(crate) fn add_tested(&mut self, guarantees: Vec<Guarantee>) {
+        self.tested.extend(guarantees);
+    }
+
+    pub(crate) fn has_violation(&self) -> bool {
+        !self.violations.is_empty()
     }
 
     /// Adds the case's results to the run's. `overdue` is what was [outstanding](Self::outstanding) for too long.
@@ -276,9 +304,10 @@ impl History {
         if write.partition == OFFSETS {
             let (step, _) =
                 later.find(|(_, read)| read.is_complete && !self.covers(read, write))?;
-            let state = match Some(*step) < txn.ended {
-                true => "which was pending and then committed",
-                false => "whose commit was acknowledged",
+            let state = if *step < txn.ended? {
+                "which was pending and then committed"
+            } else {
+                "whose commit was acknowledged"
             };
             let reason = format!(
                 "a stable OffsetFetch ignored offset {}, {state}",
@@ -346,7 +375,7 @@ impl History {
         })
     }
 
-    fn add(&mut self, violation: Violation) {
+    pub(crate) fn add(&mut self, violation: Violation) {
         self.violations
             .entry(violation.guarantee)
             .or_insert(violation);
@@ -370,17 +399,14 @@ fn violation(guarantee: Guarantee, reason: impl Into<String>, steps: &[usize]) -
 }
 
 /// The violations, if any, of showing a consumer a write with this fate.
-fn exposed(
-    guarantee: Guarantee,
-    fate: Fate,
-    what: &str,
-    step: usize,
-) -> impl Iterator<Item = Violation> {
-    let broken = [guarantee]
-        .into_iter()
-        .chain((fate == Fate::Fenced).then_some(Fencing));
-    broken.filter_map(move |guarantee| {
-        let reason = format!("{what}, although {}", fate.objection()?);
-        Some(violation(guarantee, reason, &[step]))
-    })
+fn exposed(guarantee: Guarantee, fate: Fate, what: &str, step: usize) -> Vec<Violation> {
+    let Some(objection) = fate.objection() else {
+        return Vec::new();
+    };
+    let reason = format!("{what}, although {objection}");
+    let mut found = vec![violation(guarantee, &reason, &[step])];
+    if fate == Fate::Fenced {
+        found.push(violation(Fencing, reason, &[step]));
+    }
+    found
 }

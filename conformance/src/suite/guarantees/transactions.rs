@@ -82,6 +82,35 @@ pub(super) enum Acceptance {
     BreaksFencing(&'static str),
 }
 
+/// Why a client has received a producer ID and epoch. In the examples, `(P,1)` is producer ID P at epoch 1.
+enum Issue {
+    /// `InitProducerId -> (P,0)`, then `InitProducerId -> (P,1)`: the second instance fences the first.
+    NewInstance,
+    /// `InitProducerId -> (P,0)` twice: neither instance fences the other.
+    Reused,
+    /// `InitProducerId (P,0) -> (P,1)`, or the same by EndTxn v5: this instance continues.
+    Bump { instance: usize },
+    /// A bump of `(P,0)` after a new instance has received `(P,1)`. The instance remains a zombie, whatever it now holds.
+    ZombieBump { instance: usize },
+    /// `InitProducerId (P,0) -> (P,1)` twice, because the first response was lost.
+    Retry,
+    /// A bump of `(P,5)`, which no client has received.
+    Unassigned,
+}
+
+/// How a batch relates to the acknowledged ones of the same producer ID, epoch and partition.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sequence {
+    /// Sequence 0, then 1. Offsets have no sequence, and are always new.
+    New,
+    /// Sequence 0, then 0 again.
+    RetryInTransaction,
+    /// Sequence 0, EndTxn, then 0 again.
+    RetryAfterEnd,
+    /// Sequence 3, then 1, which was never acknowledged.
+    Backwards,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Transactions {
     pub all: Vec<Transaction>,
@@ -113,10 +142,10 @@ impl Transactions {
         };
         match *request {
             Message::InitProducerId(init) if !init.keep_prepared_txn => {
-                let producer = init.transactional_id.zip(issued);
-                producer.map_or(Acceptance::Valid, |new| {
-                    self.issue(step, init.expected, new)
-                })
+                match init.transactional_id.zip(issued) {
+                    Some(new) => self.issue(step, init.expected, new),
+                    None => Acceptance::Valid,
+                }
             }
             Message::AddPartitionsToTxn(add) | Message::AddOffsetsToTxn(add) => self.add(
                 (add.transactional_id, add.identity),
@@ -195,40 +224,76 @@ impl Transactions {
     pub(super) fn standing(&self, producer @ (id, identity): Producer) -> Option<Fate> {
         let latest = *self.latest.get(&id)?;
         let is_replaced = self.instances.get(&producer)? != self.instances.get(&(id, latest))?;
-        Some(match (is_replaced, identity == latest) {
-            (true, _) => Fate::Fenced,
-            (false, true) => Fate::Open,
-            (false, false) => Fate::Aborted,
+        if is_replaced {
+            return Some(Fate::Fenced);
+        }
+        // An instance that has bumped its epoch has given up the transaction of the older one.
+        Some(if identity == latest {
+            Fate::Open
+        } else {
+            Fate::Aborted
         })
     }
 
-    /// The holder of `previous`, or else a new instance, receives a producer ID and epoch.
-    fn issue(
-        &mut self,
-        step: usize,
-        previous: Option<Identity>,
-        new @ (id, identity): Producer,
-    ) -> Acceptance {
-        let previous = previous.map(|previous| (id, previous));
-        let Some(&instance) = previous.map_or(Some(&step), |key| self.instances.get(&key)) else {
-            return Acceptance::Waives;
+    fn classify_issue(&self, previous: Option<Identity>, new @ (id, _): Producer) -> Issue {
+        let is_known = self.instances.contains_key(&new);
+        let Some(previous) = previous else {
+            return if is_known {
+                Issue::Reused
+            } else {
+                Issue::NewInstance
+            };
         };
-        if self.instances.contains_key(&new) {
-            let reused = "two instances received the same producer ID and epoch";
-            return previous.map_or(Acceptance::BreaksFencing(reused), |_| Acceptance::Valid);
+        let Some(&instance) = self.instances.get(&(id, previous)) else {
+            return Issue::Unassigned;
+        };
+        if is_known {
+            Issue::Retry
+        } else if self.standing((id, previous)) == Some(Fate::Fenced) {
+            Issue::ZombieBump { instance }
+        } else {
+            Issue::Bump { instance }
         }
-        self.instances.insert(new, instance);
-        if previous.and_then(|key| self.standing(key)) == Some(Fate::Fenced) {
-            return Acceptance::Valid;
-        }
-        self.unfinished.remove(&id);
-        let replaced = self.latest.insert(id, identity);
-        if let Some(txn) = replaced.and_then(|old| self.open((id, old))) {
-            // A fenced instance does not know that its transaction has ended.
-            txn.fate = previous.map_or(Fate::Fenced, |_| Fate::Aborted);
-            txn.ended = previous.map(|_| step);
+    }
+
+    /// The holder of `previous`, or else a new instance, receives a producer ID and epoch.
+    fn issue(&mut self, step: usize, previous: Option<Identity>, new: Producer) -> Acceptance {
+        match self.classify_issue(previous, new) {
+            Issue::NewInstance => {
+                // The fenced instance does not know that its transaction has ended.
+                if let Some(txn) = self.replace_latest(new, step) {
+                    txn.fate = Fate::Fenced;
+                }
+            }
+            Issue::Bump { instance } => {
+                if let Some(txn) = self.replace_latest(new, instance) {
+                    (txn.fate, txn.ended) = (Fate::Aborted, Some(step));
+                }
+            }
+            Issue::ZombieBump { instance } => {
+                self.instances.insert(new, instance);
+            }
+            Issue::Retry => {}
+            Issue::Reused => {
+                return Acceptance::BreaksFencing(
+                    "two instances received the same producer ID and epoch",
+                );
+            }
+            Issue::Unassigned => return Acceptance::Waives,
         }
         Acceptance::Valid
+    }
+
+    /// Returns the open transaction of the replaced epoch, which the broker has now aborted.
+    fn replace_latest(
+        &mut self,
+        new @ (id, identity): Producer,
+        instance: usize,
+    ) -> Option<&mut Transaction> {
+        self.instances.insert(new, instance);
+        self.unfinished.remove(&id);
+        let replaced = self.latest.insert(id, identity)?;
+        self.open((id, replaced))
     }
 
     fn last(&mut self, producer: Producer) -> Option<&mut Transaction> {
@@ -246,7 +311,9 @@ impl Transactions {
         };
         self.unfinished.insert(producer.0);
         if let Some(txn) = self.open(producer) {
-            txn.partitions.extend(is_added.then_some(partition));
+            if is_added {
+                txn.partitions.insert(partition);
+            }
         } else if is_added && fate != Fate::Aborted {
             self.all.push(Transaction {
                 producer: Some(producer),
@@ -257,6 +324,31 @@ impl Transactions {
             });
         }
         Acceptance::Valid
+    }
+
+    fn classify_sequence(&self, write: &Write) -> Sequence {
+        let Some((identity, sequence)) = write.batch else {
+            return Sequence::New;
+        };
+        let mut found = Sequence::New;
+        for (txn, earlier) in self.writes(write.partition) {
+            let Some((earlier_identity, earlier_sequence)) = earlier.batch else {
+                continue;
+            };
+            if !earlier.is_acknowledged || earlier_identity != identity {
+                continue;
+            }
+            if earlier_sequence == sequence {
+                return match txn.ended {
+                    None => Sequence::RetryInTransaction,
+                    Some(_) => Sequence::RetryAfterEnd,
+                };
+            }
+            if earlier_sequence > sequence {
+                found = Sequence::Backwards;
+            }
+        }
+        found
     }
 
     fn write(
@@ -270,33 +362,35 @@ impl Transactions {
             write.partition,
             version == TransactionVersion::Tv2,
         );
-        let earlier = |relation: fn(&i32, &i32) -> bool| {
-            let found = self.writes(write.partition).find(|(_, other)| {
-                let batches = other.batch.zip(write.batch);
-                other.is_acknowledged
-                    && batches.is_some_and(|(a, b)| a.0 == b.0 && relation(&a.1, &b.1))
-            });
-            found.map(|(txn, _)| txn.ended.is_none())
-        };
-        let is_original_open = earlier(i32::eq);
-        let is_in_sequence = is_original_open.unwrap_or(earlier(i32::gt).is_none());
+        let sequence = self.classify_sequence(&write);
         let standing = self.standing(producer);
-        let added = self.last(producer);
-        let fate = match added.filter(|txn| txn.partitions.contains(&write.partition)) {
-            Some(txn) if txn.ended.is_none() => {
-                txn.writes.push(write);
-                return waives_if(!is_in_sequence);
-            }
-            // A delayed retry only has to be deduplicated.
-            Some(_) if is_original_open.is_some() => Some(Fate::Unknown),
-            // A client waits for its writes before it commits, but not before it aborts.
-            Some(txn) if txn.fate.objection().is_some() => {
-                standing.map(|fate| if fate == Fate::Open { Fate::Late } else { fate })
-            }
-            Some(_) | None => None,
+        let last = self.last(producer);
+        let Some(txn) = last.filter(|txn| txn.partitions.contains(&write.partition)) else {
+            // No client writes to a partition that it has not added.
+            self.write_alone(write, Fate::Unknown);
+            return Acceptance::Waives;
         };
-        self.write_alone(write, fate.unwrap_or(Fate::Unknown));
-        waives_if(fate.is_none())
+        if txn.ended.is_none() {
+            txn.writes.push(write);
+            return match sequence {
+                Sequence::New | Sequence::RetryInTransaction => Acceptance::Valid,
+                Sequence::RetryAfterEnd | Sequence::Backwards => Acceptance::Waives,
+            };
+        }
+        // The write has arrived after its transaction's EndTxn.
+        let is_aborted = txn.fate.objection().is_some();
+        let (fate, acceptance) = match (sequence, standing) {
+            // A delayed retry only has to be deduplicated.
+            (Sequence::RetryInTransaction | Sequence::RetryAfterEnd, _) => {
+                (Fate::Unknown, Acceptance::Valid)
+            }
+            // A client waits for its writes before it commits, but not before it aborts.
+            (_, Some(Fate::Open)) if is_aborted => (Fate::Late, Acceptance::Valid),
+            (_, Some(fate)) if is_aborted => (fate, Acceptance::Valid),
+            (Sequence::New | Sequence::Backwards, _) => (Fate::Unknown, Acceptance::Waives),
+        };
+        self.write_alone(write, fate);
+        acceptance
     }
 
     fn end(
@@ -307,6 +401,7 @@ impl Transactions {
         is_acknowledged: bool,
     ) -> Acceptance {
         let standing = self.standing(producer);
+        // Under TV1, this commit may include the writes that arrived after the previous abort.
         for txn in &mut self.all {
             if (txn.fate, result) == (Fate::Late, Commit) {
                 txn.fate = Fate::Unknown;
@@ -326,8 +421,10 @@ impl Transactions {
                 (false, _) => Fate::InDoubt(result),
             };
         } else if let Fate::InDoubt(_) = txn.fate {
+            // A commit failed and an abort followed, or the reverse. Either may have been applied.
             txn.fate = Fate::Unknown;
         } else if is_acknowledged && txn.ended.is_none() {
+            // A zombie ends its transaction. Acknowledging an abort is harmless, and so is committing nothing.
             txn.ended = Some(step);
             if result == Commit && txn.acknowledged().next().is_some() {
                 // If the writes now appear, only fencing is at fault.

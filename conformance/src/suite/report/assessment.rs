@@ -35,7 +35,7 @@ impl Assessment {
                 .is_partial()
                 .then(|| "the run was cut short".to_owned()),
             false => Some(format!(
-                "the final reads failed in {}",
+                "the outcome is unknown in {}",
                 listed(&self.unread)
             )),
         }

@@ -24,13 +24,18 @@ pub(crate) fn remove_resources(s: &mut TestContext) -> Vec<String> {
     s.router.reset();
     s.router.set_deadline(Instant::now() + TIMEOUT);
     let mut left = Vec::new();
-    for id in s.producers.initialized() {
+    for id in [s.producers.initialized(), s.producers.others.clone()].concat() {
         if let Err(why) = end_transaction(s, &id) {
             left.push(format!("transaction of {id}: {}", reason(why)));
         }
     }
     if let Err(why) = delete_group(s) {
         left.push(format!("group {}: {}", s.group.id(), reason(why)));
+    }
+    for group in s.group.others.clone() {
+        if let Err(why) = delete_empty_group(s, &group) {
+            left.push(format!("group {group}: {}", reason(why)));
+        }
     }
     if let Err(why) = delete_topics(s) {
         left.push(format!("topic {}: {}", s.topics.name(), reason(why)));
@@ -86,11 +91,15 @@ fn delete_group(s: &mut TestContext) -> Result<(), Stop> {
         let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
         coordinator.leave_group(&group, &member)?;
     }
+    delete_empty_group(s, &group)
+}
+
+fn delete_empty_group(s: &mut TestContext, group: &str) -> Result<(), Stop> {
     s.features
         .require(DELETE_GROUPS, "DeleteGroups", DELETE_GROUPS_VERSION)?;
     loop {
-        let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
-        let error = coordinator.delete_group(&group)?;
+        let coordinator = s.router.coordinator(CoordinatorKey::Group(group))?;
+        let error = coordinator.delete_group(group)?;
         if error == ErrorCode::NONE || error == ErrorCode::GROUP_ID_NOT_FOUND {
             return Ok(());
         }

@@ -61,6 +61,26 @@ pub(crate) fn outcome(
     }
 }
 
+/// Reads the active partition until its timed-out transaction no longer blocks consumers. This cannot wait for the final reads,
+/// because the case's next request may end the transaction.
+pub(super) fn await_release(s: &mut TestContext, overdue: Instant) -> Outcome {
+    let partition = PartitionIndex(s.topics.index());
+    while s.history.is_judged() {
+        let is_last = Instant::now() >= overdue;
+        consume(s, usize::MAX, POLL_INTERVAL)?;
+        match s.history.blocked(partition) {
+            Some(violation) if is_last => s.history.add(violation),
+            Some(_) => {
+                std::thread::sleep(POLL_INTERVAL);
+                continue;
+            }
+            None => {}
+        }
+        break;
+    }
+    Ok(())
+}
+
 fn read_everything(s: &mut TestContext, round: u32) -> Outcome {
     for _ in 0..2 {
         s.producers.switch();
@@ -149,7 +169,7 @@ pub(super) fn consume(s: &mut TestContext, limit: usize, max_wait: Duration) -> 
 
 /// The offsets and values that a `read_committed` consumer hands to the application. It drops the records of a listed producer
 /// from the listed offset until that producer's abort marker.
-pub(super) fn delivered(batches: &[BatchView], aborted: &[(i64, i64)]) -> Vec<(i64, i64)> {
+pub(crate) fn delivered(batches: &[BatchView], aborted: &[(i64, i64)]) -> Vec<(i64, i64)> {
     let mut waiting = aborted.to_vec();
     let mut dropping = BTreeSet::new();
     let mut records = Vec::new();

@@ -10,7 +10,7 @@ use fencepost_wire::{
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::{CreateTopicsRequest, TopicName};
 
-use super::{coordinator, partition};
+use super::{coordinator, observe, partition};
 use crate::suite::context::{Outcome, Stop, TestContext};
 use crate::suite::managed_broker::Configuration;
 
@@ -22,8 +22,14 @@ const RETENTION: (&str, &str) = ("retention.ms", "3153600000000");
 /// The last epoch that a producer receives.
 pub(crate) const LAST_EPOCH: i16 = i16::MAX - 1;
 
-/// Creates the case's topic, with two partitions, and waits until they are led.
+/// Creates the case's own topic.
 pub(crate) fn create_topic(s: &mut TestContext) -> Outcome {
+    let name = s.topics.name().to_owned();
+    create_named_topic(s, &name)
+}
+
+/// Creates a topic with two partitions, and waits until they are led.
+pub(crate) fn create_named_topic(s: &mut TestContext, name: &str) -> Outcome {
     let brokers = s.router.any()?.brokers()?;
     // To block markers, the broker that will be paused must lead the partitions.
     let configuration = s.faults.configuration();
@@ -42,20 +48,20 @@ pub(crate) fn create_topic(s: &mut TestContext) -> Outcome {
         s.router.any()?.create_topic(&TopicSpec {
             replicas: vec![first.id; 2],
             configs: vec![(RETENTION.0.to_owned(), RETENTION.1.to_owned())],
-            ..TopicSpec::one_partition(s.topics.name())
+            ..TopicSpec::one_partition(name)
         })?
     } else if s.features.supported(CREATE_TOPICS, 2..=5).is_empty() {
         // Auto-creation uses the broker's default partition count. With only one partition, the wait below ends the case.
-        s.router.any()?.ask_for_topic(s.topics.name())?;
+        s.router.any()?.ask_for_topic(name)?;
         ErrorCode::NONE
     } else {
-        create_on_any_broker(s)?
+        create_on_any_broker(s, name)?
     };
     if error != ErrorCode::NONE {
         return Err(Stop::Unclear(format!("CreateTopics: {error}")));
     }
     for partition in 0..2 {
-        let partition = TopicPartition::new(s.topics.name(), partition);
+        let partition = TopicPartition::new(name, partition);
         loop {
             let leader = s.router.leader(&partition)?;
             let (error, _) = leader.latest_offset(&partition, IsolationLevel::ReadUncommitted)?;
@@ -72,7 +78,7 @@ pub(crate) fn create_topic(s: &mut TestContext) -> Outcome {
 }
 
 /// Prefers the default replication factor and long retention, but a broker's policy may reject either.
-fn create_on_any_broker(s: &mut TestContext) -> Result<ErrorCode, Stop> {
+fn create_on_any_broker(s: &mut TestContext, name: &str) -> Result<ErrorCode, Stop> {
     let retention = CreatableTopicConfig::default()
         .with_name(RETENTION.0.into())
         .with_value(Some(RETENTION.1.into()));
@@ -80,7 +86,7 @@ fn create_on_any_broker(s: &mut TestContext) -> Result<ErrorCode, Stop> {
     for configs in [vec![retention], Vec::new()] {
         for replication_factor in [-1, 3, 1] {
             let topic = CreatableTopic::default()
-                .with_name(TopicName(s.topics.name().to_owned().into()))
+                .with_name(TopicName(name.to_owned().into()))
                 .with_num_partitions(2)
                 .with_replication_factor(replication_factor)
                 .with_configs(configs.clone());
@@ -222,8 +228,7 @@ pub(crate) fn sleep(s: &mut TestContext, time: Duration) -> Outcome {
 
 /// Waits until the active ID's transaction times out.
 pub(crate) fn await_time_out(s: &mut TestContext) -> Outcome {
-    // Kafka looks for expired transactions every 10 seconds by default.
-    let overdue = Instant::now() + Duration::from_secs(90);
+    let overdue = Instant::now() + s.hang_limit();
     let id = s.producers.id();
     loop {
         let coordinator = s.router.coordinator(CoordinatorKey::Transaction(&id))?;
@@ -232,6 +237,7 @@ pub(crate) fn await_time_out(s: &mut TestContext) -> Outcome {
             || Instant::now() > overdue
         {
             s.history.timed_out(s.producers.model_id());
+            observe::await_release(s, overdue)?;
             s.expect(
                 "DescribeTransactions v0",
                 &state,

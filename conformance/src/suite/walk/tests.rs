@@ -19,6 +19,7 @@ fn in_process(level: TransactionVersion) -> RunConfig {
         bootstrap: broker.bootstrap().into(),
         timeout: TIMEOUT,
         case_limit: TIMEOUT,
+        outcome_limit: TIMEOUT,
         prefix: "test".to_owned(),
         apis: connection.api_versions().expect("a response").apis,
         transaction_version: level.level(),

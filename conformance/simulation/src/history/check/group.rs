@@ -56,7 +56,7 @@ pub(super) fn check(
                 .last()
                 .map_or_else(BTreeMap::new, |it| it.1.clone());
             for (key, offset) in offsets {
-                let known = furthest.entry(key.clone()).or_default();
+                let known = furthest.entry(key.clone()).or_insert(*offset);
                 *known = (*known).max(*offset);
             }
             acknowledged.push((index, furthest));

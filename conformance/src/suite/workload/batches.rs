@@ -1,0 +1,107 @@
+//! Compresses and decompresses the workload's record batches.
+
+use std::fmt;
+use std::io::{self, Read, Write};
+use std::ops::Range;
+use std::time::SystemTime;
+
+use bytes::{Buf, Bytes};
+use fencepost::batch::{Codecs, Compression};
+use fencepost_storage::compression::KafkaCodecs;
+use fencepost_wire::{self as wire, BatchView, ControlRecord, WireError};
+
+/// In the order of their numbers in a batch's attributes.
+pub(super) const CODECS: [Compression; 5] = {
+    use Compression::{Gzip, Lz4, None, Snappy, Zstd};
+    [None, Gzip, Snappy, Lz4, Zstd]
+};
+const HEADER: usize = 61;
+/// The position of the attributes' low byte, and two of its fields.
+const ATTRIBUTES: usize = 22;
+const CODEC: u8 = 0x07;
+const CONTROL: u8 = 0x20;
+
+/// A batch with a record for each value.
+#[derive(Clone)]
+pub(super) struct Batch {
+    pub producer: wire::Producer,
+    pub sequence: i32,
+    pub values: Range<u64>,
+    pub codec: Compression,
+}
+
+impl Batch {
+    pub(super) fn encode(&self, partition: usize, transactional: bool) -> io::Result<Bytes> {
+        let record = |value| (key(partition, value), Some(format!("{value}").into()));
+        let batch = wire::Batch {
+            producer: self.producer,
+            base_sequence: self.sequence,
+            transactional,
+            records: self.values.clone().map(record).collect(),
+        };
+        let (plain, mut records) = (batch.encode_at(SystemTime::now()), Vec::new());
+        let mut encoder = KafkaCodecs::for_log().encoder(self.codec, &mut records)?;
+        encoder.write_all(&plain[HEADER..])?;
+        encoder.finish()?;
+        let attributes = plain[ATTRIBUTES] | self.codec as u8;
+        Ok(rewrite(&plain, attributes, &records))
+    }
+}
+
+impl fmt::Display for Batch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let codec = ["plain", "gzip", "snappy", "lz4", "zstd"][self.codec as usize];
+        write!(f, "({codec} batch of {})", self.values.clone().count())
+    }
+}
+
+/// A record's key repeats its partition and value, so that a misplaced or altered record is recognized.
+pub(super) fn key(partition: usize, value: u64) -> Option<Bytes> {
+    Some(format!("{partition}/{value}").into())
+}
+
+/// The complete batches of a Fetch response.
+pub(super) fn decode(mut log: Bytes) -> Result<Vec<BatchView>, WireError> {
+    let mut batches = Vec::new();
+    while log.len() >= HEADER {
+        let size = (&log[8..]).get_u32() as usize + 12;
+        if !(HEADER..=log.len()).contains(&size) {
+            break;
+        }
+        let batch = log.split_to(size);
+        let is_control = batch[ATTRIBUTES] & CONTROL != 0;
+        // librdkafka reads only a marker's key, so only data batches must have a valid CRC.
+        if !is_control {
+            wire::read_batch_headers(&batch)?;
+        }
+        let codec = CODECS.get(usize::from(batch[ATTRIBUTES] & CODEC));
+        let codec = *codec.ok_or_else(|| WireError::Malformed("unknown codec".to_owned()))?;
+        let (codecs, mut records) = (KafkaCodecs::for_log(), Vec::new());
+        codecs
+            .decoder(codec, &batch[HEADER..])?
+            .read_to_end(&mut records)?;
+        let plain = rewrite(&batch, batch[ATTRIBUTES] & !(CODEC | CONTROL), &records);
+        for mut view in wire::read_batches(&plain)? {
+            if is_control {
+                let key = view.records.drain(..).find_map(|record| record.key);
+                view.control = key.map(|key| ControlRecord {
+                    committed: key.get(2..4) != Some(&[0, 0]),
+                    coordinator_epoch: -1,
+                });
+            }
+            batches.push(view);
+        }
+    }
+    Ok(batches)
+}
+
+/// The batch with other attributes and records, and their length and CRC.
+fn rewrite(batch: &[u8], attributes: u8, records: &[u8]) -> Bytes {
+    let mut batch = [&batch[..HEADER], records].concat();
+    let length = batch.len() as u32 - 12;
+    batch[8..12].copy_from_slice(&length.to_be_bytes());
+    batch[ATTRIBUTES] = attributes;
+    let crc = crc32c::crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+    batch.into()
+}

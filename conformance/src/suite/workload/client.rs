@@ -1,0 +1,189 @@
+//! What the workload's clients share, and how each of them routes and retries a request.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use fencepost::batch::Compression;
+use fencepost_storage::Random;
+use fencepost_wire::{ErrorCode, Router, TopicPartition, WireError};
+use kafka_protocol::messages::TopicName;
+
+use super::batches::CODECS;
+use super::history::{Fact, History, Subject};
+use crate::suite::context::{RETRIABLE, Stop, TRANSIENT, TestContext};
+use crate::suite::steps::setup;
+
+/// Two of each of three topics. Clients refer to a partition by its index.
+pub(super) const PARTITIONS: usize = 6;
+pub(super) const NETWORK_EXCEPTION: ErrorCode = ErrorCode(13);
+/// REQUEST_TIMED_OUT, both NOT_ENOUGH_REPLICAS errors and CONCURRENT_TRANSACTIONS: the request went to the right broker.
+const BUSY: [i16; 4] = [7, 19, 20, 51];
+pub(super) const BACKOFF: Duration = Duration::from_millis(20);
+
+/// The resources and limits of one run.
+pub(super) struct Run {
+    seed: u64,
+    pub partitions: Vec<TopicPartition>,
+    /// Empty if the broker lacks the APIs for transactional offsets.
+    pub groups: Vec<String>,
+    pub codecs: &'static [Compression],
+    /// For the retries of one request.
+    pub retry_limit: Duration,
+    /// How long a consumer may stay blocked after the last request.
+    pub hang_limit: Duration,
+    pub history: History,
+    numbers: AtomicU64,
+}
+
+impl Run {
+    /// Creates the topics, and registers them and the groups for cleanup.
+    pub(super) fn create(s: &mut TestContext, seed: u64) -> Result<Self, Stop> {
+        let mut topics = vec![s.topics.name().to_owned()];
+        for suffix in ["b", "c"] {
+            let name = format!("{}-{suffix}", s.topics.name());
+            s.topics.add(name.clone(), false);
+            setup::create_named_topic(s, &name)?;
+            topics.push(name);
+        }
+        let partition = |index: usize| TopicPartition::new(&topics[index / 2], index as i32 % 2);
+        let supports = |key, versions| !s.features.supported(key, versions).is_empty();
+        // Only Fetch v10 and later can return zstd.
+        let codecs = &CODECS[..if supports(1, 10..=12) { 5 } else { 4 }];
+        if supports(9, 7..=8) && supports(25, 0..=3) && supports(28, 0..=4) {
+            s.group.others = vec![s.group.id() + "-0", s.group.id() + "-1"];
+        }
+        Ok(Self {
+            seed,
+            partitions: (0..PARTITIONS).map(partition).collect(),
+            groups: s.group.others.clone(),
+            codecs,
+            retry_limit: s.outcome_limit,
+            hang_limit: s.hang_limit(),
+            history: History::default(),
+            numbers: AtomicU64::new(sentinel(2, 0)),
+        })
+    }
+
+    /// Numbers above all earlier ones, for transactions, records and committed offsets.
+    pub(super) fn numbers(&self, count: u64) -> Range<u64> {
+        let first = self.numbers.fetch_add(count, Relaxed);
+        first..first + count
+    }
+
+    /// The index of a partition that a response names.
+    pub(super) fn index(&self, topic: &str, partition: i32) -> Option<usize> {
+        let wanted = TopicPartition::new(topic, partition);
+        self.partitions.iter().position(|it| *it == wanted)
+    }
+
+    /// Arranges partitions by topic, each with its index and its number within the topic.
+    pub(super) fn by_topic(&self, partitions: &[usize]) -> BTreeMap<TopicName, Vec<(usize, i32)>> {
+        let mut topics = BTreeMap::<_, Vec<_>>::new();
+        for &index in partitions {
+            let TopicPartition { topic, partition } = &self.partitions[index];
+            let name = TopicName(topic.clone().into());
+            topics.entry(name).or_default().push((index, *partition));
+        }
+        topics
+    }
+}
+
+/// The value of the last record that a partition receives in phase 0 or 1.
+pub(super) const fn sentinel(phase: usize, partition: usize) -> u64 {
+    (phase * PARTITIONS + partition) as u64
+}
+
+pub(super) fn is_retriable(error: ErrorCode) -> bool {
+    TRANSIENT.contains(&error.0) || RETRIABLE.contains(&error.0)
+}
+
+/// The first of a response's error codes that is not NONE. OPERATION_NOT_ATTEMPTED only accompanies another.
+pub(super) fn first_error(codes: impl IntoIterator<Item = i16>) -> ErrorCode {
+    let errors = codes.into_iter().filter(|code| *code != 0);
+    ErrorCode(errors.min_by_key(|code| *code == 55).unwrap_or(0))
+}
+
+/// A client with its own connections and random numbers.
+pub(super) struct Client<'a> {
+    pub run: &'a Run,
+    pub number: u32,
+    /// The number of its current transaction or, without transactions, of its requests in flight.
+    pub txn: u64,
+    pub random: Random,
+    pub router: Router,
+    /// The broker ID of each partition's leader, once it has been looked up.
+    leaders: BTreeMap<usize, i32>,
+}
+
+impl<'a> Client<'a> {
+    pub(super) fn new(s: &TestContext, run: &'a Run, number: u32) -> Self {
+        Self {
+            run,
+            number,
+            txn: 0,
+            random: Random::new(Random::new(run.seed).number() ^ u64::from(number)),
+            router: s.router.fork(s.router.timeout()),
+            leaders: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn record(&self, subject: Subject, fact: Fact, text: String) {
+        let source = (self.number, self.txn);
+        self.run.history.record(source, subject, fact, text);
+    }
+
+    /// Divides the partitions into one list per leader.
+    pub(super) fn by_leader(
+        &mut self,
+        partitions: impl Iterator<Item = usize>,
+    ) -> Result<Vec<Vec<usize>>, WireError> {
+        let mut lists = BTreeMap::<_, Vec<_>>::new();
+        for index in partitions {
+            if !self.leaders.contains_key(&index) {
+                let TopicPartition { topic, partition } = &self.run.partitions[index];
+                let (_, leaders) = self.router.any()?.leaders(topic)?;
+                let found = leaders.iter().find(|it| it.partition == *partition);
+                self.leaders.insert(index, found.map_or(-1, |it| it.leader));
+            }
+            lists.entry(self.leaders[&index]).or_default().push(index);
+        }
+        Ok(lists.into_values().collect())
+    }
+
+    /// Repeats `send` after retriable errors and closed connections. Any other error is [`Stop::Wrong`].
+    ///
+    /// A request that gets no response in time is not repeated. Under TV1, it could arrive during the next transaction, and a slow
+    /// broker would be accused of the protocol's defect.
+    pub(super) fn retry(
+        &mut self,
+        api: &str,
+        mut send: impl FnMut(&mut Self) -> Result<ErrorCode, WireError>,
+    ) -> Result<(), Stop> {
+        self.router
+            .set_deadline(Instant::now() + self.run.retry_limit);
+        let mut disconnects = 0;
+        loop {
+            let error = match send(self).map_err(Stop::from) {
+                Ok(ErrorCode::NONE) => return Ok(()),
+                Ok(error) if is_retriable(error) => error,
+                Ok(error) => return Err(Stop::Wrong(format!("{api}: {error}"))),
+                Err(Stop::ResponseFailure(failure))
+                    if failure.is_malformed() && disconnects < 5 =>
+                {
+                    disconnects += 1;
+                    NETWORK_EXCEPTION
+                }
+                Err(stop) => return Err(Stop::Unclear(format!("{api}: {}", stop.reason()))),
+            };
+            if !BUSY.contains(&error.0) {
+                self.router.reset();
+                self.leaders.clear();
+            }
+            if !self.router.pause(BACKOFF) {
+                return Err(Stop::Unclear(format!("{api} keeps returning {error}")));
+            }
+        }
+    }
+}

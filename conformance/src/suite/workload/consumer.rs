@@ -1,0 +1,233 @@
+//! A `read_committed` consumer of every partition.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::time::Instant;
+
+use fencepost_wire::{ErrorCode, IsolationLevel, WireError};
+use kafka_protocol::messages::FetchRequest;
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
+use kafka_protocol::messages::fetch_response::PartitionData;
+
+use super::batches;
+use super::client::{BACKOFF, Client, NETWORK_EXCEPTION, PARTITIONS, Run, first_error, sentinel};
+use super::history::{Fact, Subject};
+use crate::suite::context::{Outcome, Stop};
+use crate::suite::steps::observe::delivered;
+
+const MAX_WAIT_MS: i32 = 200;
+/// Limits per partition. The small one holds a few batches.
+const SMALL_BYTES: i32 = 1024;
+const LARGE_BYTES: i32 = 1 << 20;
+/// A consumer that has had this many empty responses after its deadline is blocked.
+const IDLE_FETCHES: u32 = 5;
+
+/// A fetch session (KIP-227).
+#[derive(Default)]
+struct Session {
+    id: i32,
+    epoch: i32,
+    /// The offset and byte limit that the broker remembers for each partition.
+    partitions: BTreeMap<usize, (i64, i32)>,
+}
+
+impl Session {
+    /// A Fetch that names only what has changed since the previous one.
+    fn request(&mut self, run: &Run, wanted: BTreeMap<usize, (i64, i32)>) -> FetchRequest {
+        let mut request = FetchRequest::default().with_max_wait_ms(MAX_WAIT_MS);
+        (request.min_bytes, request.max_bytes) = (1, 8 * LARGE_BYTES);
+        (request.session_id, request.session_epoch) = (self.id, self.epoch);
+        request.isolation_level = IsolationLevel::ReadCommitted.code();
+        let old = std::mem::replace(&mut self.partitions, wanted);
+        let changed = (0..PARTITIONS).filter(|it| old.get(it) != self.partitions.get(it));
+        for (name, partitions) in run.by_topic(&Vec::from_iter(changed)) {
+            let mut topic = FetchTopic::default().with_topic(name.clone());
+            let mut forgotten = ForgottenTopic::default().with_topic(name);
+            for (index, number) in partitions {
+                let Some(&limits) = self.partitions.get(&index) else {
+                    forgotten.partitions.push(number);
+                    continue;
+                };
+                let mut partition = FetchPartition::default().with_partition(number);
+                (partition.fetch_offset, partition.partition_max_bytes) = limits;
+                topic.partitions.push(partition);
+            }
+            if !topic.partitions.is_empty() {
+                request.topics.push(topic);
+            }
+            if !forgotten.partitions.is_empty() {
+                request.forgotten_topics_data.push(forgotten);
+            }
+        }
+        request
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+struct Position {
+    offset: i64,
+    /// The last stable offset and high watermark of the latest response.
+    bounds: (i64, i64),
+    /// The value of the sentinel that it has yet to receive.
+    awaited: Option<u64>,
+}
+
+#[derive(Default)]
+pub(super) struct Consumer {
+    uses_sessions: bool,
+    /// It receives a few batches at a time, and often resumes in the middle of one, as after a restart.
+    has_small_fetches: bool,
+    positions: [Position; PARTITIONS],
+    /// By the first partition of their leader.
+    sessions: BTreeMap<usize, Session>,
+}
+
+impl Consumer {
+    /// One of the four combinations of sessions and small fetches.
+    pub(super) fn new(variant: usize) -> Self {
+        Self {
+            uses_sessions: variant.is_multiple_of(2),
+            has_small_fetches: matches!(variant, 1 | 2),
+            ..Self::default()
+        }
+    }
+
+    /// Reads up to the sentinels of this phase. `deadline` is set once they are written, or to `None` if they never will be.
+    pub(super) fn consume(
+        mut self,
+        mut client: Client<'_>,
+        phase: usize,
+        deadline: &OnceLock<Option<Instant>>,
+    ) -> Outcome {
+        for (partition, position) in self.positions.iter_mut().enumerate() {
+            position.awaited = Some(sentinel(phase, partition));
+        }
+        let (mut is_idle, mut idle_fetches) = (false, 0);
+        while let Some(partition) = self.positions.iter().position(|it| it.awaited.is_some()) {
+            let subject = Subject::Records(partition);
+            // Only a Fetch that begins after the deadline counts, however long this thread was suspended.
+            let overdue = match deadline.get() {
+                Some(Some(deadline)) => Instant::now().checked_duration_since(*deadline),
+                Some(None) => break,
+                None => None,
+            };
+            if idle_fetches == IDLE_FETCHES {
+                let Position { offset, bounds, .. } = self.positions[partition];
+                let (stable, end) = bounds;
+                let text = format!(
+                    "Fetch {subject} at {offset} -> last stable offset {stable}, high watermark {end}"
+                );
+                client.record(subject, Fact::Blocked, text.clone());
+                return Err(Stop::Wrong(text));
+            }
+            if overdue > Some(client.run.hang_limit) {
+                return Err(Stop::Unclear(format!("Fetch never finishes {subject}")));
+            }
+            let before = self.positions.map(|it| it.offset);
+            client.retry("Fetch", |client| self.poll(client, is_idle))?;
+            is_idle = before == self.positions.map(|it| it.offset);
+            if is_idle {
+                idle_fetches += u32::from(overdue.is_some());
+                std::thread::sleep(BACKOFF);
+            } else {
+                idle_fetches = 0;
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends a Fetch to each leader. An idle consumer sets no small limit: a broker that filters out aborted records may have
+    /// nothing to return within it.
+    fn poll(&mut self, client: &mut Client<'_>, is_idle: bool) -> Result<ErrorCode, WireError> {
+        let is_small = self.has_small_fetches && !is_idle;
+        let max_bytes = if is_small { SMALL_BYTES } else { LARGE_BYTES };
+        for mut partitions in client.by_leader(0..PARTITIONS)? {
+            // Applications pause partitions, which removes them from the session.
+            if !is_idle && client.random.chance(20) {
+                partitions.truncate(partitions.len().div_ceil(2));
+            }
+            let wanted = |it: &usize| (*it, (self.positions[*it].offset, max_bytes));
+            let wanted = BTreeMap::from_iter(partitions.iter().map(wanted));
+            // After any failure, the session is gone and the next Fetch is a full one.
+            let mut session = self.sessions.remove(&partitions[0]).unwrap_or_default();
+            let mut request = session.request(client.run, wanted);
+            if !self.uses_sessions {
+                request.session_epoch = -1;
+            }
+            let leader = client
+                .router
+                .leader(&client.run.partitions[partitions[0]])?;
+            let response = leader.call_within(4..=12, &request)?;
+            let api = match (session.id, response.error_code) {
+                (0, _) => "Fetch",
+                (_, 0) => "Incremental Fetch",
+                // A broker may evict a session at any time.
+                (_, _) => return Ok(NETWORK_EXCEPTION),
+            };
+            let mut errors = vec![response.error_code];
+            for topic in response.responses {
+                for data in topic.partitions {
+                    errors.push(data.error_code);
+                    let index = client.run.index(&topic.topic, data.partition_index);
+                    if let (Some(index), 0) = (index, data.error_code) {
+                        self.receive(client, api, index, data, is_small)?;
+                    }
+                }
+            }
+            if errors.iter().any(|code| *code != 0) {
+                return Ok(first_error(errors));
+            }
+            if self.uses_sessions && response.session_id != 0 {
+                (session.id, session.epoch) = (response.session_id, session.epoch + 1);
+                self.sessions.insert(partitions[0], session);
+            }
+        }
+        Ok(ErrorCode::NONE)
+    }
+
+    /// Records what the application receives from one partition of a response, and advances the position.
+    fn receive(
+        &mut self,
+        client: &mut Client<'_>,
+        api: &str,
+        partition: usize,
+        data: PartitionData,
+        is_small: bool,
+    ) -> Result<(), WireError> {
+        let position = &mut self.positions[partition];
+        let from = position.offset;
+        position.bounds = (data.last_stable_offset, data.high_watermark);
+        let mut batches = batches::decode(data.records.unwrap_or_default())?;
+        batches.retain(|batch| batch.last_offset >= from);
+        for record in batches.iter_mut().flat_map(|batch| &mut batch.records) {
+            let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
+            if record.key != batches::key(partition, value.parse().unwrap_or(0)) {
+                record.value = None;
+            }
+        }
+        let aborted = data.aborted_transactions.iter().flatten();
+        let aborted = Vec::from_iter(aborted.map(|it| (it.producer_id.0, it.first_offset)));
+        let mut records = delivered(&batches, &aborted);
+        records.retain(|(offset, _)| *offset >= from);
+        if let Some(last) = batches.last() {
+            position.offset = last.last_offset.saturating_add(1);
+        }
+        if is_small && records.len() > 1 {
+            records.truncate(1 + client.random.below(records.len() as u64) as usize);
+            position.offset = records[records.len() - 1].0.saturating_add(1);
+        }
+        let subject = Subject::Records(partition);
+        for (offset, value) in records {
+            let offset = offset.min(i64::MAX - 1);
+            let Ok(value) = u64::try_from(value) else {
+                let text = format!("{api} {subject} at {from} -> an unknown record at {offset}");
+                client.record(subject, Fact::Unwritten, text);
+                continue;
+            };
+            position.awaited.take_if(|sentinel| *sentinel == value);
+            let text = format!("{api} {subject} at {from} -> record {value} at {offset}");
+            client.record(subject, Fact::Delivered { offset, value }, text);
+        }
+        Ok(())
+    }
+}

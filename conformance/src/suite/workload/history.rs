@@ -1,0 +1,292 @@
+//! What the workload's clients observed. The simulator's history checker judges it, one partition or committed offset at a time,
+//! and the simulator's minimiser reduces each violation to the few entries that show it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use fencepost_simulation::history::{self, Event, Kind, Property, Sent, Txn, Violation, What};
+use fencepost_simulation::minimise;
+
+use crate::suite::guarantees::Guarantee::{self, *};
+
+/// The most checks spent on minimising one violation.
+const TRIES: usize = 2000;
+pub(super) const ABANDONS: &str = "abandons its transaction, whose timeout is 3 s";
+
+/// What an entry is about.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Subject {
+    Records(usize),
+    /// A group's committed offset for a partition.
+    Offset(usize, usize),
+    All,
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Records(index) => write!(f, "{}-{}", ["a", "b", "c"][index / 2], index % 2),
+            Self::Offset(group, index) => write!(f, "{} in group {group}", Self::Records(index)),
+            Self::All => Ok(()),
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Fact {
+    /// One attempt to write a record, with its offset if it was acknowledged.
+    Sent { value: u64, offset: Option<i64> },
+    /// An offset is sent to a transaction.
+    Committing { offset: i64 },
+    /// `kind` is the outcome that the producer knows. An idempotent producer's writes are not atomic.
+    Ended { kind: Kind, is_atomic: bool },
+    /// A `read_committed` consumer received a record.
+    Delivered { offset: i64, value: u64 },
+    /// It received something that is no record of this partition.
+    Unwritten,
+    /// An OffsetFetch is sent.
+    Fetching,
+    /// It returned a stable offset.
+    Fetched { offset: i64 },
+    /// A consumer made no progress until its deadline.
+    Blocked,
+}
+
+struct Entry {
+    client: u32,
+    txn: u64,
+    subject: Subject,
+    fact: Fact,
+    /// Its line in a report, if any.
+    text: String,
+}
+
+/// The entries of concurrent clients, in the order of their occurrence.
+#[derive(Default)]
+pub(super) struct History(Mutex<Log>);
+
+#[derive(Default)]
+struct Log {
+    entries: Vec<Entry>,
+    /// Each transaction's acknowledged records: their values, and the positions of their entries.
+    acknowledged: BTreeMap<u64, BTreeMap<u64, usize>>,
+    /// The position and offset of each value's first delivery.
+    delivered: BTreeMap<u64, (usize, i64)>,
+}
+
+impl History {
+    fn log(&self) -> MutexGuard<'_, Log> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn record(&self, source: (u32, u64), subject: Subject, fact: Fact, text: String) {
+        let (mut log, (client, txn)) = (self.log(), source);
+        let position = log.entries.len();
+        if let Fact::Delivered { offset, value } = fact {
+            log.delivered.entry(value).or_insert((position, offset));
+        } else if let Fact::Sent { value, offset } = fact
+            && offset.is_some()
+        {
+            let records = log.acknowledged.entry(txn).or_default();
+            records.insert(value, position);
+        }
+        log.entries.push(Entry {
+            client,
+            txn,
+            subject,
+            fact,
+            text,
+        });
+    }
+
+    pub(super) fn has_written(&self, txn: u64) -> bool {
+        self.log().acknowledged.contains_key(&txn)
+    }
+
+    pub(super) fn has_delivered(&self, txn: u64) -> bool {
+        self.log().record_of(txn, true).is_some()
+    }
+
+    /// The first violation of each guarantee, with its reason and minimal history. `is_complete` says whether the consumers have
+    /// read everything.
+    pub(super) fn judge(&self, is_complete: bool) -> Vec<(Guarantee, String, Vec<String>)> {
+        let mut log = self.log();
+        log.settle(is_complete);
+        let mut found = BTreeMap::new();
+        for subject in BTreeSet::from_iter(log.entries.iter().map(|entry| entry.subject)) {
+            // Without complete reads, a commit that failed may have been applied.
+            if !is_complete && matches!(subject, Subject::Offset(..)) {
+                continue;
+            }
+            let relevant = log.positions(|it| it.subject == subject || it.subject == Subject::All);
+            for violation in log.check(&relevant) {
+                let guarantee = guarantee(subject, violation.property);
+                found.entry(guarantee).or_insert_with(|| {
+                    let fails = |shorter: &Vec<usize>| log.check(shorter).contains(&violation);
+                    let shown = minimise(relevant.clone(), TRIES, Vec::len, without, fails);
+                    (violation.says.replace("process ", "client "), shown)
+                });
+            }
+        }
+        for (position, entry) in log.entries.iter().enumerate() {
+            if let Some((guarantee, reason, mut shown)) = log.check_entry(entry, is_complete) {
+                shown.push(position);
+                found.entry(guarantee).or_insert((reason, shown));
+            }
+        }
+        let found = found.into_iter();
+        Vec::from_iter(found.map(|(it, (reason, shown))| (it, reason, log.lines(shown))))
+    }
+}
+
+impl Log {
+    /// The value of an acknowledged record of this transaction that consumers have, or have not, received.
+    fn record_of(&self, txn: u64, is_delivered: bool) -> Option<u64> {
+        let mut values = self.acknowledged.get(&txn)?.keys().copied();
+        values.find(|value| self.delivered.contains_key(value) == is_delivered)
+    }
+
+    /// Takes from the reads what producers could not know: whether a failed commit was applied, and where their records are.
+    fn settle(&mut self, is_complete: bool) {
+        let mut committed = BTreeSet::new();
+        for position in (0..self.entries.len()).rev() {
+            let Entry { txn, mut fact, .. } = self.entries[position];
+            if let Fact::Ended { kind, .. } = &mut fact {
+                if *kind == Kind::Info {
+                    *kind = self.record_of(txn, true).map_or(Kind::Fail, |_| Kind::Ok);
+                }
+                if *kind == Kind::Ok {
+                    committed.insert(txn);
+                }
+            } else if let Fact::Sent { value, offset } = &mut fact {
+                // Not every broker returns true offsets to producers, so an acknowledged one serves only to place a missing record.
+                if let Some((_, delivered)) = self.delivered.get(value) {
+                    *offset = Some(*delivered);
+                } else if !is_complete || !committed.contains(&txn) {
+                    *offset = None;
+                }
+            }
+            self.entries[position].fact = fact;
+        }
+    }
+
+    /// What the checker has no notion of: the violation that this entry shows, with the positions of further evidence.
+    fn check_entry(
+        &self,
+        entry: &Entry,
+        is_complete: bool,
+    ) -> Option<(Guarantee, String, Vec<usize>)> {
+        match entry.fact {
+            Fact::Unwritten => {
+                let reason = "read_committed delivered a record that no producer wrote";
+                Some((NoAbortedRead, reason.to_owned(), Vec::new()))
+            }
+            Fact::Blocked => {
+                let reason = "a consumer stays blocked after every transaction ended or timed out";
+                let abandoned = self.positions(|it| it.text == ABANDONS);
+                Some((NoHangingTransaction, reason.to_owned(), abandoned))
+            }
+            Fact::Ended { is_atomic, .. } if is_atomic && is_complete => {
+                let present = self.record_of(entry.txn, true)?;
+                let absent = self.record_of(entry.txn, false)?;
+                let reason = format!(
+                    "record {present} took effect without record {absent} of the same transaction"
+                );
+                let sent = self.acknowledged[&entry.txn][&absent];
+                Some((Atomicity, reason, vec![self.delivered[&present].0, sent]))
+            }
+            _ => None,
+        }
+    }
+
+    fn positions(&self, is_wanted: impl Fn(&Entry) -> bool) -> Vec<usize> {
+        Vec::from_iter((0..self.entries.len()).filter(|at| is_wanted(&self.entries[*at])))
+    }
+
+    /// Runs the checker on the entries at these positions.
+    fn check(&self, positions: &[usize]) -> Vec<Violation> {
+        let mut open = BTreeMap::<u64, Txn>::new();
+        let mut events = Vec::new();
+        for entry in positions.iter().map(|at| &self.entries[*at]) {
+            let (key, txn) = (
+                entry.subject.to_string(),
+                open.entry(entry.txn).or_default(),
+            );
+            let (time, process) = (Duration::ZERO, Some(entry.client));
+            let mut push = |kind, what| {
+                events.push(Event {
+                    time,
+                    process,
+                    kind,
+                    what,
+                })
+            };
+            let assign = |offsets| What::Assign {
+                offsets,
+                is_committed: true,
+            };
+            match entry.fact {
+                Fact::Sent { value, offset } => {
+                    match txn.sent.iter_mut().find(|earlier| earlier.value == value) {
+                        Some(earlier) => earlier.offset = earlier.offset.or(offset),
+                        None => txn.sent.push(Sent { key, value, offset }),
+                    }
+                }
+                Fact::Committing { offset } => txn.offsets.extend([(key, offset)]),
+                Fact::Ended { kind, .. } => {
+                    push(Kind::Invoke, What::Txn(Txn::default()));
+                    push(kind, What::Txn(txn.clone()));
+                }
+                Fact::Delivered { offset, value } => {
+                    push(Kind::Ok, What::Poll([(key, vec![(offset, value)])].into()));
+                }
+                Fact::Fetching => push(Kind::Invoke, assign(BTreeMap::new())),
+                Fact::Fetched { offset } => push(Kind::Ok, assign([(key, offset)].into())),
+                Fact::Unwritten | Fact::Blocked => {}
+            }
+        }
+        history::check(&events)
+    }
+
+    /// The entries at these positions, with the requests that wrote what they read and the ends of those transactions.
+    fn lines(&self, shown: Vec<usize>) -> Vec<String> {
+        let number = |entry: &Entry| match entry.fact {
+            Fact::Delivered { value, .. } | Fact::Sent { value, .. } => Some(value as i64),
+            Fact::Fetched { offset } | Fact::Committing { offset } => Some(offset),
+            _ => None,
+        };
+        let numbers = Vec::from_iter(shown.iter().filter_map(|at| number(&self.entries[*at])));
+        let mut writes = self.positions(|it| number(it).is_some_and(|it| numbers.contains(&it)));
+        writes.retain(|at| {
+            matches!(
+                self.entries[*at].fact,
+                Fact::Sent { .. } | Fact::Committing { .. }
+            )
+        });
+        let txns = Vec::from_iter(writes.iter().map(|at| self.entries[*at].txn));
+        let ends = self.positions(|it| it.subject == Subject::All && txns.contains(&it.txn));
+        let all = BTreeSet::from_iter([shown, writes, ends].concat());
+        let entries = all.iter().map(|at| &self.entries[*at]);
+        let entries = entries.filter(|entry| !entry.text.is_empty());
+        Vec::from_iter(entries.map(|entry| format!("client {}: {}", entry.client, entry.text)))
+    }
+}
+
+#[expect(clippy::ptr_arg, reason = "the minimiser passes its plan by reference")]
+fn without(positions: &Vec<usize>, range: Range<usize>) -> Vec<usize> {
+    let end = range.end.min(positions.len());
+    [&positions[..range.start], &positions[end..]].concat()
+}
+
+const fn guarantee(subject: Subject, property: Property) -> Guarantee {
+    match (subject, property) {
+        (Subject::Offset(..), _) => Offsets,
+        (_, Property::LostWrite | Property::UnseenMessage) => NoLostCommit,
+        (_, Property::AbortedRead) => NoAbortedRead,
+        // A record that appears twice, out of order, or in another's place.
+        _ => Atomicity,
+    }
+}

@@ -1,0 +1,129 @@
+//! A seeded workload with the traffic of real clients: concurrent producers, batched and compressed requests, retries, waiting
+//! consumers and abandoned transactions. The model plays no part. What the clients observe is judged as a [`history`].
+//!
+//! The seed determines what each producer sends. How the clients interleave depends on the broker.
+
+mod batches;
+mod client;
+mod consumer;
+mod history;
+mod offsets;
+mod producer;
+
+use std::sync::OnceLock;
+use std::thread::{self, ScopedJoinHandle};
+use std::time::Instant;
+
+use super::case::{Body, Case, Level, Requirement};
+use super::cases::ONE_TRANSACTION;
+use super::context::{Outcome, Stop, TestContext};
+use super::guarantees::Guarantee::*;
+use client::{Client, Run};
+use consumer::Consumer;
+use producer::Producer;
+
+/// The area of the workload's IDs. On its own, it names seed 1.
+pub(super) const AREA: &str = "workload";
+
+/// The workload that an ID names, as in `workload/7`.
+pub(super) fn named(id: &str) -> Option<Case> {
+    let seed = match id.strip_prefix(AREA)? {
+        "" => 1,
+        rest => rest.strip_prefix('/')?.parse().ok()?,
+    };
+    Some(Case {
+        // Leaks one short string per call.
+        id: Box::leak(format!("{AREA}/{seed}").into_boxed_str()),
+        name: "concurrent-clients",
+        requirement: Requirement::Must,
+        level: Level::Core,
+        needs: ONE_TRANSACTION,
+        source: "KIP-98, KIP-447",
+        title: "Under concurrent traffic, consumers receive exactly the committed records and offsets.",
+        body: Body::Seeded(execute, seed),
+    })
+}
+
+fn execute(s: &mut TestContext, seed: u64) -> Outcome {
+    let run = Run::create(s, seed)?;
+    let outcome = drive(s, &run);
+    let findings = run.history.judge(outcome.is_ok());
+    for (guarantee, reason, lines) in &findings {
+        s.history.add_violation(*guarantee, reason, lines);
+    }
+    if let Some((_, reason, _)) = findings.first() {
+        return Err(Stop::Wrong(reason.clone()));
+    }
+    outcome?;
+    // Every producer has committed, two transactions were abandoned, and all of that has been read.
+    let mut tested = vec![NoLostCommit, NoAbortedRead, Atomicity, NoHangingTransaction];
+    if !run.groups.is_empty() {
+        tested.push(Offsets);
+    }
+    s.history.add_tested(tested);
+    Ok(())
+}
+
+/// Runs the clients. On success, every consumer has read every partition to its end.
+fn drive(s: &mut TestContext, run: &Run) -> Outcome {
+    let supports = |key, version| s.features.require(key, "", version).is_ok();
+    let is_tv2 = s.features.is_tv2() && supports(0, 12) && supports(26, 5) && supports(28, 5);
+    let [a, b, c, d, e] = [1, 2, 3, 4, 5].map(|it| Producer::idempotent(Client::new(s, run, it)));
+    // Clients such as librdkafka use TV1 on any cluster. Two producers commit offsets, each for its own half of the partitions.
+    let mut producers = [
+        a.transactional(s, is_tv2, 0..3),
+        b.transactional(s, false, 3..6),
+        c.transactional(s, is_tv2, 0..0),
+        d,
+        e,
+    ];
+    let mut can_commit = Vec::new();
+    consume_during(s, run, 0, || {
+        thread::scope(|scope| join(producers.each_mut().map(|it| scope.spawn(|| it.produce()))))?;
+        for producer in &mut producers[..2] {
+            can_commit.push(producer.abandon()?);
+        }
+        Ok(())
+    })?;
+    // Consumers have passed the abandoned transactions, so the broker has ended those on its own. New consumers now start over.
+    consume_during(s, run, 1, || {
+        for (producer, can_commit) in producers.iter_mut().zip(can_commit) {
+            // A commit must not excuse records that were delivered before it.
+            if can_commit && !run.history.has_delivered(producer.client.txn) {
+                producer.commit_late();
+            }
+        }
+        Ok(())
+    })?;
+    offsets::await_stable(&mut Client::new(s, run, 11))
+}
+
+/// Runs two consumers during `traffic`, and then up to a sentinel record at the end of each partition.
+fn consume_during(
+    s: &TestContext,
+    run: &Run,
+    phase: usize,
+    traffic: impl FnOnce() -> Outcome,
+) -> Outcome {
+    let deadline = &OnceLock::new();
+    thread::scope(|scope| {
+        let threads = [2 * phase, 2 * phase + 1].map(|variant| {
+            let client = Client::new(s, run, 7 + variant as u32);
+            scope.spawn(move || Consumer::new(variant).consume(client, phase, deadline))
+        });
+        let mut producer = Producer::idempotent(Client::new(s, run, 6));
+        let sent = traffic().and_then(|()| producer.write_sentinels(phase));
+        deadline.get_or_init(|| sent.is_ok().then(|| Instant::now() + run.hang_limit));
+        sent.and(join(threads))
+    })
+}
+
+/// Waits for every thread, and returns the first failure.
+fn join<const N: usize>(threads: [ScopedJoinHandle<'_, Outcome>; N]) -> Outcome {
+    let mut outcome = Ok(());
+    for thread in threads {
+        let panicked = |_| Err(Stop::Unclear("internal error in a client".to_owned()));
+        outcome = outcome.and(thread.join().unwrap_or_else(panicked));
+    }
+    outcome
+}

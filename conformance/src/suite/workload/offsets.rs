@@ -1,0 +1,154 @@
+//! Commits offsets in transactions, and fetches them as a starting consumer does.
+
+use std::time::Instant;
+
+use fencepost_wire::{CoordinatorKey, ErrorCode, Producer, WireError};
+use kafka_protocol::messages::{self, GroupId, offset_fetch_request, txn_offset_commit_request};
+use offset_fetch_request::{
+    OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+};
+use txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
+
+use super::client::{BACKOFF, Client, PARTITIONS, first_error};
+use super::history::{Fact, Subject};
+use crate::suite::context::{Outcome, Stop};
+
+/// Adds a new offset for each of the partitions to the transaction, for every group.
+pub(super) fn commit(
+    client: &mut Client<'_>,
+    (id, producer): (&str, Producer),
+    is_tv2: bool,
+    partitions: &[usize],
+) -> Outcome {
+    let run = client.run;
+    for (group, name) in run.groups.iter().enumerate() {
+        if !is_tv2 {
+            client.retry("AddOffsetsToTxn", |client| {
+                let coordinator = client.router.coordinator(CoordinatorKey::Transaction(id))?;
+                let version = coordinator.version::<messages::AddOffsetsToTxnRequest>(0..=3)?;
+                coordinator.add_offsets_to_txn(version, id, producer, name)
+            })?;
+        }
+        let mut request = messages::TxnOffsetCommitRequest::default();
+        request.transactional_id.0 = id.to_owned().into();
+        request.group_id.0 = name.clone().into();
+        (request.producer_id.0, request.producer_epoch) = (producer.id, producer.epoch);
+        for (name, partitions) in run.by_topic(partitions) {
+            let mut topic = TxnOffsetCommitRequestTopic::default().with_name(name);
+            for (index, number) in partitions {
+                let (subject, offset) =
+                    (Subject::Offset(group, index), run.numbers(1).start as i64);
+                let text = format!("TxnOffsetCommit {subject}, offset {offset}");
+                client.record(subject, Fact::Committing { offset }, text);
+                let mut partition = TxnOffsetCommitRequestPartition::default();
+                (partition.partition_index, partition.committed_offset) = (number, offset);
+                topic.partitions.push(partition);
+            }
+            request.topics.push(topic);
+        }
+        client.retry("TxnOffsetCommit", |client| {
+            let coordinator = client.router.coordinator(CoordinatorKey::Group(name))?;
+            let response = coordinator.call_within(if is_tv2 { 5..=5 } else { 0..=4 }, &request)?;
+            let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+            Ok(first_error(partitions.map(|it| it.error_code)))
+        })?;
+    }
+    fetch(client).map(drop)
+}
+
+/// Fetches until a producer's own offsets are stable, so that the next transaction does not hide a lost one.
+pub(super) fn fetch_after_transaction(client: &mut Client<'_>, own: &[usize]) -> Outcome {
+    for attempt in 0..8 {
+        if own.is_empty() || !fetch(client)?.iter().any(|(_, it)| own.contains(it)) {
+            break;
+        }
+        std::thread::sleep(BACKOFF * attempt);
+    }
+    Ok(())
+}
+
+/// Fetches until every offset is stable, after all transactions have ended.
+pub(super) fn await_stable(client: &mut Client<'_>) -> Outcome {
+    let deadline = Instant::now() + client.run.hang_limit;
+    loop {
+        let is_last = Instant::now() >= deadline;
+        let Some(&(group, partition)) = fetch(client)?.first() else {
+            return Ok(());
+        };
+        if is_last {
+            let subject = Subject::Offset(group, partition);
+            let text = format!("OffsetFetch {subject} -> still no stable offset");
+            client.record(subject, Fact::Blocked, text.clone());
+            return Err(Stop::Wrong(text));
+        }
+        std::thread::sleep(BACKOFF * 5);
+    }
+}
+
+/// Records the stable offsets of every group and partition, and returns those that have none.
+fn fetch(client: &mut Client<'_>) -> Result<Vec<(usize, usize)>, Stop> {
+    let run = client.run;
+    let mut unstable = Vec::new();
+    for group in 0..run.groups.len() {
+        unstable.extend((0..PARTITIONS).map(|partition| (group, partition)));
+        client.record(Subject::All, Fact::Fetching, String::new());
+        let mut offsets = Vec::new();
+        client.retry("OffsetFetch", |client| {
+            offsets = offset_fetch(client, group)?;
+            let errors = offsets.iter().map(|(_, error, _)| *error);
+            let pending = ErrorCode::UNSTABLE_OFFSET_COMMIT.0;
+            Ok(first_error(errors.filter(|it| *it != pending)))
+        })?;
+        for (partition, error, offset) in offsets {
+            if let (Some(partition), 0) = (partition, error) {
+                let subject = Subject::Offset(group, partition);
+                let text = format!("OffsetFetch {subject}, require_stable -> {offset}");
+                client.record(subject, Fact::Fetched { offset }, text);
+                unstable.retain(|it| *it != (group, partition));
+            }
+        }
+    }
+    Ok(unstable)
+}
+
+/// A partition, its error and its offset. An error of the whole group has no partition.
+type Fetched = (Option<usize>, i16, i64);
+
+fn offset_fetch(client: &mut Client<'_>, group: usize) -> Result<Vec<Fetched>, WireError> {
+    let (run, name) = (client.run, &client.run.groups[group]);
+    let coordinator = client.router.coordinator(CoordinatorKey::Group(name))?;
+    let version = coordinator.version::<messages::OffsetFetchRequest>(7..=8)?;
+    let mut request = messages::OffsetFetchRequest::default().with_require_stable(true);
+    let topics = run.by_topic(&Vec::from_iter(0..PARTITIONS)).into_keys();
+    if version == 7 {
+        let topic = OffsetFetchRequestTopic::default().with_partition_indexes(vec![0, 1]);
+        request.group_id = GroupId(name.clone().into());
+        request.topics = Some(topics.map(|it| topic.clone().with_name(it)).collect());
+    } else {
+        // The request names both groups. The other one may have another coordinator, so its results are ignored.
+        let topic = OffsetFetchRequestTopics::default().with_partition_indexes(vec![0, 1]);
+        let mut group = OffsetFetchRequestGroup::default();
+        group.topics = Some(topics.map(|it| topic.clone().with_name(it)).collect());
+        for name in &run.groups {
+            group.group_id = GroupId(name.clone().into());
+            request.groups.push(group.clone());
+        }
+    }
+    let mut response = coordinator.call(version, &request)?;
+    let mut results = vec![(None, response.error_code, -1)];
+    for topic in &response.topics {
+        for it in &topic.partitions {
+            let partition = run.index(&topic.name, it.partition_index);
+            results.push((partition, it.error_code, it.committed_offset));
+        }
+    }
+    response.groups.retain(|it| it.group_id.as_str() == name);
+    results.extend(response.groups.iter().map(|it| (None, it.error_code, -1)));
+    for topic in response.groups.iter().flat_map(|it| &it.topics) {
+        for it in &topic.partitions {
+            let partition = run.index(&topic.name, it.partition_index);
+            results.push((partition, it.error_code, it.committed_offset));
+        }
+    }
+    Ok(results)
+}

@@ -1,0 +1,338 @@
+//! A transactional or idempotent producer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use fencepost::batch::Compression;
+use fencepost_simulation::history::Kind;
+use fencepost_wire::TransactionResult::{self, Abort, Commit};
+use fencepost_wire::{self as wire, CoordinatorKey, ErrorCode, InitProducerId, WireError};
+use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};
+
+use super::batches::Batch;
+use super::client::{Client, NETWORK_EXCEPTION, PARTITIONS, first_error, is_retriable, sentinel};
+use super::history::{ABANDONS, Fact, Subject};
+use super::offsets;
+use crate::suite::context::{Outcome, Stop, TestContext};
+use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
+
+/// Each producer goes once around this cycle. `None` is a crash, after which the successor's InitProducerId aborts.
+const ENDINGS: [Option<TransactionResult>; 8] = {
+    let (commit, abort) = (Some(Commit), Some(Abort));
+    [commit, abort, commit, None, commit, abort, commit, abort]
+};
+const ABANDONED_TIMEOUT_MS: i32 = 3000;
+/// Clients have up to five requests in flight, and a broker must recognize a retry of each.
+const MAX_IN_FLIGHT: u64 = 5;
+const MAX_RECORDS: u64 = 16;
+const OUT_OF_ORDER_SEQUENCE_NUMBER: ErrorCode = ErrorCode(45);
+const DUPLICATE_SEQUENCE_NUMBER: ErrorCode = ErrorCode(46);
+
+/// The batches of one Produce request, by partition.
+type Request = BTreeMap<usize, Batch>;
+
+pub(super) struct Producer<'a> {
+    pub client: Client<'a>,
+    /// `None` if it is only idempotent.
+    id: Option<String>,
+    is_tv2: bool,
+    /// The partitions for which it commits offsets.
+    inputs: Vec<usize>,
+    identity: wire::Producer,
+    sequences: [i32; PARTITIONS],
+}
+
+impl<'a> Producer<'a> {
+    pub(super) fn idempotent(client: Client<'a>) -> Self {
+        Self {
+            client,
+            id: None,
+            is_tv2: false,
+            inputs: Vec::new(),
+            identity: wire::Producer::NONE,
+            sequences: [0; PARTITIONS],
+        }
+    }
+
+    pub(super) fn transactional(
+        mut self,
+        s: &mut TestContext,
+        is_tv2: bool,
+        inputs: Range<usize>,
+    ) -> Self {
+        self.id = Some(format!("{}{}", s.producers.id(), self.client.number));
+        (self.is_tv2, self.inputs) = (is_tv2, inputs.collect());
+        s.producers.others.extend(self.id.clone());
+        self
+    }
+
+    /// Runs a transaction for each ending, or fewer if the broker is slow. It is inconclusive unless one of them commits.
+    pub(super) fn produce(&mut self) -> Outcome {
+        self.init(DEFAULT_TIMEOUT_MS)?;
+        let deadline = Instant::now() + self.client.run.retry_limit / 3;
+        let first = self.client.random.below(ENDINGS.len() as u64) as usize;
+        let (mut has_committed, mut rejection) = (false, String::new());
+        for &ending in ENDINGS[first..].iter().chain(&ENDINGS[..first]) {
+            match self.transact(ending) {
+                Ok(()) => has_committed |= ending == Some(Commit),
+                // A broker may reject any request. The application then starts a new producer.
+                Err(Stop::Wrong(error)) => {
+                    rejection = error;
+                    self.init(DEFAULT_TIMEOUT_MS)?;
+                }
+                Err(stop) => return Err(stop),
+            }
+            offsets::fetch_after_transaction(&mut self.client, &self.inputs)?;
+            if has_committed && Instant::now() > deadline {
+                break;
+            }
+        }
+        has_committed.then_some(()).ok_or(Stop::Unclear(rejection))
+    }
+
+    /// Leaves a transaction to time out. Returns whether all of its writes were acknowledged.
+    pub(super) fn abandon(&mut self) -> Result<bool, Stop> {
+        self.init(ABANDONED_TIMEOUT_MS)?;
+        let written = self.write();
+        self.ended(Kind::Fail, ABANDONS);
+        match written {
+            Ok(()) => Ok(true),
+            // On a slow broker, the timeout can expire between two writes.
+            Err(Stop::Wrong(_)) if self.client.run.history.has_written(self.client.txn) => {
+                Ok(false)
+            }
+            Err(stop) => Err(Stop::Unclear(stop.reason())),
+        }
+    }
+
+    /// Tries to commit the abandoned transaction. If the broker acknowledges that, it owes the records.
+    pub(super) fn commit_late(&mut self) {
+        if self.end_txn(self.identity, Commit).is_ok() {
+            self.ended(Kind::Ok, "EndTxn Commit -> NONE");
+        }
+    }
+
+    /// Appends a last record to each partition, by the simplest request.
+    pub(super) fn write_sentinels(&mut self, phase: usize) -> Outcome {
+        self.init(DEFAULT_TIMEOUT_MS)?;
+        self.client.txn = self.client.run.numbers(1).start;
+        let written = (0..PARTITIONS).try_for_each(|partition| {
+            let value = sentinel(phase, partition);
+            let batch = self.batch(partition, value..value + 1, Compression::None);
+            self.send([(partition, batch)].into(), "Produce")
+        });
+        self.ended(Kind::Ok, "");
+        written
+    }
+
+    fn transact(&mut self, ending: Option<TransactionResult>) -> Outcome {
+        let written = self.write();
+        if self.id.is_none() {
+            self.ended(Kind::Ok, "");
+            return written;
+        }
+        let (Ok(()), Some(result)) = (&written, ending) else {
+            self.ended(Kind::Fail, "restarts, which aborts its transaction");
+            return written.and_then(|()| self.init(DEFAULT_TIMEOUT_MS));
+        };
+        let identity = self.identity;
+        let ended = self.end_txn(identity, result);
+        let kind = match (result, &ended) {
+            (Abort, _) => Kind::Fail,
+            (Commit, Ok(())) => Kind::Ok,
+            (Commit, Err(_)) => Kind::Info,
+        };
+        let response = if ended.is_ok() { "NONE" } else { "an error" };
+        self.ended(kind, &format!("EndTxn {result:?} -> {response}"));
+        if ended.is_ok() && self.client.random.chance(30) {
+            return self.end_txn(identity, result);
+        }
+        ended
+    }
+
+    /// Begins a transaction, and writes its records and offsets.
+    fn write(&mut self) -> Outcome {
+        self.client.txn = self.client.run.numbers(1).start;
+        let (mut added, mut in_flight) = (BTreeSet::new(), Vec::new());
+        for _ in 0..=self.client.random.below(MAX_IN_FLIGHT) {
+            let request = self.request();
+            let new = request.keys().copied().filter(|it| added.insert(*it));
+            self.add_partitions(new.collect())?;
+            self.send(request.clone(), "Produce")?;
+            in_flight.push(request);
+            // On a fast broker, transactions would otherwise rarely overlap.
+            std::thread::sleep(Duration::from_millis(self.client.random.below(10)));
+        }
+        // As if the connection had closed before any of the responses arrived.
+        if self.client.random.chance(50) {
+            self.client.router.reset();
+            for request in in_flight {
+                self.send(request, "Retry of Produce")?;
+            }
+        }
+        let Some(id) = self.id.as_deref().filter(|_| !self.inputs.is_empty()) else {
+            return Ok(());
+        };
+        let producer = (id, self.identity);
+        offsets::commit(&mut self.client, producer, self.is_tv2, &self.inputs)
+    }
+
+    /// A batch for each of up to four partitions.
+    fn request(&mut self) -> Request {
+        let (run, mut request) = (self.client.run, Request::new());
+        for _ in 0..4 {
+            let random = &mut self.client.random;
+            let partition = random.below(PARTITIONS as u64) as usize;
+            let values = run.numbers(1 + random.below(MAX_RECORDS));
+            let codec = run.codecs[random.below(run.codecs.len() as u64) as usize];
+            let batch = || self.batch(partition, values, codec);
+            request.entry(partition).or_insert_with(batch);
+        }
+        request
+    }
+
+    fn batch(&mut self, partition: usize, values: Range<u64>, codec: Compression) -> Batch {
+        let sequence = self.sequences[partition];
+        self.sequences[partition] += (values.end - values.start) as i32;
+        Batch {
+            producer: self.identity,
+            sequence,
+            values,
+            codec,
+        }
+    }
+
+    /// Sends the batches until each is acknowledged.
+    fn send(&mut self, mut pending: Request, api: &str) -> Outcome {
+        let (id, is_tv2) = (self.id.as_deref(), self.is_tv2);
+        let mut outcome = Ok(());
+        self.client.retry(api, |client| {
+            let mut errors = Vec::new();
+            for partitions in client.by_leader(pending.keys().copied())? {
+                let responses = produce(client, id, is_tv2, &partitions, &pending);
+                for partition in partitions {
+                    let response = responses.as_ref().ok().and_then(|it| it.get(&partition));
+                    let (error, base) = response.copied().unwrap_or((NETWORK_EXCEPTION, 0));
+                    let mut batch = pending[&partition].clone();
+                    let is_acknowledged =
+                        [ErrorCode::NONE, DUPLICATE_SEQUENCE_NUMBER].contains(&error);
+                    let subject = Subject::Records(partition);
+                    for (value, offset) in batch.values.clone().zip(base..) {
+                        let offset = is_acknowledged.then_some(offset);
+                        let text = format!("{api} {subject}, record {value} {batch} -> {error}");
+                        client.record(subject, Fact::Sent { value, offset }, text);
+                    }
+                    let may_lack_codec = !is_retriable(error) || responses.is_err();
+                    if is_acknowledged {
+                        pending.remove(&partition);
+                        continue;
+                    } else if error == OUT_OF_ORDER_SEQUENCE_NUMBER
+                        && id.is_none()
+                        && outcome.is_ok()
+                    {
+                        // The broker denies having the batch, so Kafka's producer sends it again under a new epoch (KIP-360).
+                        batch.producer.epoch = batch.producer.epoch.saturating_add(1);
+                        batch.sequence = 0;
+                        outcome = Err(Stop::Wrong(format!("{api}: {error}")));
+                        errors.push(NETWORK_EXCEPTION.0);
+                    } else if batch.codec != Compression::None && may_lack_codec {
+                        batch.codec = Compression::None;
+                        errors.push(NETWORK_EXCEPTION.0);
+                    } else {
+                        errors.push(error.0);
+                    }
+                    pending.insert(partition, batch);
+                }
+                responses?;
+            }
+            Ok(first_error(errors))
+        })?;
+        outcome
+    }
+
+    fn init(&mut self, timeout_ms: i32) -> Outcome {
+        self.sequences = [0; PARTITIONS];
+        let mut request = InitProducerId::plain("");
+        (request.transactional_id, request.timeout_ms) = (self.id.as_deref(), timeout_ms);
+        self.client.retry("InitProducerId", |client| {
+            let broker = match request.transactional_id {
+                Some(id) => client.router.coordinator(CoordinatorKey::Transaction(id))?,
+                None => client.router.any()?,
+            };
+            let version = broker.version::<messages::InitProducerIdRequest>(0..=4)?;
+            let response = broker.init_producer_id(version, request)?;
+            self.identity = response.producer;
+            Ok(response.error)
+        })
+    }
+
+    fn add_partitions(&mut self, new: Vec<usize>) -> Outcome {
+        let (Some(id), false) = (&self.id, self.is_tv2 || new.is_empty()) else {
+            return Ok(());
+        };
+        let new = Vec::from_iter(new.iter().map(|it| self.client.run.partitions[*it].clone()));
+        self.client.retry("AddPartitionsToTxn", |client| {
+            let broker = client.router.coordinator(CoordinatorKey::Transaction(id))?;
+            let version = broker.version::<messages::AddPartitionsToTxnRequest>(0..=3)?;
+            let errors = broker.add_partitions_to_txn(version, id, self.identity, &new)?;
+            Ok(first_error(errors.iter().map(|(_, error)| error.0)))
+        })
+    }
+
+    fn end_txn(&mut self, identity: wire::Producer, result: TransactionResult) -> Outcome {
+        let id = self.id.as_deref().unwrap_or_default();
+        let newest = if self.is_tv2 { 5 } else { 4 };
+        self.client.retry("EndTxn", |client| {
+            let broker = client.router.coordinator(CoordinatorKey::Transaction(id))?;
+            let version = broker.version::<messages::EndTxnRequest>(0..=newest)?;
+            let response = broker.end_txn(version, id, identity, result)?;
+            if response.error == ErrorCode::NONE && response.producer.id >= 0 {
+                (self.identity, self.sequences) = (response.producer, [0; PARTITIONS]);
+            }
+            Ok(response.error)
+        })
+    }
+
+    fn ended(&self, kind: Kind, text: &str) {
+        let is_atomic = self.id.is_some();
+        let fact = Fact::Ended { kind, is_atomic };
+        self.client.record(Subject::All, fact, text.to_owned());
+    }
+}
+
+/// Sends one leader its batches. Returns each partition's error and base offset.
+fn produce(
+    client: &mut Client<'_>,
+    id: Option<&str>,
+    is_tv2: bool,
+    partitions: &[usize],
+    batches: &Request,
+) -> Result<BTreeMap<usize, (ErrorCode, i64)>, WireError> {
+    let run = client.run;
+    let mut request = ProduceRequest::default().with_acks(-1);
+    request.timeout_ms = 10_000;
+    request.transactional_id = id.map(|id| TransactionalId(id.to_owned().into()));
+    for (name, partitions) in run.by_topic(partitions) {
+        let mut topic = TopicProduceData::default().with_name(name);
+        for (index, number) in partitions {
+            let mut data = PartitionProduceData::default().with_index(number);
+            data.records = Some(batches[&index].encode(index, id.is_some())?);
+            topic.partition_data.push(data);
+        }
+        request.topic_data.push(topic);
+    }
+    let leader = client.router.leader(&run.partitions[partitions[0]])?;
+    let newest = if is_tv2 { 12 } else { 11 };
+    let mut results = BTreeMap::new();
+    for topic in leader.call_within(3..=newest, &request)?.responses {
+        for it in topic.partition_responses {
+            if let Some(index) = run.index(&topic.name, it.index) {
+                let base = it.base_offset.clamp(0, i64::MAX / 2);
+                results.insert(index, (ErrorCode(it.error_code), base));
+            }
+        }
+    }
+    Ok(results)
+}
