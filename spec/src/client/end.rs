@@ -21,6 +21,16 @@ impl Producer {
                 || !self.unwritten(ctx).is_empty())
     }
 
+    /// Whether the application may abort without waiting for its batches.
+    pub(crate) fn may_abort_in_flight(&self, ctx: &ClientContext<'_>) -> bool {
+        !self.in_flight.is_empty()
+            && ctx.rules.repairs().abort_in_flight
+            && self.phase == Phase::InTransaction
+            && self.request.is_none()
+            && !self.has_aborted()
+            && ctx.workload.transactional_id.is_some()
+    }
+
     /// The application ends the transaction.
     pub fn end(
         &mut self,
@@ -29,7 +39,13 @@ impl Producer {
         out: &mut Out,
     ) -> Step {
         if !self.may_end(ctx) {
-            return Step::NotEnabled;
+            if result == TransactionResult::Commit || !self.may_abort_in_flight(ctx) {
+                return Step::NotEnabled;
+            }
+            self.set_outcome(Outcome::AbortAsked);
+            self.phase = Phase::Ending(result);
+            self.item = 0;
+            return Step::Handled;
         }
         if self.ends_unregistered(ctx) {
             self.end_locally(ctx, result, out);
@@ -160,10 +176,11 @@ impl Producer {
             && self.takeover != Outcome::CommitAsked
     }
 
-    /// Aborts after an abortable error, once nothing is in flight.
+    /// Aborts after an abortable error or at the application's request, once nothing is in flight.
     pub(super) fn abort_if_possible(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
         let is_idle = self.request.is_none() && self.in_flight.is_empty();
-        if self.phase != Phase::AbortableError || !is_idle {
+        let must_abort = self.phase == Phase::AbortableError || self.is_draining();
+        if !must_abort || !is_idle {
             return;
         }
         let nothing = self.version == TransactionVersion::Tv1 && self.registered.is_empty();

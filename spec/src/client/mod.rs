@@ -37,7 +37,7 @@ pub enum Phase {
     AbortableError,
     /// KIP-939: flushed and recorded, waiting for the manager's decision.
     Prepared,
-    /// EndTxn is in flight.
+    /// EndTxn is in flight, or an abort waits for the batches that are.
     Ending(TransactionResult),
     /// KIP-360: waiting for an epoch bump.
     Bumping,
@@ -265,7 +265,12 @@ impl Producer {
 
     /// Whether EndTxn is in flight. Any remaining batch has not been sent.
     fn is_ending(&self) -> bool {
-        matches!(self.phase, Phase::Ending(_))
+        matches!(self.phase, Phase::Ending(_)) && self.request.is_some()
+    }
+
+    /// Whether the application has called abort, and EndTxn waits for the batches in flight.
+    fn is_draining(&self) -> bool {
+        self.phase == Phase::Ending(TransactionResult::Abort) && self.request.is_none()
     }
 
     /// Whether the instance was started.

@@ -308,6 +308,8 @@ impl Producer {
         self.record_rejection();
         if ctx.workload.transactional_id.is_none() {
             self.idempotent_batch_expired(ctx, batch.partition, out);
+        } else if self.has_missed_bump(ctx) {
+            self.fail_without_bump(ctx, batch, out);
         } else {
             self.needs_bump |= self.version == TransactionVersion::Tv1;
             self.fail_transaction(ctx, out);

@@ -15,6 +15,8 @@ pub(crate) struct Repairs {
     pub aborting_bump_can_be_retried: bool,
     pub snapshot_keeps_batches: bool,
     pub connection_fence: bool,
+    pub late_failure_bumps: bool,
+    pub abort_in_flight: bool,
     pub empty_commit: bool,
     pub follower_rejects_requests: bool,
     pub empty_log_starts_at_0: bool,
@@ -81,5 +83,18 @@ pub(super) const REPAIRS: &[Rule] = &[
         description: "No copy of a retried TV1 request acts on a later transaction. This excludes Produce, and a producer that has given up a write.",
         source: "KAFKA-17754",
         field: |it| Box::new(&mut it.repairs.connection_fence),
+    },
+    Rule {
+        key: "repair.late_failure_bumps",
+        description: "A TV1 producer also bumps its epoch if a batch fails after the application has begun to end the transaction.",
+        source: "KIP-360",
+        field: |it| Box::new(&mut it.repairs.late_failure_bumps),
+    },
+    // No repair, but the client's steps can read only these rules.
+    Rule {
+        key: "allow.abort_in_flight",
+        description: "The application may abort while batches are in flight. The producer waits for them before it sends EndTxn.",
+        source: "KIP-98",
+        field: |it| Box::new(&mut it.repairs.abort_in_flight),
     },
 ];

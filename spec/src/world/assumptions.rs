@@ -149,6 +149,13 @@ impl World {
                 ),
             ),
             (
+                has(Fault::GiveUp) && !self.rules.repairs().abort_in_flight,
+                liftable!(
+                    "An application does not abort while its batches are in flight",
+                    "rule: allow.abort_in_flight=on"
+                ),
+            ),
+            (
                 self.rules.two_phase && scenario.uses_two_phase_commit(),
                 "The broker has `transaction.two.phase.commit.enable=true`, and goes beyond Kafka 4.4.0 by accepting keepPreparedTxn (KIP-939).",
             ),

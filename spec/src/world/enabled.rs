@@ -147,6 +147,8 @@ impl World {
                 if producer.may_end(&client) {
                     actions.push(Action::End(p, TransactionResult::Abort));
                     actions.push(Action::End(p, TransactionResult::Commit));
+                } else if producer.may_abort_in_flight(&client) {
+                    actions.push(Action::End(p, TransactionResult::Abort));
                 }
                 if producer.may_prepare(&client) {
                     actions.push(Action::Prepare(p));

@@ -101,23 +101,26 @@ fn each_repair_removes_its_violation_and_leaves_no_other() {
 
 /// KAFKA-17754 violates S7 within the same bounds, so this searches for each symptom.
 #[test]
-fn a_delayed_copy_fails_a_healthy_tv1_producer_only_without_its_repair() {
-    let scenario = "P: send p0, 2 transactions;rule: init.ongoing_compares_epoch=on;faults: given-up-produce 1, resent-request";
-    for (repair, copies, symptom) in [
+fn a_delayed_copy_or_an_expiry_fails_a_healthy_tv1_producer_only_without_its_repair() {
+    let scenario = "P: send p0, 2 transactions;rule: init.ongoing_compares_epoch=on;faults: given-up-produce 1";
+    let aborts = "resent-batch;rule: allow.abort_in_flight=on";
+    for (repair, faults, symptom) in [
+        ("repair.late_failure_bumps", aborts, "P Fatal"),
+        ("repair.late_failure_bumps", aborts, "S1 is violated"),
         (
             "repair.retried_bump_keeps_outcome",
-            2,
+            "resent-request 2",
             "P EndTxn returns INVALID_TXN_STATE and P1's commit is requested and p0 has a commit marker of P1 and ever P Bumping",
         ),
         (
             "repair.aborting_bump_can_be_retried",
-            1,
+            "resent-request 1",
             "P InitProducerId returns PRODUCER_FENCED and ever (P Bumping and id 0 Ongoing) and P epoch = 0",
         ),
     ] {
         for (value, is_found) in [("off", true), ("on", false)] {
             let world = world(
-                &format!("{scenario} {copies};rule: {repair}={value}"),
+                &format!("{scenario}, {faults};rule: {repair}={value}"),
                 RuleSet::Tv1,
             );
             let query = QueryModel::new(world, &symptom.parse().unwrap()).unwrap();

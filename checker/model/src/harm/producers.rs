@@ -66,6 +66,17 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
             ),
         ));
     }
+    let has_expired =
+        run.after.budgets.left(Fault::GiveUp) < run.before.budgets.left(Fault::GiveUp);
+    let mut producers = run.before.producers.iter().zip(&run.after.producers);
+    let stopped = producers.find(|(old, new)| old.phase != new.phase && new.phase == Phase::Fatal);
+    if let Some((producer, _)) = stopped.filter(|_| has_expired) {
+        return Some(Harm::new(format!(
+            "{}'s abort succeeds, but the producer then waits for an epoch bump that it never \
+             requests. beginTransaction() throws, so the application must close it.",
+            producer.index
+        )));
+    }
     let (producer, response) = errors(run).find_map(|(index, response)| {
         let producer = run.after.producers.get(usize::from(index.0))?;
         (producer.phase == Phase::Fatal || producer.ghost_refused != 0)
