@@ -40,7 +40,7 @@ record Harness(String bootstrap, Admin admin, String name) {
     private static final Properties CONFIG = new Properties();
     private static final String CLUSTER = Uuid.randomUuid().toString();
     private static KafkaRaftServer server;
-    private static boolean hasSecondBroker;
+    private static KafkaRaftServer secondBroker;
 
     interface Reproduction {
         String run(Harness kafka, boolean fault) throws Exception;
@@ -132,6 +132,10 @@ record Harness(String bootstrap, Admin admin, String name) {
         server = start(CONFIG);
     }
 
+    static void stopSecondBroker() {
+        secondBroker.shutdown();
+    }
+
     /** The first segment of broker 1's transaction log. */
     static Path transactionLog() {
         return Path.of(CONFIG.getProperty("log.dirs"), "__transaction_state-0", "00000000000000000000.log");
@@ -139,13 +143,12 @@ record Harness(String bootstrap, Admin admin, String name) {
 
     /** Sets the replicas of an internal topic and elects the first. Broker 2 starts when it is first needed. */
     void assign(String topic, Integer... replicas) throws Exception {
-        if (!hasSecondBroker) {
+        if (secondBroker == null) {
             var config = (Properties) CONFIG.clone();
             config.putAll(Map.of("process.roles", "broker", "node.id", "2", "listeners", "PLAINTEXT://127.0.0.1:0",
                 "log.dirs", Files.createTempDirectory("kafka").toString()));
             format(config, 2);
-            start(config);
-            hasSecondBroker = true;
+            secondBroker = start(config);
         }
         var partition = new TopicPartition(topic, 0);
         var reassignment = Optional.of(new NewPartitionReassignment(List.of(replicas)));
@@ -204,7 +207,7 @@ record Harness(String bootstrap, Admin admin, String name) {
         try {
             call.run();
             return "succeeds";
-        } catch (KafkaException | ExecutionException | TimeoutException error) {
+        } catch (KafkaException | IllegalStateException | ExecutionException | TimeoutException error) {
             Throwable cause = error;
             while (cause.getCause() != null) {
                 cause = cause.getCause();
