@@ -40,8 +40,8 @@ pub(crate) struct Conform {
     /// The rule set of in-process runs.
     #[arg(long, ignore_case = true, default_value = "all")]
     pub rules: RulesArg,
-    /// Compare the model with Apache Kafka's coordinator classes (needs a JDK). Maven resolves a version, which may also be a
-    /// classpath entry, as in patched/classes:4.4.0.
+    /// Compare the model with Apache Kafka's coordinator classes, and search its Java producer (needs a JDK).
+    /// Maven resolves a version, which may also be a classpath entry, as in patched/classes:4.4.0.
     #[arg(long, value_name = "VERSION|CLASSPATH", conflicts_with_all = ["names", "files", "profile", "shard", "traces", "broker",
           "command_config", "transaction_version", "walk", "seed", "parallel", "level", "known_failures", "report", "list", "probe"])]
     pub kafka_classes: Option<String>,

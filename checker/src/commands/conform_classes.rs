@@ -1,13 +1,14 @@
-//! `fencepost conform --kafka-classes`: compares the model's coordinator with Apache Kafka's.
+//! `fencepost conform --kafka-classes`: compares the model's coordinator with Apache Kafka's, and searches Kafka's producer.
 
 use crate::args::Conform;
-use fencepost_classes::{Difference, Report, compare};
+use fencepost_classes::{Difference, Report, Violation, compare};
 use fencepost_junit::{self as junit, Case, Status};
 use fencepost_model::args::UserInputs;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::numbers::{count, several};
 use fencepost_model::output::{print_json, print_text};
 use fencepost_model::{progress, traces};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, Failure> {
@@ -46,9 +47,20 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
             ),
         ),
     };
+    let violations = report.producer.violations.iter();
+    let violations = Vec::from_iter(violations.filter(|violation| violation.known.is_none()));
+    let producer_verdict = match violations.len() {
+        0 if !report.producer.is_complete => "Kafka's producer has no verdict.".to_owned(),
+        0 => "Kafka's producer has no new violation.".to_owned(),
+        kinds => format!(
+            "Kafka's producer has {} of new violation.",
+            several(kinds, "kind")
+        ),
+    };
     let summary = format!(
-        "Classpath: {}\n{}{verdict}\n",
+        "Classpath: {}\n{}{}{verdict}\n{producer_verdict}\n",
         classpath.escape_debug(),
+        producer_summary(&report),
         summary(&report)
     );
     if let Some(path) = &args.junit {
@@ -67,12 +79,23 @@ pub(super) fn run(args: &Conform, classpath: &str, json: bool) -> Result<Exit, F
             details: sequence(difference),
             ..Case::new(difference.kind.clone(), 0.0, Some(difference.kind.clone()))
         }));
+        cases.extend(violations.iter().map(|violation| Case {
+            details: schedule(violation),
+            ..Case::new(violation.kind.clone(), 0.0, Some(violation.kind.clone()))
+        }));
         traces::write(path, &junit::report("kafka-classes", &cases, None))?;
     }
+    let exit = if violations.is_empty() {
+        exit
+    } else {
+        Exit::Finding
+    };
     match json {
         true => print_json(exit == Exit::AsExpected, &report)?,
         false => {
-            print_text(&(String::from_iter(report.differences.iter().map(sequence)) + &summary))?
+            let differences = report.differences.iter().map(sequence);
+            let findings = differences.chain(violations.into_iter().map(schedule));
+            print_text(&(String::from_iter(findings) + &summary))?;
         }
     }
     Ok(exit)
@@ -90,11 +113,40 @@ fn sequence(difference: &Difference) -> String {
     if let Some(exception) = &difference.exception {
         text += &format!("         throws {exception}\n");
     }
+    for explanation in &difference.explained_by {
+        text += &format!("  rule   {} ({})\n", explanation.rule, explanation.source);
+    }
+    text + "\n"
+}
+
+fn schedule(violation: &Violation) -> String {
+    let mut text = format!("producer: {}\n", violation.kind);
+    for (number, step) in (1..).zip(&violation.steps) {
+        text += &format!("  {number:>5}  {step}\n");
+    }
+    text + "\n"
+}
+
+fn producer_summary(report: &Report) -> String {
+    let producer = &report.producer;
+    let mut text = format!("Producer: TransactionManager from {}\n\n", producer.classes);
+    text += "search                     states\n";
+    for search in &producer.searches {
+        text += &format!("{:<22} {:>10}\n", search.name, count(search.states));
+    }
+    let known = BTreeSet::from_iter(producer.violations.iter().filter_map(|it| it.known));
+    if !known.is_empty() {
+        text += "\nKnown defects of Kafka 4.4.0 that this producer has:\n";
+        text.extend(known.iter().map(|name| format!("  {name}\n")));
+    }
     text + "\n"
 }
 
 fn summary(report: &Report) -> String {
-    let mut text = format!("TransactionCoordinator from {}\n\n", report.classes);
+    let mut text = format!(
+        "Coordinator: TransactionCoordinator from {}\n\n",
+        report.classes
+    );
     text += "search               states      steps     differ\n";
     for search in &report.searches {
         let [states, steps, differ] =
@@ -108,6 +160,18 @@ fn summary(report: &Report) -> String {
         "\nNot compared:\n  {}\n\n",
         report.not_compared.join("\n  ")
     );
+    let mut explained = BTreeMap::<_, usize>::new();
+    for explanation in report.differences.iter().flat_map(|it| &it.explained_by) {
+        *explained.entry(explanation).or_default() += 1;
+    }
+    if !explained.is_empty() {
+        text += "Rules that explain a sequence above; pass one as --rule to test it:\n";
+        for (explanation, kinds) in explained {
+            let kinds = several(kinds, "kind");
+            text += &format!("  {} ({}): {kinds}\n", explanation.rule, explanation.source);
+        }
+        text += "\n";
+    }
     for (setting, steps) in &report.rules {
         text += &format!(
             "{setting} changes {} of the model's steps.\n",

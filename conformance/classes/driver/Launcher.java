@@ -11,29 +11,34 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 
-/** Compiles the driver against the Kafka on the classpath, and runs it. The argument is the directory of the sources. */
+/**
+ * Compiles a driver against the Kafka on the classpath, and runs it. The arguments are the directory of the sources, the driver's
+ * class, and the classes that it needs stubs of, separated by commas.
+ */
 public final class Launcher {
     private static final Pattern IMPORT = Pattern.compile("(?<=import )((?:org\\.apache\\.)?kafka[a-z.]*)\\.(\\w+)(?=;)");
     /** Where other releases than 4.4.0 have the imported classes. */
     private static final List<String> PACKAGES = List.of("kafka.coordinator.transaction", "kafka.server",
-        "org.apache.kafka.common.record", "org.apache.kafka.common.utils", "org.apache.kafka.coordinator.transaction");
+        "kafka.server.metadata", "kafka.cluster", "org.apache.kafka.common.record", "org.apache.kafka.common.utils",
+        "org.apache.kafka.coordinator.transaction");
 
     public static void main(String[] arguments) throws Exception {
         Path directory = Path.of(arguments[0]);
         var options = new ArrayList<>(List.of("-proc:none", "-nowarn", "-Xmaxerrs", "1", "-XDignore.symbol.file"));
-        for (String name : List.of("Broker.java", "Driver.java", "Reflection.java")) {
-            Path file = directory.resolve(name);
+        for (Path file : Files.list(directory).filter(path -> path.toString().matches(".*(?<!Launcher)\\.java")).toList()) {
             String source = IMPORT.matcher(Files.readString(file)).replaceAll(match -> locate(match.group(1), match.group(2)));
             options.add(Files.writeString(file, source).toString());
         }
-        String stubs = subclass("kafka.server", "ReplicaManager") + subclass("org.apache.kafka.clients", "NetworkClient")
-            + subclass("org.apache.kafka.storage.internals.log", "UnifiedLog");
+        var stubs = new StringBuilder();
+        for (String name : arguments[2].split(",")) {
+            stubs.append(subclass(name.substring(0, name.lastIndexOf('.')), name.substring(name.lastIndexOf('.') + 1)));
+        }
         options.add(Files.writeString(directory.resolve("Stubs.java"), stubs).toString());
         if (ToolProvider.getSystemJavaCompiler().run(null, System.err, System.err, options.toArray(String[]::new)) != 0) {
             System.exit(2);
         }
         var loader = new URLClassLoader(new URL[] {directory.toUri().toURL()});
-        ((Runnable) loader.loadClass("Driver").getConstructor().newInstance()).run();
+        ((Runnable) loader.loadClass(arguments[1]).getConstructor().newInstance()).run();
     }
 
     private static String locate(String usualPackage, String name) {

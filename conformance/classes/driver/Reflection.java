@@ -21,6 +21,8 @@ final class Reflection {
     }
 
     private static final Map<List<Object>, Executable> TARGETS = new HashMap<>();
+    private static final Map<Executable, Class<?>[]> PARAMETERS = new HashMap<>();
+    private static final Map<Class<?>, Constructor<?>> STUBS = new HashMap<>();
     private static final Map<Class<?>, List<Field>> FIELDS = new HashMap<>();
 
     /** Ends the run without a verdict. Kafka would catch an exception, and the result would look like a difference. */
@@ -34,7 +36,7 @@ final class Reflection {
     static Object call(Object receiver, String name, Object... values) {
         Executable target = TARGETS.computeIfAbsent(List.of(receiver instanceof Class ? receiver : receiver.getClass(), name),
             key -> Stream.<Executable>of(receiver instanceof Class<?> type ? type.getDeclaredConstructors()
-                    : receiver.getClass().getMethods())
+                    : receiver.getClass().getDeclaredMethods())
                 .filter(overload -> overload instanceof Constructor || overload.getName().equals(name))
                 .filter(overload -> bind(overload, values) != null && overload.trySetAccessible())
                 .max(Comparator.comparingInt(Executable::getParameterCount))
@@ -56,7 +58,8 @@ final class Reflection {
     private static Object[] bind(Executable target, Object[] values) {
         var remaining = new ArrayList<>(Arrays.asList(values));
         var arguments = new ArrayList<>();
-        for (Class<?> type : MethodType.methodType(void.class, target.getParameterTypes()).wrap().parameterArray()) {
+        for (Class<?> type : PARAMETERS.computeIfAbsent(target,
+                key -> MethodType.methodType(void.class, target.getParameterTypes()).wrap().parameterArray())) {
             int index = 0;
             while (index < remaining.size() && !type.isInstance(remaining.get(index))) {
                 index++;
@@ -76,10 +79,12 @@ final class Reflection {
                 (proxy, method, arguments) -> handler.handle(method.getName(), method.getReturnType(), arguments)));
         }
         try {
-            Class<?> subclass = Class.forName(type.getSimpleName() + "Stub");
-            Object stub = sun.reflect.ReflectionFactory.getReflectionFactory()
-                .newConstructorForSerialization(subclass, Object.class.getConstructor()).newInstance();
-            subclass.getDeclaredField("handler").set(stub, handler);
+            if (!STUBS.containsKey(type)) {
+                STUBS.put(type, sun.reflect.ReflectionFactory.getReflectionFactory()
+                    .newConstructorForSerialization(Class.forName(type.getSimpleName() + "Stub"), Object.class.getConstructor()));
+            }
+            Object stub = STUBS.get(type).newInstance();
+            stub.getClass().getDeclaredField("handler").set(stub, handler);
             return type.cast(stub);
         } catch (ReflectiveOperationException e) {
             throw unsupported(e);
@@ -92,12 +97,16 @@ final class Reflection {
         for (Field field : FIELDS.computeIfAbsent(object.getClass(), type -> Stream.of(type.getDeclaredFields())
                 .filter(field -> !Modifier.isStatic(field.getModifiers()) && field.trySetAccessible())
                 .filter(field -> !field.getName().matches(".*(Timestamp|Ms|[lL]ock|logger|\\$.*)")).toList())) {
-            try {
-                text.append(field.get(object)).append(' ');
-            } catch (IllegalAccessException e) {
-                throw unsupported(e);
-            }
+            text.append(read(field, object)).append(' ');
         }
         return text.toString();
+    }
+
+    static Object read(Field field, Object object) {
+        try {
+            return field.get(object);
+        } catch (IllegalAccessException e) {
+            throw unsupported(e);
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! The inputs of a coordinator, and which of them a search tries in a state.
 
 use fencepost_spec::coordinator::Role;
+use fencepost_spec::scenario::RuleSet;
 use fencepost_spec::types::TransactionResult::{Abort, Commit};
 use fencepost_spec::types::TransactionVersion::{Tv1, Tv2};
 use fencepost_spec::types::*;
@@ -15,16 +16,24 @@ const APPEND_RESULTS: &str = "NONE NOT_ENOUGH_REPLICAS NOT_LEADER_OR_FOLLOWER ME
 /// Those in lower case close the connection, and say what the metadata then shows.
 const MARKER_RESULTS: &str = "NONE NOT_LEADER_OR_FOLLOWER INVALID_PRODUCER_EPOCH UNKNOWN_TOPIC_ID \
                               disconnect leader-offline no-leader topic-deleted";
+/// What one response can hold for different partitions.
+const MIXED_RESULTS: [&str; 3] = ["NONE", "NOT_LEADER_OR_FOLLOWER", "INVALID_PRODUCER_EPOCH"];
+/// The first has one record in each read. Log.java builds them.
+const LAYOUTS: [&str; 4] = ["", "one-batch", "one-read", "compacted"];
+/// The high watermark is below the log's last record.
+pub(crate) const UNREPLICATED: &str = "unreplicated";
+pub(crate) const CORRUPT: &str = "CORRUPT_MESSAGE";
 
 #[derive(Clone, Copy)]
 pub(crate) enum Input<'a> {
     InitProducerId(Option<Identity>, u64),
     /// Without a version, it only verifies.
-    AddPartition(Identity, PartitionIndex, Option<TransactionVersion>),
+    AddPartitions(Identity, PartitionSet, Option<TransactionVersion>),
     EndTxn(Identity, TransactionResult, TransactionVersion),
     /// The result of the outstanding append with this index.
     AppendResult(usize, &'a str),
-    MarkerResult(usize, &'a str),
+    /// The results of a request's first partition, and of the others.
+    MarkerResult(usize, [&'a str; 2]),
     /// A timer runs at the first millisecond at which it is due, or at the one before.
     TimeoutScan {
         is_due: bool,
@@ -36,9 +45,10 @@ pub(crate) enum Input<'a> {
         wins: bool,
         keeps_append: bool,
     },
-    Load {
-        fails: bool,
-    },
+    /// The broker resigns without a new epoch, because its replica is deleted.
+    Deletion,
+    /// With a layout or a fault of the log.
+    Load(&'a str),
     Upgrade,
 }
 
@@ -54,9 +64,12 @@ impl Input<'_> {
             Self::InitProducerId(Some(producer), timeout) => {
                 format!("InitProducerId {producer} timeout={timeout}")
             }
-            Self::AddPartition(producer, partition, version) => {
+            Self::AddPartitions(producer, partitions, version) => {
                 let mode = version.map_or("verify-only".to_owned(), |version| version.to_string());
-                format!("AddPartitionsToTxn {producer} p{} {mode}", partition.0)
+                format!(
+                    "AddPartitionsToTxn {producer} {} {mode}",
+                    names(partitions.iter())
+                )
             }
             Self::EndTxn(producer, result, version) => {
                 format!("EndTxn {producer} {result} {version}")
@@ -65,10 +78,15 @@ impl Input<'_> {
                 let stale = stale(state.appends[index].sender.epoch);
                 format!("{stale}append-result #{index} {result}")
             }
-            Self::MarkerResult(index, result) => {
-                let stale = stale(state.markers[index].coordinator_epoch);
-                let partition = state.markers[index].partition.0;
-                format!("{stale}marker-result #{index} p{partition} {result}")
+            Self::MarkerResult(index, [first, others]) => {
+                let markers = &state.markers[index];
+                let stale = stale(markers[0].coordinator_epoch);
+                let partitions = names(markers.iter().map(|marker| marker.partition));
+                let mut results = first.to_owned();
+                if first.starts_with(char::is_uppercase) {
+                    results += &format!(",{others}").repeat(markers.len() - 1);
+                }
+                format!("{stale}marker-result #{index} {partitions} {results}")
             }
             Self::TimeoutScan { is_due } => format!("timeout-scan {}", when(is_due)),
             Self::ExpirationScan { is_due } => format!("expiration-scan {}", when(is_due)),
@@ -76,11 +94,15 @@ impl Input<'_> {
                 let verb = if wins { "elect" } else { "resign" };
                 verb.to_owned() + if keeps_append { " append-survives" } else { "" }
             }
-            Self::Load { fails: false } => "load".to_owned(),
-            Self::Load { fails: true } => "load CORRUPT_MESSAGE".to_owned(),
+            Self::Deletion => "resign replica-deleted".to_owned(),
+            Self::Load(log) => format!("load {log}").trim_end().to_owned(),
             Self::Upgrade => "upgrade to tv2".to_owned(),
         }
     }
+}
+
+pub(crate) fn names(partitions: impl Iterator<Item = PartitionIndex>) -> String {
+    partitions.map(|index| format!("p{}", index.0)).join(",")
 }
 
 /// What a search varies. All of it at once would take hours.
@@ -88,28 +110,38 @@ impl Input<'_> {
 pub(crate) enum Focus {
     /// Neighbouring producer IDs and epochs, both request versions, and the upgrade.
     Requests,
+    /// Of two topics, and with different leaders.
     TwoPartitions,
+    /// Three partitions, whose markers share a request.
+    OneLeader,
     ErrorCodes,
     /// Callbacks of an earlier coordinator epoch, at any later point.
     StaleCallbacks,
+    /// Each request and each load finds the clock earlier than the one before.
+    EarlierClock,
+    /// TV1 with the first format of the transaction log.
+    VersionZero,
 }
 
 /// The bounds of one search.
 pub(crate) struct Scope {
     pub name: &'static str,
-    focus: Focus,
+    pub focus: Focus,
     /// The initial epoch, unless the transactional ID is new.
     pub start: Option<i16>,
     /// A step beyond this many epoch bumps is compared, but not followed.
     bumps: i32,
 }
 
-pub(crate) const SCOPES: [Scope; 5] = [
+pub(crate) const SCOPES: [Scope; 8] = [
     Scope::new("first epochs", Focus::Requests, None, 2),
     Scope::new("last epochs", Focus::Requests, Some(32764), 5),
     Scope::new("two partitions", Focus::TwoPartitions, Some(32765), 3),
     Scope::new("every error code", Focus::ErrorCodes, Some(32766), 1),
     Scope::new("stale callbacks", Focus::StaleCallbacks, Some(32766), 1),
+    Scope::new("one leader", Focus::OneLeader, Some(0), 1),
+    Scope::new("earlier clock", Focus::EarlierClock, None, 2),
+    Scope::new("version 0", Focus::VersionZero, None, 1),
 ];
 
 impl Scope {
@@ -120,6 +152,14 @@ impl Scope {
             start,
             bumps,
         }
+    }
+
+    /// Of two equally short sequences, that under the first version is reported.
+    pub(crate) fn versions(&self, sets: &[RuleSet]) -> Vec<TransactionVersion> {
+        let has_tv2 = sets.contains(&RuleSet::Tv2) && self.focus != Focus::VersionZero;
+        let has_tv1 = sets.iter().any(|set| *set != RuleSet::Tv2);
+        let versions = [has_tv2.then_some(Tv2), has_tv1.then_some(Tv1)];
+        versions.into_iter().flatten().collect()
     }
 
     pub(crate) fn contains(&self, state: &State) -> bool {
@@ -139,11 +179,15 @@ impl Scope {
     ) -> Vec<Input<'a>> {
         let mut inputs = Vec::new();
         let senders = state.appends.iter().map(|append| append.sender.epoch);
-        let mut senders =
-            senders.chain(state.markers.iter().map(|marker| marker.coordinator_epoch));
+        let mut senders = senders.chain(
+            state
+                .markers
+                .iter()
+                .map(|markers| markers[0].coordinator_epoch),
+        );
         let has_stale = senders.any(|epoch| state.is_stale(epoch));
         if has_stale && self.focus != Focus::StaleCallbacks {
-            return vec![Input::MarkerResult(0, "NONE")];
+            return vec![Input::MarkerResult(0, ["NONE"; 2])];
         }
         let results = |usual: &'a str, epoch| {
             let is_beside_stale = has_stale && !state.is_stale(epoch);
@@ -160,9 +204,15 @@ impl Scope {
                 .filter(|result| *result != "NONE" || !append.is_truncated);
             inputs.extend(possible.map(|result| Input::AppendResult(index, result)));
         }
-        for (index, marker) in state.markers.iter().enumerate() {
-            let all = results(MARKER_RESULTS, marker.coordinator_epoch);
-            inputs.extend(all.map(|result| Input::MarkerResult(index, result)));
+        for (index, markers) in state.markers.iter().enumerate() {
+            let mut all = Vec::from_iter(
+                results(MARKER_RESULTS, markers[0].coordinator_epoch).map(|result| [result; 2]),
+            );
+            if markers.len() > 1 {
+                let pairs = iproduct!(MIXED_RESULTS, MIXED_RESULTS);
+                all.extend(pairs.filter(|(a, b)| a != b).map(<[_; 2]>::from));
+            }
+            inputs.extend(all.into_iter().map(|pair| Input::MarkerResult(index, pair)));
         }
         self.requests(state, &mut inputs);
         for is_due in [false, true] {
@@ -175,7 +225,6 @@ impl Scope {
         let is_appending = !state.appends.is_empty();
         let election = |wins, keeps_append| Input::Election { wins, keeps_append };
         let may_move = !has_stale && (!is_appending || self.focus == Focus::StaleCallbacks);
-        let is_loading = role == Role::Loading;
         let may_upgrade = may_upgrade && state.version == Tv1;
         let others = [
             (election(true, false), role == Role::Follower),
@@ -185,11 +234,7 @@ impl Scope {
             ),
             (election(false, false), may_move && role != Role::Follower),
             (election(false, true), may_move && is_appending),
-            (Input::Load { fails: false }, is_loading),
-            (
-                Input::Load { fails: true },
-                is_loading && self.focus == Focus::ErrorCodes,
-            ),
+            (Input::Deletion, may_move && role != Role::Follower),
             (Input::Upgrade, may_upgrade && self.focus == Focus::Requests),
         ];
         inputs.extend(
@@ -197,6 +242,13 @@ impl Scope {
                 .into_iter()
                 .filter_map(|(input, is_enabled)| is_enabled.then_some(input)),
         );
+        if role == Role::Loading {
+            inputs.extend(LAYOUTS.map(Input::Load));
+        }
+        if role == Role::Loading && state.logged.0.is_some() {
+            inputs.push(Input::Load(UNREPLICATED));
+            inputs.extend((self.focus == Focus::ErrorCodes).then_some(Input::Load(CORRUPT)));
+        }
         inputs
     }
 
@@ -219,13 +271,21 @@ impl Scope {
                 [0, MAX_TIMEOUT_MS + 1].map(|timeout| Input::InitProducerId(None, timeout)),
             );
         }
-        let partitions = 0..=u8::from(self.focus == Focus::TwoPartitions);
+        let lists: &[&[u8]] = match self.focus {
+            Focus::TwoPartitions => &[&[0], &[1], &[0, 1]],
+            Focus::OneLeader => &[&[2], &[0, 1, 2]],
+            _ => &[&[0]],
+        };
+        let sets = lists.iter().map(|list| {
+            let partitions = list.iter().copied().map(PartitionIndex);
+            partitions.fold(PartitionSet::EMPTY, PartitionSet::with)
+        });
         for (id, epoch) in producers.into_iter().unique() {
             let producer = Identity::new(ProducerId(id), ProducerEpoch(epoch));
             inputs.push(Input::InitProducerId(Some(producer), MAX_TIMEOUT_MS));
             let modes = versions.iter().copied().map(Some).chain([None]);
-            for (partition, mode) in iproduct!(partitions.clone().map(PartitionIndex), modes) {
-                inputs.push(Input::AddPartition(producer, partition, mode));
+            for (partitions, mode) in iproduct!(sets.clone(), modes) {
+                inputs.push(Input::AddPartitions(producer, partitions, mode));
             }
             for (result, version) in iproduct!([Commit, Abort], &versions) {
                 inputs.push(Input::EndTxn(producer, result, *version));

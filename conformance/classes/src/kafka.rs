@@ -1,6 +1,6 @@
 //! The JVM that runs Kafka's classes.
 //!
-//! A request is a path of inputs and the inputs to try after it. The response has an [`Observation`] for each of the latter.
+//! For the coordinator, a request is a path of inputs and the inputs to try after it. The response has an [`Observation`] for each of the latter.
 //! Each is one line, with tabs between its fields and semicolons within a list.
 
 use std::fs::{self, File};
@@ -14,13 +14,41 @@ use fencepost_harness::kafka_server::release_classpath;
 use itertools::Itertools;
 use tempfile::TempDir;
 
-const FILES: [(&str, &str); 5] = [
-    ("Launcher.java", include_str!("../driver/Launcher.java")),
-    ("Driver.java", include_str!("../driver/Driver.java")),
-    ("Broker.java", include_str!("../driver/Broker.java")),
-    ("Reflection.java", include_str!("../driver/Reflection.java")),
-    ("log4j2.properties", "rootLogger.level=OFF"),
-];
+macro_rules! sources {
+    ($directory:literal: $($name:literal),+) => {
+        &[$((concat!($name, ".java"), include_str!(concat!("../driver/", $directory, $name, ".java")))),+]
+    };
+}
+
+type Sources = &'static [(&'static str, &'static str)];
+
+/// A program in `driver/`.
+pub(crate) struct Driver {
+    class: &'static str,
+    sources: Sources,
+    /// The classes of Kafka that it replaces.
+    stubs: &'static str,
+    options: &'static [&'static str],
+}
+
+const SHARED: Sources = sources!("": "Launcher", "Reflection", "Clock");
+
+pub(crate) const COORDINATOR: Driver = Driver {
+    class: "Driver",
+    sources: sources!("": "Driver", "Broker", "Log", "Topics"),
+    stubs: "kafka.server.ReplicaManager,kafka.cluster.Partition,org.apache.kafka.clients.NetworkClient,\
+            org.apache.kafka.storage.internals.log.UnifiedLog",
+    options: &[],
+};
+
+pub(crate) const PRODUCER: Driver = Driver {
+    class: "ProducerSearch",
+    sources: sources!("producer/": "ProducerSearch", "Schedule", "Application", "Client", "Network", "Cluster", "Fingerprint"),
+    stubs: "org.apache.kafka.clients.producer.internals.TransactionManager",
+    // The optimizing compiler would cost more than it saves.
+    options: &["-XX:TieredStopAtLevel=1", "-XX:-StackTraceInThrowable"],
+};
+
 /// A patch may loop, or wait for a thread that the driver does not run.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -38,16 +66,19 @@ pub(crate) struct Kafka {
 }
 
 impl Kafka {
-    pub(crate) fn start(classpath: &str) -> io::Result<Self> {
-        let entries: Vec<_> = classpath.trim().split(':').map(resolve).try_collect()?;
+    pub(crate) fn start(driver: &Driver, classpath: &str) -> io::Result<Self> {
         let directory = tempfile::tempdir()?;
         let path = directory.path();
-        for (name, text) in FILES {
+        for (name, text) in SHARED.iter().chain(driver.sources) {
             fs::write(path.join(name), text)?;
         }
+        fs::write(path.join("log4j2.properties"), "rootLogger.level=OFF")?;
         let mut process = Command::new("java")
-            .args(["-XX:+UseSerialGC", "-Xmn32m", "-cp", &entries.join(":")])
+            .args(["-XX:+UseSerialGC", "-Xmn32m", "-cp", classpath])
+            .args(driver.options)
+            .arg(format!("-Djava.io.tmpdir={}", path.display()))
             .args([&path.join("Launcher.java"), path])
+            .args([driver.class, driver.stubs])
             .env("LOG4J_CONFIGURATION_FILE", path.join("log4j2.properties"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -78,9 +109,7 @@ impl Kafka {
     }
 
     pub(crate) fn try_each(&mut self, path: &str, inputs: &[&str]) -> io::Result<Vec<Observation>> {
-        let stdin = self.process.stdin.as_mut().expect("it is piped");
-        // If the JVM has exited, reading reports why.
-        let _ = stdin.write_all(format!("{path}\t{}\n", inputs.join(";")).as_bytes());
+        self.send(&format!("{path}\t{}", inputs.join(";")));
         let line = self.line()?;
         let all = line
             .split('\t')
@@ -95,7 +124,13 @@ impl Kafka {
         complete.ok_or_else(|| io::Error::other(format!("the JVM printed `{line}`")))
     }
 
-    fn line(&self) -> io::Result<String> {
+    pub(crate) fn send(&mut self, line: &str) {
+        let stdin = self.process.stdin.as_mut().expect("it is piped");
+        // If the JVM has exited, reading reports why.
+        let _ = stdin.write_all(format!("{line}\n").as_bytes());
+    }
+
+    pub(crate) fn line(&self) -> io::Result<String> {
         let reason = match self.lines.recv_timeout(TIMEOUT) {
             Ok(line) => return Ok(line),
             Err(RecvTimeoutError::Timeout) => format!("no response within {TIMEOUT:?}"),
@@ -123,6 +158,12 @@ impl Drop for Kafka {
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
+}
+
+/// Replaces each version in a classpath with the jars of that release.
+pub(crate) fn resolve_all(classpath: &str) -> io::Result<String> {
+    let entries: Vec<_> = classpath.trim().split(':').map(resolve).try_collect()?;
+    Ok(entries.join(":"))
 }
 
 /// Java ignores a missing entry, so a misspelt patch directory would test the release behind it.

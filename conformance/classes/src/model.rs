@@ -10,8 +10,9 @@ use fencepost_spec::scenario::{Entry, RuleSet, Scenario};
 use fencepost_spec::step::{Context, Out};
 use fencepost_spec::types::*;
 use fencepost_spec::world;
+use itertools::Itertools;
 
-use crate::input::{Input, MAX_TIMEOUT_MS};
+use crate::input::{CORRUPT, Focus, Input, MAX_TIMEOUT_MS, UNREPLICATED, names};
 use crate::state::{Append, State};
 
 /// It supplies the budgets of the faults that only [`ExtendedWorld`] has.
@@ -46,7 +47,7 @@ impl Model {
         model.world.scenario = Scenario {
             ids: 1,
             budgets: model.world.scenario.budgets,
-            ..Scenario::plain(Vec::new(), 2).answering()
+            ..Scenario::plain(Vec::new(), 3).answering()
         };
         Self(model)
     }
@@ -58,6 +59,8 @@ impl Model {
             Input::ExpirationScan { is_due } => times.updated + EXPIRATION_MS - u64::from(!is_due),
             // Kafka dates a completion before it writes the markers, so no time passes meanwhile.
             Input::AppendResult(..) | Input::MarkerResult(..) | Input::Upgrade => state.now,
+            // That is more than a transaction's timeout, which may have moved the clock forward.
+            _ if state.focus == Focus::EarlierClock => state.now - 2 * MAX_TIMEOUT_MS,
             _ => state.now + 10,
         };
         let producer_id = state.unused_producer_id();
@@ -68,11 +71,16 @@ impl Model {
         next.coordinator.next_producer_id = producer_id;
         let mut out = Out::default();
         self.apply(&mut next, input, &mut out)?;
-        for partition in [0, 1].map(PartitionIndex) {
-            next.coordinator.send_marker(ID, partition, &mut out);
+        let (responses, others): (Vec<_>, Vec<_>) = out
+            .messages
+            .iter()
+            .map(|message| send(&mut next, message))
+            .partition(|text| text.starts_with("response "));
+        let mut output = [others, send_markers(&mut next)].concat();
+        // Only a verification has a result for each partition.
+        if !responses.is_empty() {
+            output.push(responses.join(",").replace(",response ", ","));
         }
-        let mut output =
-            Vec::from_iter(out.messages.iter().map(|message| send(&mut next, message)));
         output.push(format!("state {}", next.describe()));
         output.sort_unstable();
         let mut output = output.join(";");
@@ -113,26 +121,13 @@ impl Model {
                 };
                 coordinator.handle(ctx, &Message::InitProducerId(request), out);
             }
-            Input::AddPartition(identity, partition, Some(TransactionVersion::Tv1)) => {
-                let request = AddPartitionsToTxn {
-                    correlation: CORRELATION,
-                    transactional_id: ID,
-                    identity,
-                    partition,
-                    ghost: Ghost::NONE,
-                };
-                coordinator.handle(ctx, &Message::AddPartitionsToTxn(request), out);
+            Input::AddPartitions(identity, partitions, Some(version)) => {
+                self.add_partitions(state, identity, partitions, version, out);
             }
-            Input::AddPartition(identity, partition, version) => {
-                let request = VerifyPartition {
-                    partition,
-                    transactional_id: ID,
-                    identity,
-                    sequence: Sequence::FIRST,
-                    verify_only: version.is_none(),
-                    ghost: Ghost::NONE,
-                };
-                coordinator.handle(ctx, &Message::VerifyPartition(request), out);
+            Input::AddPartitions(identity, partitions, None) => {
+                for partition in partitions.iter() {
+                    coordinator.handle(ctx, &from_leader(identity, partition, true), out);
+                }
             }
             Input::EndTxn(identity, result, version) => {
                 let request = EndTxn {
@@ -146,7 +141,9 @@ impl Model {
                 coordinator.handle(ctx, &Message::EndTxn(request), out);
             }
             Input::AppendResult(index, result) => self.append_result(state, index, result, out)?,
-            Input::MarkerResult(index, result) => self.marker_result(state, index, result, out)?,
+            Input::MarkerResult(index, results) => {
+                self.marker_results(state, index, results, out)?
+            }
             Input::ExpirationScan { .. } if coordinator.slots[0].created.is_some() => {
                 return Err("expiration of an ID whose first record is not in the log");
             }
@@ -158,6 +155,13 @@ impl Model {
             Input::TimeoutScan { is_due: true } => _ = coordinator.timeout(ctx, ID, out),
             Input::ExpirationScan { is_due: true } => _ = coordinator.expire(ctx, ID, out),
             Input::TimeoutScan { is_due: false } | Input::ExpirationScan { is_due: false } => {}
+            Input::Deletion => {
+                let resignation = Input::Election {
+                    wins: false,
+                    keeps_append: false,
+                };
+                self.apply(state, resignation, out)?;
+            }
             Input::Election { wins, keeps_append } => {
                 for append in &mut state.appends {
                     if keeps_append {
@@ -172,11 +176,12 @@ impl Model {
                     coordinator.elected(ctx, coordinator.epoch);
                 }
             }
-            Input::Load { fails: true } if state.logged.0.is_some() => {
+            Input::Load(UNREPLICATED) if self.0.load_waits_for_high_watermark() => {}
+            Input::Load(CORRUPT) => {
                 let fault = Variation::LoadFails(LoadError::CorruptMessage);
                 self.vary(coordinator, world::Action::Load(BROKER), fault, out)?;
             }
-            Input::Load { .. } => {
+            Input::Load(_) => {
                 let mut log = TransactionLog::new(1);
                 log.epoch = coordinator.epoch;
                 (log.committed[0], state.times) = state.logged;
@@ -185,6 +190,42 @@ impl Model {
             Input::Upgrade => state.version = TransactionVersion::Tv2,
         }
         Ok(())
+    }
+
+    /// The model adds one partition at a time. Its step for one that is missing stands for them all.
+    fn add_partitions(
+        &self,
+        state: &mut State,
+        identity: Identity,
+        partitions: PartitionSet,
+        version: TransactionVersion,
+        out: &mut Out,
+    ) {
+        let ctx = &self.context(state);
+        let present = state.slot().metadata.map(|metadata| metadata.partitions);
+        let is_present = |partition| present.is_some_and(|present| present.contains(partition));
+        let partition = partitions.iter().min_by_key(|index| is_present(*index));
+        let partition = partition.expect("a request has a partition");
+        let request = match version {
+            TransactionVersion::Tv1 => Message::AddPartitionsToTxn(AddPartitionsToTxn {
+                correlation: CORRELATION,
+                transactional_id: ID,
+                identity,
+                partition,
+                ghost: Ghost::NONE,
+            }),
+            TransactionVersion::Tv2 => from_leader(identity, partition, false),
+        };
+        state.coordinator.handle(ctx, &request, out);
+        for message in &mut out.messages {
+            if let Message::AppendTxnRecord(record) = message
+                && let Some(pending) = &mut state.coordinator.slots[0].pending
+            {
+                for value in [&mut record.value, &mut pending.to].into_iter().flatten() {
+                    value.partitions = partitions.iter().fold(value.partitions, PartitionSet::with);
+                }
+            }
+        }
     }
 
     fn append_result(
@@ -268,24 +309,38 @@ impl Model {
         Ok(())
     }
 
-    fn marker_result(
+    fn marker_results(
         &self,
         state: &mut State,
         index: usize,
-        result: &str,
+        [first, others]: [&str; 2],
         out: &mut Out,
     ) -> Result<(), Unmodelled> {
-        let ctx = &self.context(state);
-        let marker = state.markers.remove(index);
+        let markers = state.markers.remove(index);
         let stage = state.slot().pending.map(|pending| pending.stage);
         if stage == Some(Stage::Abandoned)
-            && result != "NONE"
-            && !state.is_stale(marker.coordinator_epoch)
+            && first != "NONE"
+            && !state.is_stale(markers[0].coordinator_epoch)
         {
             return Err(
                 "a marker's failure after another marker was fenced, which Kafka still retries",
             );
         }
+        for (position, marker) in markers.into_iter().enumerate() {
+            let result = if position == 0 { first } else { others };
+            self.marker_result(state, marker, result, out)?;
+        }
+        Ok(())
+    }
+
+    fn marker_result(
+        &self,
+        state: &mut State,
+        marker: WriteTxnMarkers,
+        result: &str,
+        out: &mut Out,
+    ) -> Result<(), Unmodelled> {
+        let ctx = &self.context(state);
         let coordinator = &mut state.coordinator;
         let response = |error| {
             Message::WriteTxnMarkersAnswer(MarkerAnswer {
@@ -370,6 +425,47 @@ fn deliver(message: Message) -> world::Action {
     }
 }
 
+fn from_leader(identity: Identity, partition: PartitionIndex, verify_only: bool) -> Message {
+    Message::VerifyPartition(VerifyPartition {
+        partition,
+        transactional_id: ID,
+        identity,
+        sequence: Sequence::FIRST,
+        verify_only,
+        ghost: Ghost::NONE,
+    })
+}
+
+/// Sends the queued markers, in one request for each leader, and returns their text.
+fn send_markers(state: &mut State) -> Vec<String> {
+    let mut out = Out::default();
+    for partition in [0, 1, 2].map(PartitionIndex) {
+        state.coordinator.send_marker(ID, partition, &mut out);
+    }
+    let markers = out.messages.iter().filter_map(|message| match message {
+        Message::WriteTxnMarkers(marker) => Some(*marker),
+        _ => None,
+    });
+    let per_request = if state.focus == Focus::OneLeader {
+        3
+    } else {
+        1
+    };
+    let mut output = Vec::new();
+    for request in markers.collect_vec().chunks(per_request) {
+        state.markers.push(request.to_vec());
+        output.push(format!(
+            "marker {} partitions={{{}}} producer={} coordinator_epoch={} version={}",
+            request[0].result,
+            names(request.iter().map(|marker| marker.partition)),
+            request[0].identity,
+            request[0].coordinator_epoch.0,
+            request[0].version
+        ));
+    }
+    output
+}
+
 /// Notes a message that awaits a result, and returns its text.
 fn send(state: &mut State, message: &Message) -> String {
     match *message {
@@ -378,17 +474,6 @@ fn send(state: &mut State, message: &Message) -> String {
             None => format!("response {}", response.error),
         },
         Message::VerifyAnswer { error, .. } => format!("response {error}"),
-        Message::WriteTxnMarkers(marker) => {
-            state.markers.push(marker);
-            format!(
-                "marker {} partitions={{p{}}} producer={} coordinator_epoch={} version={}",
-                marker.result,
-                marker.partition.0,
-                marker.identity,
-                marker.coordinator_epoch.0,
-                marker.version
-            )
-        }
         Message::AppendTxnRecord(record) => {
             let mut times = state.times;
             times.updated = state.now;
@@ -406,11 +491,14 @@ fn send(state: &mut State, message: &Message) -> String {
             let Some(value) = record.value else {
                 return "record tombstone acks=-1".to_owned();
             };
+            let (format, previous_id) = match state.focus {
+                Focus::VersionZero => (0, -1),
+                _ => (1, i16::from(value.prev_producer_id.0)),
+            };
             format!(
-                "record {:?} producer={} previous_id={} next_id={} partitions={} version={} acks=-1",
+                "record {:?} producer={} previous_id={previous_id} next_id={} partitions={} version={} format={format} acks=-1",
                 value.state,
                 value.identity(),
-                value.prev_producer_id.0,
                 value.next.map_or(-1, |next| i16::from(next.producer_id.0)),
                 value.partitions,
                 value.client_version

@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use serde::Serialize;
 
+use crate::explain::Explanation;
+use crate::producer::Producer;
+
 #[derive(Default, Serialize)]
 pub struct Report {
     /// The jar or directory that `TransactionCoordinator` came from.
@@ -17,6 +20,7 @@ pub struct Report {
     /// Why the absence of differences would not show a match.
     pub inconclusive: Vec<String>,
     pub not_compared: Vec<String>,
+    pub producer: Producer,
 }
 
 #[derive(Default, Serialize)]
@@ -37,15 +41,17 @@ pub struct Difference {
     pub model: Vec<String>,
     pub kafka: Vec<String>,
     pub exception: Option<String>,
+    /// Each of these rules makes the model agree with Kafka in this sequence.
+    pub explained_by: Vec<Explanation>,
 }
 
 /// Fields whose difference leaves both sides in step. Older releases lack them, which would otherwise hide everything else.
-const DETAILS: [&str; 4] = ["previous_id", "next_id", "version", "acks"];
+const DETAILS: [&str; 5] = ["previous_id", "next_id", "version", "format", "acks"];
 
 /// The kinds of difference between two outputs of an input, and whether later steps can still be compared.
 pub(crate) fn classify(verb: &str, model: &str, kafka: &str) -> (Vec<String>, bool) {
     let (mut kinds, mut aspects, mut is_in_step) = (Vec::new(), Vec::new(), true);
-    for subject in ["response", "record", "marker", "state"] {
+    for subject in ["response", "record", "marker", "state", "thread"] {
         let items = [model, kafka].map(|output| {
             output
                 .split(';')
@@ -63,6 +69,7 @@ pub(crate) fn classify(verb: &str, model: &str, kafka: &str) -> (Vec<String>, bo
         if expected != actual {
             aspects.push(match subject {
                 "response" => format!("response {actual} instead of {expected}"),
+                "thread" => format!("a thread {}", actual.trim_end_matches(':')),
                 _ if items[0].len() < items[1].len() => format!("extra {subject}"),
                 _ if items[0].len() > items[1].len() => format!("missing {subject}"),
                 _ => format!("different {subject}"),
@@ -85,7 +92,7 @@ pub(crate) fn classify(verb: &str, model: &str, kafka: &str) -> (Vec<String>, bo
                 }
             }
         }
-        is_in_step &= subject == "response" || aspects.len() == known;
+        is_in_step &= matches!(subject, "response" | "thread") || aspects.len() == known;
     }
     if !aspects.is_empty() {
         kinds.push(format!("{verb}: {}", aspects.iter().unique().join(", ")));

@@ -2,27 +2,48 @@
 //!
 //! Only outputs are compared. But Kafka's fields are part of a pair, so the search follows a wrong field until an output shows it.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::io;
+use std::rc::Rc;
 
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
-use fencepost_spec::types::TransactionVersion::{Tv1, Tv2};
 use itertools::Itertools;
 
-use crate::input::{SCOPES, Scope};
-use crate::kafka::{Kafka, Observation};
+use crate::explain::Explainer;
+use crate::input::{Input, SCOPES, Scope};
+use crate::kafka::{self, Kafka, Observation};
 use crate::model::{Model, SCENARIO, Step};
 use crate::report::{Difference, Report, Search, classify};
-use crate::state::{FIRST_ID, INITIAL_TIMEOUT_MS, State};
+use crate::state::State;
 
 /// The limit on Kafka states for one model state. A patch may add a counter, which has no bound.
 const MAX_VARIANTS: usize = 16;
 const OUT_OF_SCOPE: [&str; 3] = [
     "races inside a handler, and exceptions that change no output",
-    "KafkaApis, partitions, the group coordinator and clients",
-    "several transactional IDs, several partitions in one request, failed producer ID allocation, transaction.version 0 and KIP-939",
+    "KafkaApis, partitions, the group coordinator and consumers",
+    "several transactional IDs, failed producer ID allocation and KIP-939",
 ];
+
+/// How a search has reached a state.
+#[derive(Clone)]
+struct Path<'a> {
+    start: Rc<State>,
+    inputs: Vec<Input<'a>>,
+    /// The lines for the driver.
+    text: String,
+}
+
+impl<'a> Path<'a> {
+    fn then(&self, input: Input<'a>, step: &Step) -> Self {
+        Self {
+            start: Rc::clone(&self.start),
+            inputs: [&self.inputs[..], &[input]].concat(),
+            text: format!("{};{}", self.text, step.line),
+        }
+    }
+}
 
 struct Comparison<'a> {
     kafka: Kafka,
@@ -31,7 +52,8 @@ struct Comparison<'a> {
     model: Model,
     /// Each setting, with the model that lacks it and the number of steps in which that shows.
     settings: Vec<(&'a Setting, Model, u64)>,
-    differences: BTreeMap<String, Difference>,
+    /// Each with the start and the inputs of its sequence.
+    differences: BTreeMap<String, (Difference, Path<'a>)>,
     skipped: BTreeMap<&'static str, u64>,
     is_cut: bool,
 }
@@ -54,7 +76,8 @@ pub fn compare(
         )
     };
     progress("resolving the classpath and compiling the driver");
-    let kafka = Kafka::start(classpath)?;
+    let classpath = kafka::resolve_all(classpath)?;
+    let kafka = Kafka::start(&kafka::COORDINATOR, &classpath)?;
     let (classes, errors) = kafka.ready()?;
     let mut comparison = Comparison {
         kafka,
@@ -70,7 +93,13 @@ pub fn compare(
         classes,
         ..Report::default()
     };
-    for scope in &SCOPES {
+    // It runs meanwhile, in a JVM of its own.
+    let mut producer = Kafka::start(&kafka::PRODUCER, &classpath)?;
+    producer.send(&sets.iter().map(|set| set.name()).join(","));
+    for scope in SCOPES
+        .iter()
+        .filter(|scope| !scope.versions(sets).is_empty())
+    {
         progress(&format!("searching: {}", scope.name));
         report.searches.push(comparison.search(scope)?);
     }
@@ -83,45 +112,54 @@ pub fn compare(
     report
         .inconclusive
         .extend(comparison.is_cut.then_some(reason));
-    report.differences = comparison.differences.into_values().collect();
+    let explainer = LazyCell::new(|| Explainer::new(entry.with_settings(settings)));
+    for (mut difference, path) in comparison.differences.into_values() {
+        difference.explained_by = explainer.explain(&path.start, &path.inputs, &difference);
+        report.differences.push(difference);
+    }
     report.differences.sort_by_key(|kind| kind.inputs.len());
     let skipped = comparison
         .skipped
         .iter()
         .map(|(what, steps)| format!("{what} ({steps} steps)"));
     report.not_compared = skipped.chain(OUT_OF_SCOPE.map(String::from)).collect();
+    progress("searching: the producer");
+    if let Err(error) = report.producer.collect(&producer) {
+        let reason = format!("the producer's search is incomplete: {error}");
+        report.inconclusive.push(reason);
+    }
     Ok(report)
 }
 
-impl Comparison<'_> {
+impl<'a> Comparison<'a> {
     fn search(&mut self, scope: &Scope) -> io::Result<Search> {
         let mut search = Search {
             name: scope.name,
             ..Search::default()
         };
-        let producer = scope.start.map_or("new-id".to_owned(), |epoch| {
-            format!("{}/{epoch}", FIRST_ID.0)
-        });
-        let versions = self
-            .sets
-            .iter()
-            .map(|set| if *set == RuleSet::Tv2 { Tv2 } else { Tv1 });
-        // Of two equally short sequences, that under Kafka's default version is reported.
-        let mut queue = VecDeque::from_iter(versions.sorted().rev().dedup().map(|version| {
-            let path = format!("0 0 start {producer} {version} timeout={INITIAL_TIMEOUT_MS}");
-            (State::new(version, scope.start), path)
+        let mut queue = VecDeque::from_iter(scope.versions(self.sets).into_iter().map(|version| {
+            let state = State::new(version, scope);
+            let path = Path {
+                text: state.start_line(),
+                start: Rc::new(state.clone()),
+                inputs: Vec::new(),
+            };
+            (state, path)
         }));
         let mut seen = HashMap::<_, Vec<_>>::new();
         while let Some((state, path)) = queue.pop_front() {
             let steps = self.model_steps(scope, &state);
-            let lines = steps.iter().map(|step| step.line.as_str()).collect_vec();
-            let observations = self.kafka.try_each(&path, &lines)?;
+            let lines = steps
+                .iter()
+                .map(|(_, step)| step.line.as_str())
+                .collect_vec();
+            let observations = self.kafka.try_each(&path.text, &lines)?;
             search.states += 1;
-            for (step, observed) in steps.into_iter().zip(observations) {
+            for ((input, step), observed) in steps.into_iter().zip(observations) {
                 let differs = step.output != observed.output;
                 search.steps += 1;
                 search.differing_steps += u64::from(differs);
-                if differs && !self.note_difference(&path, &step, &observed) {
+                if differs && !self.note_difference(&path.then(input, &step), &step, &observed) {
                     *self
                         .skipped
                         .entry("what follows a diverging step")
@@ -136,7 +174,8 @@ impl Comparison<'_> {
                     self.is_cut |= is_new && variants.len() == MAX_VARIANTS;
                     if is_new && variants.len() < MAX_VARIANTS {
                         variants.push(variant);
-                        queue.push_back((step.next, format!("{path};{}", step.line)));
+                        let path = path.then(input, &step);
+                        queue.push_back((step.next, path));
                     }
                 }
             }
@@ -144,7 +183,7 @@ impl Comparison<'_> {
         Ok(search)
     }
 
-    fn model_steps(&mut self, scope: &Scope, state: &State) -> Vec<Step> {
+    fn model_steps(&mut self, scope: &Scope, state: &State) -> Vec<(Input<'a>, Step)> {
         let mut steps = Vec::new();
         for input in scope.inputs(state, self.errors, self.sets.contains(&RuleSet::Upgrade)) {
             match self.model.step(state, input) {
@@ -152,7 +191,7 @@ impl Comparison<'_> {
                     for (_, other, changed) in &mut self.settings {
                         *changed += u64::from(other.step(state, input).as_ref() != Ok(&step));
                     }
-                    steps.push(step);
+                    steps.push((input, step));
                 }
                 Err(what) => *self.skipped.entry(what).or_default() += 1,
             }
@@ -161,15 +200,18 @@ impl Comparison<'_> {
     }
 
     /// Returns whether later steps can still be compared.
-    fn note_difference(&mut self, path: &str, step: &Step, observed: &Observation) -> bool {
-        let lines = path.split(';').chain([step.line.as_str()]);
+    fn note_difference(&mut self, path: &Path<'a>, step: &Step, observed: &Observation) -> bool {
+        let lines = path.text.split(';');
         let inputs = lines.filter_map(|line| line.splitn(3, ' ').last());
         let verb = step.line.split(' ').nth(2).unwrap_or_default();
         let (kinds, is_in_step) = classify(verb, &step.output, &observed.output);
         for kind in kinds {
-            let known = self.differences.entry(kind.clone()).or_default();
+            let entry = self.differences.entry(kind.clone());
+            let (known, known_path) =
+                entry.or_insert_with(|| (Difference::default(), path.clone()));
             known.steps += 1;
             if known.steps == 1 || inputs.clone().count() < known.inputs.len() {
+                known_path.clone_from(path);
                 *known = Difference {
                     kind,
                     steps: known.steps,
@@ -177,6 +219,7 @@ impl Comparison<'_> {
                     model: step.output.split(';').map_into().collect(),
                     kafka: observed.output.split(';').map_into().collect(),
                     exception: Some(observed.exception.clone()).filter(|text| !text.is_empty()),
+                    explained_by: Vec::new(),
                 };
             }
         }

@@ -6,9 +6,13 @@ use fencepost_spec::coordinator::{Coordinator, Role, Slot, TransactionMetadata, 
 use fencepost_spec::message::{AppendTxnRecord, WriteTxnMarkers};
 use fencepost_spec::types::*;
 
+use crate::input::{Focus, Scope};
+
 pub(crate) const FIRST_ID: ProducerId = ProducerId(42);
 /// The transaction timeout in the initial record. InitProducerId requests another.
-pub(crate) const INITIAL_TIMEOUT_MS: u64 = 30_000;
+const INITIAL_TIMEOUT_MS: u64 = 30_000;
+/// It leaves room for a clock that runs backwards.
+const START_MS: u64 = 1_000_000_000_000;
 
 /// The times of a record, in milliseconds. The model itself has no clock.
 #[derive(Clone, Copy, PartialEq)]
@@ -34,14 +38,16 @@ pub(crate) struct State {
     pub version: TransactionVersion,
     pub logged: (Option<TransactionMetadata>, Times),
     pub appends: Vec<Append>,
-    pub markers: Vec<WriteTxnMarkers>,
+    /// The markers of each outstanding request.
+    pub markers: Vec<Vec<WriteTxnMarkers>>,
     pub times: Times,
     pub now: u64,
+    pub focus: Focus,
 }
 
 impl State {
-    pub(crate) fn new(version: TransactionVersion, epoch: Option<i16>) -> Self {
-        let metadata = epoch.map(|epoch| TransactionMetadata {
+    pub(crate) fn new(version: TransactionVersion, scope: &Scope) -> Self {
+        let metadata = scope.start.map(|epoch| TransactionMetadata {
             producer_epoch: ProducerEpoch(epoch),
             ..TransactionMetadata::created(FIRST_ID, false)
         });
@@ -59,8 +65,24 @@ impl State {
             appends: Vec::new(),
             markers: Vec::new(),
             times,
-            now: 0,
+            now: START_MS,
+            focus: scope.focus,
         }
+    }
+
+    /// The input that brings the driver into this initial state.
+    pub(crate) fn start_line(&self) -> String {
+        let producer = self.logged.0.map(|record| record.identity().to_string());
+        let producer = producer.as_deref().unwrap_or("new-id");
+        let version = match self.focus {
+            Focus::VersionZero => "tv0".to_owned(),
+            _ => self.version.to_string(),
+        };
+        let leaders = match self.focus {
+            Focus::OneLeader => " one-leader",
+            _ => "",
+        };
+        format!("0 0 start {producer} {version} timeout={INITIAL_TIMEOUT_MS}{leaders}")
     }
 
     pub(crate) fn slot(&self) -> Slot {
@@ -92,7 +114,7 @@ impl State {
                 append.is_truncated,
             )
         }));
-        let mut markers = Vec::from_iter(self.markers.iter().map(|marker| {
+        let mut markers = Vec::from_iter(self.markers.iter().flatten().map(|marker| {
             let is_stale = self.is_stale(marker.coordinator_epoch);
             (marker.partition, marker.identity, marker.result, is_stale)
         }));

@@ -37,6 +37,12 @@ impl ExtendedWorld {
         self.is_lost(state, message)
     }
 
+    /// Whether `later.load_waits_for_high_watermark` is on.
+    #[doc(hidden)]
+    pub fn load_waits_for_high_watermark(&self) -> bool {
+        self.rules.load_waits_for_high_watermark
+    }
+
     /// Whether `repair.errors_are_retried` is on.
     #[doc(hidden)]
     pub fn retries_every_error(&self) -> bool {
