@@ -242,7 +242,7 @@ test('a bug is found by its KAFKA number, and every badge has a target', async (
 
 test('the start page opens with the tour and the defects, which a ticket finds', async () => {
     await page.goto(server.url);
-    assert.equal(await count('main tbody tr:visible'), 24);
+    assert.equal(await count('main tbody tr:visible'), 26);
     assert.match(await text('#defects tbody tr:first-child'), /^Lost commit/);
     await fitsLaptops('start', { '.tour': { maxHeight: 200 }, '#filter': {}, '#defects': { minHeight: 250 } });
     for (const section of ['scenarios', 'properties', 'mutants', 'traces']) {

@@ -149,6 +149,12 @@ pub const DIFFERENCES: &[Difference] = &[
         findings: &[],
     },
     Difference {
+        rule: "repair.late_failure_bumps=on",
+        reason: "Kafka's TV1 producer does not bump its epoch if a batch fails during an abort, and Fencepost's does",
+        scope: StateMachines(|entry, rules| entry.rules(rules).repairs().abort_in_flight),
+        findings: &[],
+    },
+    Difference {
         rule: "repair.retry_needs_tv2=on",
         reason: "Kafka can return the epoch of a TV1 successor to a fenced instance's EndTxn v5, and Fencepost rejects the request",
         scope: StateMachines(|entry, rules| {
