@@ -3,7 +3,7 @@
 //! `--rules fencepost`, lockstep and `replay --on impl` read it. Tests compare it with the "Fencepost:" entries of
 //! `docs/results/kafka-violations.md`, and reproduce each [`Limit`] on the broker.
 
-use super::{Entry, RuleSet, overflow};
+use super::{Entry, RuleSet};
 use crate::client::Workload;
 use crate::fault::ExtendedFault::{
     LateCallback, OffsetsFailOver, UnexpectedError, UnreplicatedTail,
@@ -352,7 +352,6 @@ pub const LIMITS: [(Limit, &str, &str); 6] = [
 
 /// Why our broker violates a property in this built-in scenario, if that shows one of its limits.
 pub fn cause(scenario: &str) -> Option<&'static str> {
-    let scenario = overflow::original(scenario);
     let limit = LIMITS.iter().find(|(_, name, _)| *name == scenario);
     limit.map(|(.., cause)| *cause)
 }
