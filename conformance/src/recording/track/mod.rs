@@ -281,7 +281,12 @@ impl Track {
             let response = take_response(state, &message)?;
             allowed.insert(response);
             let is_unspecified = is_taken_over(state) && are_of_identity(response.error, error);
-            Some(fits(&response) || is_unspecified)
+            // Earlier releases of Fencepost rejected the bump of an expired ID with this error.
+            let is_former_error = matches!(message, Message::InitProducerId(_))
+                && state.coordinators[0].slots[0].metadata.is_none()
+                && response.error == ErrorCode::ProducerFenced
+                && error == ErrorCode::InvalidProducerIdMapping.number();
+            Some(fits(&response) || is_unspecified || is_former_error)
         });
         // InitProducerId returns this error after it has fenced, which a timeout may have done instead.
         let is_delayed = error == ErrorCode::ConcurrentTransactions.number()

@@ -423,6 +423,29 @@ fn a_compacted_batch_is_accepted_only_with_expiry() {
 }
 
 #[test]
+fn the_bump_of_an_expired_id_may_get_the_error_of_any_release() {
+    let (mapping, fenced, invalid_state) = (49, 90, 48);
+    let accepts = |error, may_expire| {
+        let mut recording = Recording::default();
+        let bump = RecordedRequest::InitProducerId {
+            id: Some("idle".to_owned()),
+            expected: Some(recording.init("idle")),
+            two_phase: false,
+            keep_prepared: false,
+        };
+        recording.exchange(bump, identity(error, (-1, -1)));
+        let rules = Rules::kafka(TransactionVersion::Tv1);
+        let mut validator = Validator::new(rules).with_expiry(may_expire);
+        recording
+            .events
+            .iter()
+            .all(|it| validator.event(it).is_ok())
+    };
+    assert!(accepts(mapping, true) && accepts(fenced, true));
+    assert!(!accepts(mapping, false) && !accepts(invalid_state, true));
+}
+
+#[test]
 fn swapped_responses_are_rejected() {
     let mut events = honest().events;
     let ends: Vec<usize> = answers(&mut events)
