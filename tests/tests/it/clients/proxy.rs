@@ -88,7 +88,12 @@ fn advertise(response: &mut [u8], broker: SocketAddr, proxy: SocketAddr) {
         let port = i32::from(address.port()).to_be_bytes();
         [address.ip().to_string().as_bytes(), &port].concat()
     });
-    while let Some(at) = response.windows(from.len()).position(|bytes| bytes == from) {
-        response[at..][..to.len()].copy_from_slice(&to);
+    replace(response, &from, &to);
+}
+
+/// `from` and `to` have the same length.
+pub(super) fn replace(frame: &mut [u8], from: &[u8], to: &[u8]) {
+    while let Some(at) = frame.windows(from.len()).position(|bytes| bytes == from) {
+        frame[at..][..to.len()].copy_from_slice(to);
     }
 }

@@ -1,8 +1,9 @@
 //! Where our coordinator deliberately returns another error than Kafka's, each client continues or fails, but never hangs.
 
+use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Once};
+use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 use fencepost_conformance::suite::wire::{
@@ -16,7 +17,7 @@ use fencepost_tests::serve::Serve;
 use fencepost_tests::setup::skip;
 use kafka_protocol::messages::ApiKey;
 
-use super::proxy;
+use super::proxy::{self, Request, i16_at, replace};
 
 /// The step `recover` needs fewer transactional requests than this, unless its client retries an error that is final.
 const MAX_REQUESTS: usize = 20;
@@ -105,13 +106,99 @@ fn ends_after(cause: Cause, client: &Client) {
     match outcome {
         Outcome::Passed => assert_eq!(cause, Cause::CoordinatorAborts, "{summary}"),
         Outcome::Failed(error) | Outcome::Cannot(error) => {
-            let timeouts = ["not done", "TIMED_OUT", "Timeout", "deadline", "no result"];
-            assert!(
-                !timeouts.iter().any(|text| error.contains(text)),
-                "{summary}"
-            );
+            assert!(!is_timeout(&error), "{summary}")
         }
     }
+}
+
+fn is_timeout(error: &str) -> bool {
+    let timeouts = ["not done", "TIMED_OUT", "Timeout", "deadline", "no result"];
+    timeouts.iter().any(|text| error.contains(text))
+}
+
+/// Returns this error in a response of the request's version. The broker gets an unknown transactional ID, and so changes nothing.
+fn reject(mut request: Request, error: i16) -> io::Result<Vec<u8>> {
+    const INVALID_PRODUCER_ID_MAPPING: i16 = 49;
+    let id = request.transactional_id.as_bytes();
+    replace(&mut request.frame, id, &vec![b'x'; id.len()]);
+    let mut response = request.forward()?;
+    let [from, to] = [INVALID_PRODUCER_ID_MAPPING, error].map(i16::to_be_bytes);
+    // It begins with the correlation ID.
+    replace(&mut response[4..], &from, &to);
+    Ok(response)
+}
+
+/// Runs a step, in which `error` decides the response to each request from the number of errors so far. Returns that number too.
+/// The broker's own responses need a race between brokers or group members, which the client's program cannot arrange.
+fn with_errors(
+    client: &Client,
+    step: &str,
+    error: impl Fn(&Request, usize) -> Option<i16> + Send + Sync + 'static,
+) -> Result<(Outcome, usize), Missing> {
+    let broker = Serve::start(program(), &["--set=fsync=never"]).unwrap();
+    let errors = Arc::new(AtomicUsize::new(0));
+    let count = Arc::clone(&errors);
+    let proxy = proxy::start(broker.address(), move |request| {
+        let Some(error) = error(&request, count.load(Ordering::Relaxed)) else {
+            return request.forward();
+        };
+        count.fetch_add(1, Ordering::Relaxed);
+        reject(request, error)
+    });
+    let outcome = client.run(proxy, &[step])?.remove(0);
+    let errors = errors.load(Ordering::Relaxed);
+    println!("{}, {step}, {errors} errors: {outcome:?}", client.name);
+    Ok((outcome, errors))
+}
+
+/// F2: where Kafka returns PRODUCER_FENCED, a deposed coordinator tells the producer to wait, until it resigns.
+#[test]
+#[ignore = "nightly"]
+fn every_client_that_retries_end_txn_outlasts_a_pending_completion() {
+    const ERRORS: [i16; 3] = [51, 51, 16];
+    let _cores = cpu::reserve(1);
+    concurrently(&CLIENTS.each_ref(), 3, |client| {
+        let error = |request: &Request, count| {
+            let error = ERRORS.get(count).copied();
+            error.filter(|_| request.api == ApiKey::EndTxn)
+        };
+        match with_errors(client, "commit", error) {
+            Ok((Outcome::Failed(error), 1)) if client.name.starts_with("kafkajs") => {
+                assert!(!is_timeout(&error), "{error}")
+            }
+            Ok(result) => assert_eq!(result, (Outcome::Passed, ERRORS.len()), "{}", client.name),
+            Err(Missing(what)) => skip(client.name, &what),
+        }
+    });
+}
+
+/// F8: a KIP-848 member cannot commit the offset of a partition that it has given up, however often it retries.
+#[test]
+#[ignore = "nightly"]
+fn no_client_keeps_committing_the_offset_of_a_revoked_partition() {
+    let (illegal_generation, stale_member_epoch) = (22, 113);
+    let _cores = cpu::reserve(1);
+    concurrently(&CLIENTS.each_ref(), 3, |client| {
+        let has_ended = Mutex::new(false);
+        let error = move |request: &Request, _| {
+            let mut has_ended = has_ended.lock().unwrap();
+            *has_ended |= request.api == ApiKey::EndTxn;
+            let error = match i16_at(&request.frame, 2) {
+                ..6 => illegal_generation,
+                6.. => stale_member_epoch,
+            };
+            (request.api == ApiKey::TxnOffsetCommit && !*has_ended).then_some(error)
+        };
+        match with_errors(client, "kip-848", error) {
+            Ok((Outcome::Cannot(_), 0)) => {}
+            Ok((outcome, errors)) => {
+                let hangs = matches!(&outcome, Outcome::Failed(error) if is_timeout(error));
+                let is_bounded = (1..MAX_REQUESTS).contains(&errors);
+                assert!(is_bounded && !hangs, "{}: {outcome:?}", client.name);
+            }
+            Err(Missing(what)) => skip(client.name, &what),
+        }
+    });
 }
 
 #[test]
