@@ -19,7 +19,7 @@ pub(crate) struct Backup {
     #[arg(long, value_name = "DIR", value_parser = directory())]
     pub to: PathBuf,
     /// How far back generations reach, as in 12h or 30d; a week by default. Beyond the last day, one a day is kept.
-    #[arg(long, value_name = "DURATION", value_parser = time_or_days)]
+    #[arg(long, value_name = "DURATION", value_parser = history_length)]
     pub keep: Option<Duration>,
     /// TLS and SASL.
     #[command(flatten)]
@@ -55,23 +55,28 @@ pub(crate) struct Restore {
     pub dry_run: bool,
 }
 
-/// Rejects a URL, which would become a local directory such as `./s3:`.
+/// Rejects a URL or rsync's `host:path`, which would become a local directory. A name may still hold a time, such as `12:30`.
 fn directory() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(|path| {
         let text = path.to_string_lossy();
-        if text.split_once(":/").is_some_and(|(scheme, _)| !scheme.contains('/')) {
+        let (host, rest) = text.split_once(':').unwrap_or(("/", ""));
+        let is_time = rest.starts_with(|next: char| next.is_ascii_digit());
+        if !host.contains('/') && !is_time && (rest.starts_with('/') || !path.exists()) {
             return Err("expected a directory, not a URL or a remote path. Mount the storage, or copy a local backup with rsync or rclone");
         }
         Ok(path)
     })
 }
 
-fn time_or_days(text: &str) -> Result<Duration, &'static str> {
+/// A misread duration would delete the history. "7" could mean days, and "1m" a month.
+fn history_length(text: &str) -> Result<Duration, &'static str> {
     let duration = match text.strip_suffix('d') {
-        Some(days) => time(&format!("{days}h")).map(|hours| hours.saturating_mul(24)),
-        None => time(text),
+        Some(days) => time(&format!("{days}h"))
+            .ok()
+            .map(|hours| hours.saturating_mul(24)),
+        None => time(text).ok().filter(|_| text.ends_with(['h', 's'])),
     };
-    duration.map_err(|_| "expected a duration as in 90m, 12h or 30d")
+    duration.ok_or("expected days, hours or seconds, as in 30d, 12h or 90s")
 }
 
 fn peer(text: &str) -> Result<String, String> {

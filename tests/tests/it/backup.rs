@@ -366,6 +366,8 @@ fn neither_command_overwrites_other_data() {
             run(2, &words, &[("--to", Path::new("s3://bucket/x"))]),
             "not a URL",
         ),
+        (run(2, &format!("{words} --to host:backup"), &[]), "a URL"),
+        (run(2, &format!("{words} --keep 7"), &[]), "expected days"),
         (run(2, &words, &[("--to", first.data())]), "is not a backup"),
         (
             run(

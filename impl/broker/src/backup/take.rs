@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencepost_storage::Disk;
-use fencepost_storage::backup::{PROGRESS, Received, Receiver, ShardState, Target};
+use fencepost_storage::backup::{Index, PROGRESS, Received, Receiver, ShardState, Target};
 
 use super::directory::{self, LOCK};
 use super::leaders::{Error, Leaders, Network, unexpected};
@@ -54,6 +54,7 @@ pub fn take(
         _ => error.into(),
     })?;
     let mut summary = Copier::new(network, disk, options.timeout)?.run()?;
+    let mut has_met_corruption = false;
     let mut prune = || {
         let mut pruner = Pruner::open(disk)?;
         // An object store may list a new file late, and the sweep would then take its objects for leftovers.
@@ -66,7 +67,10 @@ pub fn take(
         }
         summary
             .pruned
-            .extend(pruner.expire(options.keep, &mut |message| network.warn(message))?);
+            .extend(pruner.expire(options.keep, &mut |message| {
+                has_met_corruption = true;
+                network.warn(message);
+            })?);
         disk.remove_dir(PROGRESS)?;
         pruner.sweep(Paths::default())
     };
@@ -75,7 +79,24 @@ pub fn take(
             "the backup is complete, but pruning has failed: {error}"
         ));
     }
+    // The new generation may share the corrupt file, and must then not count as a backup.
+    if has_met_corruption {
+        verify_objects(disk, &summary.manifest).map_err(|error| {
+            Error::Rejected(format!(
+                "the new generation cannot be verified: {error}. Move a corrupt file away, and repeat this command"
+            ))
+        })?;
+    }
     Ok(summary)
+}
+
+fn verify_objects(disk: &Arc<dyn Disk>, manifest: &Manifest) -> io::Result<()> {
+    for index in manifest.summary(disk)?.indexes {
+        for object in Index::read(disk.as_ref(), &index)?.objects() {
+            object.verify(disk.as_ref())?;
+        }
+    }
+    Ok(())
 }
 
 /// Reports a complete generation to the leaders, for their logs and metrics.
@@ -287,7 +308,7 @@ impl<'a, N: Network> Copier<'a, N> {
         let other = &previous.shards[0].cluster_id;
         if cluster != other {
             return Err(Error::Rejected(format!(
-                "the directory holds a backup of cluster {other:?}, not of {cluster:?}. Choose another directory"
+                "the directory holds a backup of cluster {other:?}, not of {cluster:?}. Restore the backup if that cluster has lost its data. Choose another directory to back up this one"
             )));
         }
         for (shard, earlier) in self.previous_states.iter().enumerate() {

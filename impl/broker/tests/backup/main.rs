@@ -6,13 +6,14 @@ mod source;
 
 use std::time::Duration;
 
+use fencepost::batch::NewRecord;
 use fencepost_broker::backup::{Error, Network};
 use fencepost_broker::test_support::{Client, requests};
 use fencepost_storage::{Disk, Random, SimDisk};
 
 use source::{Interruption, Source, disk_with, files, generations, restore, restored, shared};
 
-const DAY_MS: i64 = 86_400_000;
+const HOUR_MS: i64 = 3_600_000;
 
 fn size(disk: &SimDisk) -> u64 {
     disk.files().iter().map(|(_, length)| length).sum()
@@ -114,8 +115,8 @@ fn a_generation_outlives_a_corrupt_successor() {
     let corrupt = largest_log(&disk);
     disk.corrupt(&corrupt, 100);
     source.keep = Some(Duration::ZERO);
-    source.back_up(&disk).unwrap();
-    assert!(source.warnings[0].contains(&corrupt));
+    let error = source.back_up(&disk).unwrap_err().to_string();
+    assert!(source.warnings[0].contains(&corrupt) && error.contains(&corrupt));
     assert_eq!(restored(&disk, 1)["t"], ["small"]);
     disk.remove(&corrupt).unwrap();
     source.back_up(&disk).unwrap();
@@ -196,38 +197,56 @@ fn a_stalled_backup_gives_up_deleted_records_before_the_broker_rejects_writes() 
     assert_eq!(Vec::from_iter(restored(&disk, 1).into_keys()), ["kept"]);
 }
 
-/// The reference clock counts the days on which a broker runs. Each history has two restores, after days 1 and 3.
+/// The reference clock counts the hours in which a broker runs. Uptimes and downtimes lie below and above both retention periods.
 #[test]
-fn offsets_expire_after_seven_days_of_uptime() {
-    for downtimes in itertools::iproduct!([0, 3, 30], [0, 3, 30]) {
-        let mut source = Source::new();
-        source.produce("t", "1");
-        for day in 0..12 {
-            source
-                .broker
-                .succeed(8, &requests::commit_offset(&day.to_string(), "t", 0));
-            for committed in 0..=day {
-                let response = source
-                    .broker
-                    .succeed(7, &requests::fetch_offset(&committed.to_string(), "t"));
-                let is_kept = response.topics[0].partitions[0].committed_offset >= 0;
-                assert_eq!(
-                    is_kept,
-                    day - committed < 7,
-                    "{downtimes:?}: the offset of day {committed} on day {day}"
-                );
-            }
-            if day == 1 || day == 3 {
-                let (backup, disk) = (SimDisk::new(0), SimDisk::new(day));
+fn records_and_offsets_age_only_while_a_broker_runs() {
+    const RECORD_HOURS: i64 = 48;
+    const OFFSET_HOURS: i64 = 168;
+    let retention = (RECORD_HOURS * HOUR_MS).to_string();
+    for seed in 0..12 {
+        let (mut source, mut random) = (Source::new(), Random::new(seed));
+        let mut hours = || [0, 5, 5, 30, 50, 100, 200][random.below(7) as usize];
+        let mut ages = Vec::new();
+        for step in 0..8 {
+            let (broker, name) = (&mut source.broker, step.to_string());
+            let configs = [("retention.ms", retention.as_str())];
+            broker.succeed(4, &requests::create_configured_topic(&name, 1, &configs));
+            let record = NewRecord::new(broker.clock.now, None, Some("1".into()));
+            let batch = requests::new_batch(0, vec![record]).write().unwrap();
+            broker.succeed(9, &requests::produce(&name, 0, &batch));
+            broker.succeed(8, &requests::commit_offset(&name, &name, 0));
+            ages.push(0);
+
+            let downtime = hours();
+            if downtime > 0 {
+                let (backup, disk) = (SimDisk::new(0), SimDisk::new(step));
                 source.back_up(&backup).unwrap();
-                let downtime = if day == 1 { downtimes.0 } else { downtimes.1 };
-                let now = source.broker.clock.now.plus_millis(downtime * DAY_MS);
+                let now = source.broker.clock.now.plus_millis(downtime * HOUR_MS);
                 restore(&shared(&backup), None, shared(&disk), now).unwrap();
                 source = Source::on(disk);
                 source.broker.clock.now = now;
+                let error = source.back_up(&backup).unwrap_err();
+                assert!(error.to_string().contains("another directory"), "{error}");
             }
-            source.broker.skip(DAY_MS);
-            source.broker.run_for(1000);
+            let (broker, uptime) = (&mut source.broker, hours());
+            broker.skip(uptime * HOUR_MS);
+            broker.run_for(1000);
+            broker.checkpoint();
+            let now = broker.clock.now;
+            let expired = broker.background().expired(now);
+            for (written, age) in ages.iter_mut().enumerate() {
+                *age += uptime;
+                let name = written.to_string();
+                let id = broker.succeed(12, &requests::metadata(&name)).topics[0].topic_id;
+                let response = broker.succeed(7, &requests::fetch_offset(&name, &name));
+                let has_record = expired.iter().all(|(at, _)| at.topic != id);
+                let has_offset = response.topics[0].partitions[0].committed_offset >= 0;
+                assert_eq!(
+                    (has_record, has_offset),
+                    (*age < RECORD_HOURS, *age < OFFSET_HOURS),
+                    "seed {seed}: step {written} after {age} hours"
+                );
+            }
         }
     }
 }
