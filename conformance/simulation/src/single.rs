@@ -48,7 +48,11 @@ impl Plan {
     #[must_use]
     pub fn new(seed: u64) -> Self {
         let mut workload = plan::Plan::new(seed);
-        let swarm = Swarm::new(&mut workload);
+        let mut swarm = Swarm::new(&mut workload);
+        // Such a seed takes as long as 20 others.
+        if seed % 200 == 39 {
+            swarm.widen();
+        }
         let random = &mut workload.random(7);
         let mut chance = |percent| swarm.is_enabled && random.chance(percent);
         let [is_slow, is_frozen, restarts, corrupts] = [10, 20, 60, 40].map(&mut chance);

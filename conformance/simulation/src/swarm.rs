@@ -34,6 +34,8 @@ pub(crate) struct Swarm {
     /// Whether some TV1 requests arrive long after their retry, where only the connection fence stops them.
     pub stalls_requests: bool,
     pub threads: Threads,
+    /// Whether the scratch topics have a hundred times their partitions, and transactions use most of them.
+    pub is_wide: bool,
 }
 
 /// A client that uses the scratch topics and groups, which the history checker does not see.
@@ -127,6 +129,7 @@ impl Swarm {
         let mut swarm = Self {
             is_enabled: true,
             stalls_requests: false,
+            is_wide: false,
             bounds: internal.chance(40).then(|| internal.number()),
             batches_inputs: internal.chance(35),
             threads: Threads {
@@ -169,6 +172,14 @@ impl Swarm {
         swarm
     }
 
+    pub(crate) fn widen(&mut self) {
+        let writer = Role::Writer(Guarantee::Transactional);
+        if !self.has(writer) {
+            self.clients.push((402, writer));
+        }
+        (self.is_wide, self.padding) = (true, 1);
+    }
+
     pub(crate) fn has(&self, role: Role) -> bool {
         self.clients.iter().any(|it| it.1 == role)
     }
@@ -203,7 +214,8 @@ impl Swarm {
         let expiry = self.expiry.map(|it| format!("{it:?}"));
         let bounds = self.bounds.map(|_| "low internal bounds".to_owned());
         let stall = self.threads.stall.then(|| "stalling workers".to_owned());
-        [clients, sizes, expiry, bounds, stall]
+        let wide = self.is_wide.then(|| "hundreds of partitions".to_owned());
+        [clients, sizes, expiry, bounds, stall, wide]
             .into_iter()
             .flatten()
             .collect()

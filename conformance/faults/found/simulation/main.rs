@@ -2,7 +2,7 @@
 //! columns, followed by the violation.
 //!
 //! `FAULT=NAME,NAME` selects faults, and prints their whole violations. `SEEDS=N` limits the search, and `FENCEPOST_PERCENT`
-//! shortens it for survivors.
+//! shortens it for survivors. `--ignored fresh` measures what the seeds of `.ci/run` find without `seeds.txt`.
 
 use std::env;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -85,6 +85,35 @@ fn shard_faults_are_found_with_followers() {
     });
 }
 
+/// A new bug has no recorded seed. `FIRST_SEED` moves the ranges of `.ci/run`.
+#[test]
+#[ignore = "a measurement"]
+fn fresh_seeds_find_a_share() {
+    use cluster::Plan;
+    fn on_cluster(plan: &Plan) -> Option<String> {
+        first(&cluster::simulate(plan).violations)
+    }
+    let runs: [(&[Fault], u64, Run); 5] = [
+        (Fault::NODE, 1000, |seed| {
+            first(&single::simulate(&single::Plan::new(seed), None).violations)
+        }),
+        (Fault::CLUSTER, 100, |seed| on_cluster(&Plan::new(seed, 3))),
+        (Fault::CLUSTER, 20, |seed| on_cluster(&Plan::new(seed, 5))),
+        (Fault::SHARDS, 50, |seed| on_cluster(&Plan::sharded(seed, 3, 1))),
+        (Fault::SHARDS, 20, |seed| on_cluster(&Plan::sharded(seed, 2, 3))),
+    ];
+    let mut missed = selected([Fault::NODE, Fault::CLUSTER, Fault::SHARDS].concat());
+    let (all, first_seed) = (missed.len(), number("FIRST_SEED").unwrap_or(0));
+    for (faults, seeds, run) in runs {
+        let candidates = missed.extract_if(.., |fault| faults.contains(fault));
+        let mut search = Search::new(run, candidates.collect());
+        (first_seed..first_seed + seeds).for_each(|seed| search.try_missed(seed));
+        assert_eq!(search.failing_seeds, [0; 0], "these fail without a fault");
+        missed.extend(search.missed);
+    }
+    println!("found {} of {all}, and missed {missed:?}", all - missed.len());
+}
+
 /// The seed that last found the fault, or `survivor`.
 fn recorded(fault: Fault) -> Option<&'static str> {
     let name = format!("{fault:?} ");
@@ -96,15 +125,15 @@ fn number(variable: &str) -> Option<u64> {
     Some(env::var(variable).ok()?.parse().expect(variable))
 }
 
-fn find_all(mut missed: Vec<Fault>, seeds: u64, run: Run) {
+fn selected(mut faults: Vec<Fault>) -> Vec<Fault> {
     if let Ok(only) = env::var("FAULT") {
-        missed.retain(|it| only.split(',').any(|name| name == format!("{it:?}")));
+        faults.retain(|it| only.split(',').any(|name| name == format!("{it:?}")));
     }
-    let mut search = Search {
-        run,
-        missed,
-        failing_seeds: Vec::new(),
-    };
+    faults
+}
+
+fn find_all(faults: Vec<Fault>, seeds: u64, run: Run) {
+    let mut search = Search::new(run, selected(faults));
     for fault in search.missed.clone() {
         if let Some(Ok(seed)) = recorded(fault).map(str::parse) {
             search.try_seed(seed, &[fault]);
@@ -114,15 +143,10 @@ fn find_all(mut missed: Vec<Fault>, seeds: u64, run: Run) {
     let seeds = number("SEEDS").unwrap_or(seeds);
     let for_survivors = seeds * number("FENCEPOST_PERCENT").unwrap_or(100) / 100;
     for seed in 0..seeds {
-        let mut faults = search.missed.clone();
-        if faults.is_empty() || (seed >= for_survivors && faults.iter().all(is_survivor)) {
+        if seed >= for_survivors && search.missed.iter().all(is_survivor) {
             break;
         }
-        // The faults of one function take turns.
-        faults.sort_by_key(|fault| {
-            BuildHasherDefault::<DefaultHasher>::new().hash_one((seed, *fault))
-        });
-        search.try_seed(seed, &faults);
+        search.try_missed(seed);
     }
     for fault in &search.missed {
         println!("{fault:?} survivor");
@@ -139,6 +163,25 @@ struct Search {
 }
 
 impl Search {
+    fn new(run: Run, missed: Vec<Fault>) -> Self {
+        Self {
+            run,
+            missed,
+            failing_seeds: Vec::new(),
+        }
+    }
+
+    fn try_missed(&mut self, seed: u64) {
+        let mut faults = self.missed.clone();
+        // The faults of one function take turns.
+        faults.sort_by_key(|fault| {
+            BuildHasherDefault::<DefaultHasher>::new().hash_one((seed, *fault))
+        });
+        if !faults.is_empty() {
+            self.try_seed(seed, &faults);
+        }
+    }
+
     /// Most seeds find nothing, so one run tries all the faults together. A fault counts as found only if the seed fails with
     /// it alone, and passes without it.
     fn try_seed(&mut self, seed: u64, faults: &[Fault]) {

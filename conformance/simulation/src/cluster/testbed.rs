@@ -28,6 +28,28 @@ const MAX_HOSTS: usize = 1024;
 /// The connections of the workload have lower numbers.
 const FIRST_SCRIPTED: u64 = 1 << 40;
 
+/// Selects one peer message, which arrives after every deadline. Messages of a kind that the sender's shard has sent before do not count.
+pub(super) struct LateMessage {
+    skipped: u64,
+    kinds: BTreeSet<(Option<usize>, Option<[u8; 2]>)>,
+}
+
+impl LateMessage {
+    const DELAY: Duration = ELECTION_TIMEOUT.saturating_mul(9);
+
+    #[cfg(test)]
+    pub(super) fn after(skipped: u64) -> Self {
+        let kinds = BTreeSet::new();
+        Self { skipped, kinds }
+    }
+
+    fn selects(&mut self, shard: Option<usize>, message: &Bytes) -> bool {
+        self.kinds
+            .insert((shard, engine::message_kind(message.clone())));
+        self.kinds.len() as u64 > self.skipped
+    }
+}
+
 /// Host N has the peer address `node:N`, and advertises the name `node-N` to clients.
 pub(crate) struct Testbed {
     pub plan: Plan,
@@ -39,6 +61,8 @@ pub(crate) struct Testbed {
     pub latency: Duration,
     /// What the transfer of a large metadata update adds to that.
     pub(super) update_delay: Duration,
+    /// Until that message is sent.
+    pub(super) late_message: Option<LateMessage>,
     /// Whether every peer message arrives twice, and the response to the first copy of a request is lost. The script expects the same results.
     repeats_messages: bool,
     /// The connections whose last response was lost.
@@ -97,6 +121,7 @@ impl Testbed {
             cut: BTreeSet::new(),
             latency: Duration::ZERO,
             update_delay: Duration::ZERO,
+            late_message: None,
             leader: 0,
             highest_term: 0,
             is_in_sync: BTreeMap::new(),
@@ -354,6 +379,9 @@ impl Testbed {
                     if lane == engine::Lane::ShardBulk {
                         delay += self.update_delay;
                     }
+                    let shard = self.monitored_shard(host);
+                    let late = self.late_message.take_if(|it| it.selects(shard, &message));
+                    delay += late.map_or(Duration::ZERO, |_| LateMessage::DELAY);
                     let last = self.arrivals.entry((host, to, lane)).or_default();
                     *last = (self.now + delay).max(*last);
                     let at = *last;

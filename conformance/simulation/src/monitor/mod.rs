@@ -49,7 +49,7 @@ pub(crate) use view::{
 };
 use view::{Recovery, Verdict, View};
 
-const BEHAVIOURS: [&str; 16] = [
+const BEHAVIOURS: [&str; 17] = [
     "ACL deleted",
     "ACLs of an earlier term described",
     "credentials of an earlier term described",
@@ -63,6 +63,7 @@ const BEHAVIOURS: [&str; 16] = [
     "record compacted",
     "retention",
     "tombstone compacted",
+    "transaction of over 100 partitions",
     "transaction timeout",
     "transactional ID expiry",
     "two pending offsets",

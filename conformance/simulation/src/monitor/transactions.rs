@@ -26,6 +26,9 @@ fn idle_since(view: &View<'_>, value: &[u8], time: i64) -> i64 {
     /// CompleteCommit and CompleteAbort.
     const COMPLETE: [i8; 2] = [4, 5];
     let value = TransactionLogValue::decode(value).expect("a value can be decoded");
+    if value.transaction_partitions.iter().flatten().count() > 100 {
+        view.reach("transaction of over 100 partitions");
+    }
     match COMPLETE.contains(&value.transaction_status) {
         true => value
             .last_update_timestamp

@@ -110,7 +110,7 @@ async fn create(caller: &mut Caller, names: &[&str], validate_only: bool) {
             });
         CreatableTopic::default()
             .with_name(topic_name(name))
-            .with_num_partitions(caller.pick(&[1, 2]))
+            .with_num_partitions(caller.pick(&[1, 2]) * caller.width())
             .with_replication_factor(-1)
             .with_configs(configs.collect())
     });
@@ -144,7 +144,7 @@ async fn grow(caller: &mut Caller, names: &[&str], validate_only: bool) {
     let topics = names.iter().map(|name| {
         CreatePartitionsTopic::default()
             .with_name(topic_name(name))
-            .with_count(caller.pick(&[2, MOST_PARTITIONS]))
+            .with_count(caller.pick(&[2, MOST_PARTITIONS]) * caller.width())
             .with_assignments(None)
     });
     let request = CreatePartitionsRequest::default()

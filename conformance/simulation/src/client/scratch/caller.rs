@@ -39,11 +39,6 @@ pub(super) fn group_id(name: &str) -> GroupId {
     GroupId(text(name))
 }
 
-/// Every scratch partition that may exist.
-pub(super) fn all_partitions() -> Selection {
-    TOPICS.map(|it| (it, (0..MOST_PARTITIONS).collect())).into()
-}
-
 fn is_retriable(code: i16) -> bool {
     use ResponseError::*;
     matches!(
@@ -106,6 +101,21 @@ impl Caller {
         self.pick(&usable.collect_vec())
     }
 
+    /// The factor by which this seed multiplies the partitions of a scratch topic.
+    pub(super) fn width(&self) -> i32 {
+        if self.context.shared.borrow().swarm.is_wide {
+            100
+        } else {
+            1
+        }
+    }
+
+    /// Every scratch partition that may exist.
+    pub(super) fn all_partitions(&self) -> Selection {
+        let indexes = 0..MOST_PARTITIONS * self.width();
+        TOPICS.map(|it| (it, indexes.clone().collect())).into()
+    }
+
     /// Up to `most` distinct scratch partitions in random order. Most of them exist.
     pub(super) fn partitions(&self, most: u64) -> Selection {
         let shared = self.context.shared.borrow();
@@ -117,10 +127,11 @@ impl Caller {
                 .live()
                 .any(|it| it.name == *name && it.logs.len() > *index as usize)
         };
-        let all = itertools::iproduct!(TOPICS, 0..MOST_PARTITIONS).collect_vec();
+        let all = itertools::iproduct!(TOPICS, 0..MOST_PARTITIONS * self.width()).collect_vec();
         let existing = all.iter().copied().filter(exists).collect_vec();
+        // Nearly every large selection would otherwise have a partition that does not exist.
         let draw = |_| {
-            self.pick(if existing.is_empty() || self.chance(4) {
+            self.pick(if existing.is_empty() || (self.chance(4) && most < 100) {
                 &all
             } else {
                 &existing

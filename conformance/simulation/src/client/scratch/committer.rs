@@ -12,9 +12,7 @@ use kafka_protocol::messages::offset_fetch_request::{
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::StrBytes;
 
-use super::caller::{
-    Caller, GROUPS, Selection, TOPICS, all_partitions, group_id, text, topic_name, worst,
-};
+use super::caller::{Caller, GROUPS, Selection, TOPICS, group_id, text, topic_name, worst};
 use crate::client::Target;
 
 /// Often the same partition, so that commits meet.
@@ -126,7 +124,7 @@ pub(super) async fn run(mut caller: Caller) {
 pub(super) async fn fetch_everything(caller: &mut Caller) {
     for group in GROUPS {
         caller.route(Target::Group(group.to_owned())).await;
-        fetch(caller, group, &all_partitions()).await;
+        fetch(caller, group, &caller.all_partitions()).await;
     }
 }
 

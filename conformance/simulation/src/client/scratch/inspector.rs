@@ -8,7 +8,7 @@ use kafka_protocol::messages::offset_for_leader_epoch_request::{
 };
 use kafka_protocol::messages::*;
 
-use super::caller::{Caller, Selection, all_partitions, text, topic_name, worst};
+use super::caller::{Caller, Selection, text, topic_name, worst};
 use super::transactional::{MOST_IDS, transactional_id};
 use crate::client::Target;
 
@@ -29,7 +29,7 @@ pub(super) async fn run(mut caller: Caller) {
 }
 
 pub(super) async fn inspect_everything(caller: &mut Caller) {
-    let partitions = caller.route_partitions(all_partitions()).await;
+    let partitions = caller.route_partitions(caller.all_partitions()).await;
     for _ in 0..3 {
         list_offsets(caller, &partitions).await;
     }

@@ -181,7 +181,7 @@ impl Transactional {
 
     /// Returns whether all batches are acknowledged.
     async fn produce(&mut self) -> Option<bool> {
-        let partitions = self.caller.partitions(4);
+        let partitions = self.caller.partitions(4 * self.caller.width() as u64);
         if !self.is_tv2 && !self.add_partitions(&partitions).await? {
             return Some(false);
         }

@@ -19,27 +19,47 @@ use crate::history::{self, Kind, What};
 use crate::requests::init_producer;
 use crate::swarm::pick;
 
+/// The fewest requests of a backup of two shards.
+pub(super) const REQUESTS: u64 = 19;
+/// The reasons for which a leader makes a backup start again: a name for the coverage report, and a part of the response.
+pub(super) const RETRIES: [(&str, &str); 4] = [
+    ("backup retried after a lapsed hold", "did not all pause"),
+    ("backup retried at a new leader", "leader has changed"),
+    ("backup retried during an election", "has no leader"),
+    ("backup retried during a restore", "is not complete"),
+];
+const LONGER_THAN_A_HOLD: Duration = Duration::from_millis(1200);
+
 /// What happens to the command's requests.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Delays {
-    /// Leaders also crash, and the target loses power.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Troubles {
+    /// Requests are delayed, leaders crash, and the target loses power.
     Random,
-    /// The request after this many arrives later than a hold lasts, and no other is delayed.
-    #[cfg(test)]
-    OneAfter(u64),
-    #[cfg(test)]
+    /// Only to the request after this many.
+    One(u64, Trouble),
     None,
 }
 
-/// The restored cluster replaces the original. Returns the delays that have not happened.
-pub(super) fn back_up_and_restore(operator: &mut Operator, mut delays: Delays) -> Delays {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Trouble {
+    /// The request arrives when any hold has lapsed, and clients have worked since.
+    Late,
+    #[cfg(test)]
+    Crash,
+    /// Its receiver is paused for longer than an election takes.
+    #[cfg(test)]
+    Pause,
+}
+
+/// The restored cluster replaces the original. Returns the troubles that have not happened.
+pub(super) fn back_up_and_restore(operator: &mut Operator, mut troubles: Troubles) -> Troubles {
     operator.note("take consistent backups, and restore the last".to_owned());
     let Operator { cluster, load, .. } = operator;
     load.enable(cluster);
     let medium = SimDisk::new(cluster.random.number());
     let disk: Arc<dyn Disk> = Arc::new(medium.clone());
     let mut before = (0, load::Records::new());
-    let is_random = delays == Delays::Random;
+    let is_random = troubles == Troubles::Random;
     let repeats = if is_random {
         cluster.random.below(3)
     } else {
@@ -56,12 +76,13 @@ pub(super) fn back_up_and_restore(operator: &mut Operator, mut delays: Delays) -
         let mut tool = Tool {
             cluster,
             crash_in,
-            delays,
+            troubles,
+            has_load: true,
         };
         // The third backup prunes the others.
         let keep = (number == 2).then_some(Duration::ZERO);
         let result = backup::take(&mut tool, &disk, Options { timeout, keep });
-        delays = tool.delays;
+        troubles = tool.troubles;
         match result {
             Ok(summary) => {
                 before = began;
@@ -83,6 +104,10 @@ pub(super) fn back_up_and_restore(operator: &mut Operator, mut delays: Delays) -
         .for_each(|host| cluster.bed.start(host));
     let issued = new_producer_id(cluster);
     restore(cluster, &disk);
+    if !is_random {
+        back_up_at_once(cluster);
+    }
+    cluster.await_health();
     assert!(
         new_producer_id(cluster) > issued,
         "a restore reissues the producer IDs up to {issued}"
@@ -97,7 +122,7 @@ pub(super) fn back_up_and_restore(operator: &mut Operator, mut delays: Delays) -
     calls::await_recovery(cluster);
     load.apply(cluster);
     load.check(cluster);
-    delays
+    troubles
 }
 
 fn new_producer_id(cluster: &mut Deployment) -> i64 {
@@ -130,7 +155,7 @@ fn restore(cluster: &mut Deployment, disk: &Arc<dyn Disk>) {
         .bed
         .monitor()
         .expect_consistency(cluster.bed.clock().now.as_millis());
-    backup::restore(verified, &targets, cluster.bed.clock().now)
+    cluster.cluster_id = backup::restore(verified, &targets, cluster.bed.clock().now)
         .expect("an intact backup can be restored");
     for host in cluster.all_hosts() {
         cluster.bed.disks[&host].lose_power();
@@ -140,7 +165,25 @@ fn restore(cluster: &mut Deployment, disk: &Arc<dyn Disk>) {
     let (host, changes) = (cluster.any_host(shard), cluster.random.below(5));
     cluster.bed.lose_power_after(host, changes);
     cluster.bed.start(host);
-    cluster.await_health();
+}
+
+/// The schedule takes a backup as soon as a restored cluster has leaders.
+fn back_up_at_once(cluster: &mut Deployment) {
+    let hosts = cluster.all_hosts();
+    (cluster.bed).run_until(30, |bed| hosts.iter().all(|host| bed.is_in_sync[host]));
+    let disk: Arc<dyn Disk> = Arc::new(SimDisk::new(0));
+    let options = Options {
+        timeout: cluster.bed.time_limit(),
+        keep: None,
+    };
+    let mut tool = Tool {
+        cluster,
+        crash_in: None,
+        troubles: Troubles::None,
+        has_load: false,
+    };
+    backup::take(&mut tool, &disk, options).expect("a restored cluster can be backed up");
+    backup::verify(&disk, None, false).expect("its backup is intact");
 }
 
 /// Compares the restored cluster with the original's history, of which the first `before_backup` events precede the backup.
@@ -187,29 +230,41 @@ struct Tool<'a> {
     cluster: &'a mut Deployment,
     /// The number of requests until a leader crashes.
     crash_in: Option<u64>,
-    delays: Delays,
+    troubles: Troubles,
+    has_load: bool,
 }
 
 impl Tool<'_> {
-    fn next_delay_ms(&mut self) -> u64 {
-        const LONGER_THAN_A_HOLD: u64 = 1200;
-        match self.delays {
-            Delays::Random => match self.cluster.random.below(100) {
-                0 => LONGER_THAN_A_HOLD,
-                _ => pick(&mut self.cluster.random, &[0, 1, 20, 250]),
-            },
-            #[cfg(test)]
-            Delays::OneAfter(0) => {
-                self.delays = Delays::None;
-                2 * LONGER_THAN_A_HOLD
+    fn meet_trouble(&mut self, host: i32) {
+        match self.troubles {
+            Troubles::Random => {
+                let random = &mut self.cluster.random;
+                let delay = match random.below(100) {
+                    0 => LONGER_THAN_A_HOLD,
+                    _ => Duration::from_millis(pick(random, &[0, 1, 20, 250])),
+                };
+                self.sleep(delay);
+                if self.crash_in == Some(0) {
+                    self.cluster.bed.start(host);
+                }
+                self.crash_in = self.crash_in.and_then(|count| count.checked_sub(1));
             }
-            #[cfg(test)]
-            Delays::OneAfter(count) => {
-                self.delays = Delays::OneAfter(count - 1);
-                0
+            Troubles::One(0, trouble) => {
+                self.troubles = Troubles::None;
+                match trouble {
+                    Trouble::Late => self.sleep(3 * LONGER_THAN_A_HOLD),
+                    #[cfg(test)]
+                    Trouble::Crash => self.cluster.bed.start(host),
+                    #[cfg(test)]
+                    Trouble::Pause => {
+                        self.cluster.bed.pause(host);
+                        self.sleep(3 * LONGER_THAN_A_HOLD);
+                        self.cluster.bed.resume(host);
+                    }
+                }
             }
-            #[cfg(test)]
-            Delays::None => 0,
+            Troubles::One(count, trouble) => self.troubles = Troubles::One(count - 1, trouble),
+            Troubles::None => {}
         }
     }
 
@@ -244,12 +299,7 @@ impl Network for Tool<'_> {
         (connection, process): &mut Self::Connection,
         body: Bytes,
     ) -> Result<(), Error> {
-        let delay = self.next_delay_ms();
-        self.sleep(Duration::from_millis(delay));
-        if self.crash_in == Some(0) {
-            self.cluster.bed.start(connection.0);
-        }
-        self.crash_in = self.crash_in.and_then(|count| count.checked_sub(1));
+        self.meet_trouble(connection.0);
         if self.process(connection.0) != *process {
             return Err(closed());
         }
@@ -273,11 +323,12 @@ impl Network for Tool<'_> {
     }
 
     fn receive(&mut self, (connection, _): &mut Self::Connection) -> Result<Bytes, Error> {
-        self.cluster
-            .bed
-            .receive_frame(*connection)
-            .map(|frame| frame.slice(4..))
-            .ok_or_else(closed)
+        let frame = self.cluster.bed.receive_frame(*connection);
+        let body = frame.ok_or_else(closed)?.slice(4..);
+        let text = String::from_utf8_lossy(&body[..body.len().min(100)]);
+        let reasons = RETRIES.iter().filter(|(_, part)| text.contains(part));
+        (self.cluster.backup_retries).extend(reasons.map(|(name, _)| name));
+        Ok(body)
     }
 
     fn close(&mut self, ((host, connection), _): Self::Connection) {
@@ -294,10 +345,10 @@ impl Network for Tool<'_> {
     }
 
     fn sleep(&mut self, time: Duration) {
-        self.cluster
-            .bed
-            .workload
-            .resume(time + Duration::from_secs(1));
+        if self.has_load {
+            let workload = &mut self.cluster.bed.workload;
+            workload.resume(time + Duration::from_secs(1));
+        }
         self.cluster.bed.run_at_most(time, |_| false);
     }
 }

@@ -18,7 +18,10 @@ pub(super) fn cut_shard_off(operator: &mut Operator) -> Option<()> {
     // An idle cluster has no reason for an election.
     operator.load.check(&mut operator.cluster);
     operator.cluster.bed.run_for(LONG);
-    let (shard, inbound) = (operator.cluster.any_shard(), operator.chance(60));
+    let (shard, inbound) = (
+        operator.cluster.variant_shard(),
+        operator.cluster.either(60),
+    );
     let topic = operator.topic_on(shard)?;
     operator.note(format!("cut shard {shard} off; inbound too: {inbound}"));
     let cluster = &mut operator.cluster;

@@ -5,18 +5,17 @@ use fencepost_cluster as engine;
 use super::calls;
 use super::operator::{Backup, LONG, Operator};
 use crate::requests::metadata;
-use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 
 /// A copy runs on another host, also during an outage of the original. An exit of any original would be a panic.
 pub(super) fn drill(operator: &mut Operator) -> Option<()> {
-    let shard = operator.cluster.any_shard();
+    let shard = operator.cluster.variant_shard();
     let backup = operator.outdated_backup(shard);
     let host = operator.cluster.spare_host();
-    let (is_recovered, is_renamed) = pick(
-        &mut operator.cluster.random,
-        &[(true, true), (true, false), (true, false), (false, false)],
-    );
+    let (is_recovered, is_renamed) =
+        operator
+            .cluster
+            .variant(&[(true, true), (true, false), (true, false), (false, false)]);
     operator.note(format!("start a copy of shard {shard} on host {host}; recovered: {is_recovered}, other cluster ID: {is_renamed}"));
     let disk = operator.cluster.write_files(host, &backup.files);
     if is_renamed {
@@ -58,7 +57,7 @@ pub(super) fn drill(operator: &mut Operator) -> Option<()> {
 
 /// A supervisor restarts a backup that was put back without `cluster recover`.
 pub(super) fn restore_without_recovery(operator: &mut Operator) -> Option<()> {
-    let shard = operator.cluster.any_shard();
+    let shard = operator.cluster.variant_shard();
     // One backup of several voters has no majority.
     let &[host] = &operator.cluster.hosts(shard)[..] else {
         return None;
@@ -66,7 +65,7 @@ pub(super) fn restore_without_recovery(operator: &mut Operator) -> Option<()> {
     operator.topic_on(shard)?;
     // No other shard reaches a member that listens elsewhere than its peer address.
     operator.keep_backups_of(shard, host);
-    let backup = match operator.chance(25) {
+    let backup = match operator.cluster.either(25) {
         true => forgotten_backup(operator, shard),
         false => operator.outdated_backup(shard),
     };
@@ -77,10 +76,10 @@ pub(super) fn restore_without_recovery(operator: &mut Operator) -> Option<()> {
     }
     operator.load.check(&mut operator.cluster);
     operator.load.stop(&mut operator.cluster);
-    let restarts_all = operator.chance(50);
+    let restarts_all = operator.cluster.either(50);
     let others = (0..operator.cluster.shards.len()).filter(|other| *other != shard);
     operator.cluster.bed.run_for(2);
-    let runs_alone = restarts_all && operator.chance(50);
+    let runs_alone = restarts_all && operator.cluster.either(50);
     if runs_alone {
         others.clone().for_each(|other| operator.stop_shard(other));
     } else if restarts_all {

@@ -1,6 +1,6 @@
 //! Which hosts form which shard, and the commands that an operator runs on them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -11,13 +11,13 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::Request;
 
+use super::turns::Variants;
 use crate::cluster::peers::address;
 use crate::cluster::testbed::Testbed;
 use crate::requests::{message, name};
 use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 
-pub(super) const CLUSTER_ID: &str = "simulated";
 const MAX_BACKOFF: Duration = Duration::from_millis(200);
 
 /// The contents of each file of a data directory.
@@ -28,6 +28,11 @@ pub(super) struct Deployment {
     /// For each shard, the host of each node. A node starts on the host with its own number.
     pub shards: Vec<BTreeMap<i32, i32>>,
     pub random: Random,
+    /// While a procedure runs in all its variants.
+    pub variants: Option<Variants>,
+    pub cluster_id: String,
+    /// The reasons for which a backup was retried, by their names in the coverage report.
+    pub backup_retries: BTreeSet<&'static str>,
     /// Spare hosts are numbered after all nodes.
     last_host: i32,
     /// For the evidence of a step that never succeeds.
@@ -40,6 +45,9 @@ impl Deployment {
             bed,
             shards: Vec::new(),
             random,
+            variants: None,
+            cluster_id: "simulated".to_owned(),
+            backup_retries: BTreeSet::new(),
             last_host: 900,
             last_error: None,
         }
@@ -80,6 +88,26 @@ impl Deployment {
 
     pub(super) fn any_shard(&mut self) -> usize {
         self.random.below(self.shards.len() as u64) as usize
+    }
+
+    /// A choice that makes a variant of a procedure. If it is random, repeating an alternative makes that more likely.
+    pub(super) fn variant<T: Clone + PartialEq>(&mut self, choices: &[T]) -> T {
+        let Some(variants) = &mut self.variants else {
+            return pick(&mut self.random, choices);
+        };
+        let mut distinct = choices.to_vec();
+        distinct.dedup();
+        distinct.swap_remove(variants.choose(distinct.len()))
+    }
+
+    /// As [`Self::variant`], with the chance of `true`.
+    pub(super) fn either(&mut self, percent: u64) -> bool {
+        self.variant(&Vec::from_iter((0..100).map(|number| number < percent)))
+    }
+
+    /// As [`Self::variant`], among the shards.
+    pub(super) fn variant_shard(&mut self) -> usize {
+        self.variant(&Vec::from_iter(0..self.shards.len()))
     }
 
     pub(super) fn shard_of(&self, node: i32) -> usize {
@@ -126,7 +154,7 @@ impl Deployment {
         }
         let (voters, host) = (voters(shard), self.shards[shard][&node]);
         let disk = self.bed.replace_disk(host);
-        engine::init_shard(&disk, CLUSTER_ID, node, &voters, joins, sharding)
+        engine::init_shard(&disk, &self.cluster_id, node, &voters, joins, sharding)
             .expect("the disk is empty");
         self.bed.start(host);
     }

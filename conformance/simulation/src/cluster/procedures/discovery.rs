@@ -19,7 +19,7 @@ use crate::swarm::pick;
 const CLIENTS: usize = 6;
 const NO_EPOCH: i32 = -1;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum Failure {
     Nothing,
     LeaderDown,
@@ -41,12 +41,12 @@ impl Failure {
 pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
     let shards = &operator.cluster.shards;
     (shards.iter().all(|members| members.len() > 1)).then_some(())?;
-    if operator.chance(50) {
+    if operator.cluster.either(50) {
         // In the first term, every member has the leader's epoch from its start.
         operator.restart_shards_except(&[]);
         operator.cluster.await_health();
     }
-    if operator.chance(40) {
+    if operator.cluster.either(40) {
         operator.recreate_topic();
     }
     // For a while after any topic's deletion, a cut would hide the leaders. The workload deletes topics too.
@@ -55,7 +55,7 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
     let shards = 0..operator.cluster.shards.len();
     let leaders = Vec::from_iter(shards.map(|shard| leader(&mut operator.cluster, shard)));
     let mut clients = [(); CLIENTS].map(|()| start_client(operator, &leaders));
-    if operator.chance(60) {
+    if operator.cluster.either(60) {
         let shard = operator.cluster.any_shard();
         operator.note(format!("cut shard {shard} off from the others"));
         let cluster = &mut operator.cluster;
@@ -65,7 +65,9 @@ pub(super) fn partition_network(operator: &mut Operator) -> Option<()> {
     let (mut stopped, mut failure) = (Vec::new(), Failure::Nothing);
     for (shard, leader) in leaders.into_iter().enumerate() {
         // Leaders that share a host or a zone fail together.
-        if shard == 0 || operator.chance(50) {
+        if shard == 0 {
+            failure = operator.cluster.variant(&Failure::ALL);
+        } else if operator.chance(50) {
             failure = pick(&mut operator.cluster.random, &Failure::ALL);
         }
         operator.note(format!(

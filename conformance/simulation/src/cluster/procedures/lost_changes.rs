@@ -13,7 +13,6 @@ use super::deployment::Deployment;
 use super::operator::{LONG, Operator};
 use crate::cluster::testbed::Testbed;
 use crate::requests::*;
-use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 
 const EXPIRING: &str = "expiring";
@@ -24,18 +23,15 @@ const GROWN: &str = "grown";
 pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
     const RECORDS: usize = 4;
     let cluster = &mut operator.cluster;
-    let shard = Some(cluster.any_shard()).filter(|shard| *shard != CONTROLLER)?;
+    let shard = Some(cluster.variant_shard()).filter(|shard| *shard != CONTROLLER)?;
     (!cluster.bed.plan.has_default_schedule).then_some(())?;
     let hosts = cluster.hosts(shard);
     // The records have the timestamp of the run's start.
     let due = cluster.bed.now + Duration::from_secs(30);
-    let (policy, delay) = pick(
-        &mut cluster.random,
-        &[
-            ("delete", "retention.ms"),
-            ("compact", "min.compaction.lag.ms"),
-        ],
-    );
+    let (policy, delay) = cluster.variant(&[
+        ("delete", "retention.ms"),
+        ("compact", "min.compaction.lag.ms"),
+    ]);
     let age = due.as_millis().to_string();
     let configs = [
         ("cleanup.policy", policy),
@@ -57,7 +53,7 @@ pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
         );
     }
     let backup = operator.back_up_shard(shard);
-    let [stop, start]: [fn(&mut Testbed, i32); 2] = match operator.cluster.random.chance(50) {
+    let [stop, start]: [fn(&mut Testbed, i32); 2] = match operator.cluster.either(50) {
         true => [Testbed::pause, Testbed::resume],
         false => [Testbed::kill, Testbed::start],
     };
@@ -82,7 +78,7 @@ pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
     operator.cluster.bed.run_for(LONG);
     operator.start_shard(CONTROLLER);
     operator.cluster.await_health();
-    if operator.cluster.random.chance(50) {
+    if operator.cluster.either(50) {
         operator.restore_in_place(shard, backup);
     }
     let cluster = &mut operator.cluster;
@@ -121,7 +117,7 @@ pub(super) fn return_with_old_config(operator: &mut Operator) -> Option<()> {
 /// Every shard loses a partition, which is then added again elsewhere. A later backup of shard 1 has its first placement.
 pub(super) fn add_partition_again(operator: &mut Operator) -> Option<()> {
     let shards = Vec::from_iter(0..operator.cluster.shards.len());
-    let first = operator.cluster.any_shard();
+    let first = operator.cluster.variant_shard();
     let mut second = (first + 1) % shards.len();
     create_small_topic(&mut operator.cluster);
     let before = Vec::from_iter(
@@ -146,7 +142,7 @@ pub(super) fn add_partition_again(operator: &mut Operator) -> Option<()> {
     }
     operator.recover(&before);
     // A new shard has no truncation to report, so only the change of placement can lower the offsets.
-    if operator.chance(50) && operator.add_shard().is_some() {
+    if operator.cluster.either(50) && operator.add_shard().is_some() {
         second = shards.len();
     }
     grow(operator, second);
@@ -231,7 +227,7 @@ fn write(cluster: &mut Deployment, shard: usize, request: &ProduceRequest) {
 
 /// A directory is recovered, but starts only after a later recovery has run. It would lower the leader epoch.
 pub(super) fn start_earlier_recovery(operator: &mut Operator) -> Option<()> {
-    let shard = operator.cluster.any_shard();
+    let shard = operator.cluster.variant_shard();
     let backup = operator.back_up_shard(shard);
     operator.lose_shards(&[shard]);
     let host = operator.start_recovered(shard, &backup);

@@ -1,4 +1,4 @@
-//! The procedures of the operator's guides, in a seeded order, on a cluster with shards.
+//! The procedures of the operator's guides, on a cluster with shards: first in a seeded order, and then in [`turns`].
 //!
 //! A recovery loses acknowledged writes by design, so the monitor's reference model goes back with it. The [`clients`]
 //! know what each backup holds, and require everything else. In most seeds, the workload of the first cluster adds [`load`].
@@ -16,6 +16,7 @@ mod operator;
 mod outages;
 mod restores;
 mod rivals;
+mod turns;
 
 use fencepost_storage::Random;
 
@@ -110,10 +111,10 @@ const PROCEDURES: [(&str, usize, Procedure); 23] = [
     ),
 ];
 
-/// The checks are assertions. The evidence lists the operator's steps before the one that failed.
 pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violation> {
+    coverage.expect(Category::Behaviour, &backups::RETRIES.map(|(name, _)| name));
     let mut random = plan.workload.random(11);
-    let mut operator = Operator::new(plan, Random::new(random.number()));
+    let operator = Operator::new(plan, Random::new(random.number()));
     // Some bugs need several recoveries from a tree of backups, which a mix of all procedures rarely builds.
     let only_restores = random.chance(20);
     let enabled = PROCEDURES.iter().take(if only_restores {
@@ -123,11 +124,11 @@ pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violatio
     });
     let weighted = enabled.flat_map(|entry| vec![entry; entry.1]);
     let weighted = Vec::from_iter(weighted);
-    let result = panics::caught(|| {
+    run(operator, coverage, |operator, coverage| {
         operator.found();
         for _ in 0..PROCEDURES_PER_RUN {
             let (name, _, procedure) = *pick(&mut random, &weighted);
-            if procedure(&mut operator).is_some() {
+            if procedure(operator).is_some() {
                 coverage.reach(Category::Fault, name);
                 operator.work();
             }
@@ -135,9 +136,22 @@ pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violatio
         operator.conclude();
         if random.chance(30) {
             coverage.reach(Category::Fault, "consistent backup");
-            backups::back_up_and_restore(&mut operator, backups::Delays::Random);
+            backups::back_up_and_restore(operator, backups::Troubles::Random);
         }
-    });
+    })?;
+    turns::check(plan, coverage)
+}
+
+/// The checks are assertions. The evidence lists the operator's steps before the one that failed.
+fn run(
+    mut operator: Operator,
+    coverage: &mut Coverage,
+    steps: impl FnOnce(&mut Operator, &mut Coverage),
+) -> Result<(), Violation> {
+    let result = panics::caught(|| steps(&mut operator, coverage));
+    for name in &operator.cluster.backup_retries {
+        coverage.reach(Category::Behaviour, name);
+    }
     result.map_err(|message| Violation {
         property: PROPERTY,
         evidence: format!(
@@ -149,7 +163,7 @@ pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violatio
 
 #[cfg(test)]
 mod tests {
-    use super::backups::Delays;
+    use super::backups::Troubles;
     use super::*;
 
     #[test]
@@ -158,25 +172,12 @@ mod tests {
             let plan = Plan::sharded(seed, 2 + seed as u8 % 2, if seed % 4 == 2 { 3 } else { 1 });
             let mut operator = Operator::new(&plan, Random::new(seed));
             operator.found();
-            backups::back_up_and_restore(&mut operator, Delays::Random);
+            backups::back_up_and_restore(&mut operator, Troubles::Random);
             // A restored cluster is backed up and restored like any other.
             if seed == 0 {
-                backups::back_up_and_restore(&mut operator, Delays::Random);
+                backups::back_up_and_restore(&mut operator, Troubles::Random);
             }
         }
-    }
-
-    #[test]
-    #[ignore = "nightly"]
-    fn a_backup_is_consistent_whichever_request_is_late() {
-        let has_request = |count: &u64| {
-            let plan = Plan::sharded(3, 2, 1);
-            let mut operator = Operator::new(&plan, Random::new(3));
-            operator.found();
-            backups::back_up_and_restore(&mut operator, Delays::OneAfter(*count)) == Delays::None
-        };
-        // Two rounds on two shards take at least this many.
-        assert!((0..).take_while(has_request).count() >= 19);
     }
 
     #[test]

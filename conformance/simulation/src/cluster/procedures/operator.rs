@@ -83,12 +83,16 @@ impl Operator {
         self.cluster.random.chance(percent)
     }
 
-    pub(super) fn found(&mut self) {
+    pub(super) fn found_idle(&mut self) {
         for _ in 0..self.cluster.bed.plan.topology.shards {
             self.cluster.found_shard();
         }
         self.cluster.await_health();
         self.clients.start(&mut self.cluster);
+    }
+
+    pub(super) fn found(&mut self) {
+        self.found_idle();
         if self.chance(65) {
             self.note("start the workload".to_owned());
             self.load.enable(&mut self.cluster);
@@ -244,9 +248,9 @@ impl Operator {
     }
 
     pub(super) fn restore(&mut self) -> Option<()> {
-        let shard = self.cluster.any_shard();
+        let shard = self.cluster.variant_shard();
         let backup = self.outdated_backup(shard);
-        let moves = self.chance(30);
+        let moves = self.cluster.either(30);
         self.lose_and_recover(&[(shard, backup)], moves);
         if moves {
             self.backups.retain(|other, _| *other == shard);
@@ -397,7 +401,7 @@ impl Operator {
     }
 
     pub(super) fn move_member(&mut self) -> Option<()> {
-        let shard = self.cluster.any_shard();
+        let shard = self.cluster.variant_shard();
         let members = Vec::from_iter(self.cluster.shards[shard].clone());
         let (node, old) = pick(&mut self.cluster.random, &members);
         self.load.apply(&mut self.cluster);

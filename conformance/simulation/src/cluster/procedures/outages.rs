@@ -8,10 +8,9 @@ use super::operator::{LONG, Operator};
 use super::{bystanders, calls};
 use crate::cluster::testbed::Testbed;
 use crate::requests::metadata;
-use crate::swarm::pick;
 use crate::topology::CONTROLLER;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum Outage {
     Down,
     Paused,
@@ -56,7 +55,7 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
         operator.cluster.hosts(CONTROLLER),
     );
     operator.load.apply(&mut operator.cluster);
-    let outage = pick(&mut operator.cluster.random, &Outage::ALL);
+    let outage = operator.cluster.variant(&Outage::ALL);
     operator.note(format!(
         "{topic} and the access rights change while shard {shard} is {outage:?}"
     ));
@@ -84,7 +83,7 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
     let Operator {
         cluster, clients, ..
     } = operator;
-    let is_long_cut = stopped.is_empty() && cluster.random.chance(50);
+    let is_long_cut = stopped.is_empty() && cluster.either(50);
     if is_long_cut {
         // The controller stops sending updates, even over a link that still works in that direction.
         cluster.bed.run_for(LONG / 2);
@@ -96,7 +95,7 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
         // The shard serves its own clients meanwhile, but the controller must not send it any before it has the changes.
         cluster.bed.run_for(2);
         clients.locate(cluster, shard);
-        if cluster.random.chance(50) {
+        if cluster.either(50) {
             // The shard's heartbeats return first, and the update that they cause is lost.
             cluster.bed.cut = itertools::iproduct!(controller.clone(), hosts).collect();
             cluster.bed.run_for(1);
@@ -111,7 +110,7 @@ pub(super) fn change_during_outage(operator: &mut Operator) -> Option<()> {
     stopped
         .iter()
         .for_each(|host| start(&mut cluster.bed, *host));
-    match cluster.random.below(3) {
+    match cluster.variant(&[0, 1, 2]) {
         0 => clients.write(cluster, &topic, &hosts),
         1 if cluster.bed.plan.enforces_acls => clients.check_access(cluster, shard),
         _ => {
@@ -142,16 +141,16 @@ fn check_no_leader(cluster: &mut Deployment, controller: i32, topic: &str) {
 
 /// Only a shard's leader loses its links to the other shards, so it must hand over.
 pub(super) fn isolate_leader(operator: &mut Operator) -> Option<()> {
-    let shard = operator.cluster.any_shard();
+    let shard = operator.cluster.variant_shard();
     (operator.cluster.shards[shard].len() > 1).then_some(())?;
     operator.load.apply(&mut operator.cluster);
     let leader = operator
         .cluster
         .retry("finding a leader", |cluster| cluster.healthy_leader(shard));
-    let (inbound, outbound) = pick(
-        &mut operator.cluster.random,
-        &[(true, true), (true, false), (false, true)],
-    );
+    let (inbound, outbound) =
+        operator
+            .cluster
+            .variant(&[(true, true), (true, false), (false, true)]);
     operator.note(format!(
         "cut host {leader} off from the other shards; inbound: {inbound}, outbound: {outbound}"
     ));
@@ -202,16 +201,13 @@ pub(super) fn restart_during_cut(operator: &mut Operator) -> Option<()> {
     // The workload deletes topics too.
     operator.load.check(&mut operator.cluster);
     operator.cluster.bed.run_for(LONG);
-    let (restarted, other, recreates) = pick(
-        &mut operator.cluster.random,
-        &[
-            (shard, CONTROLLER, false),
-            (CONTROLLER, shard, false),
-            (CONTROLLER, shard, true),
-        ],
-    );
+    let (restarted, other, recreates) = operator.cluster.variant(&[
+        (shard, CONTROLLER, false),
+        (CONTROLLER, shard, false),
+        (CONTROLLER, shard, true),
+    ]);
     let hosts = operator.cluster.hosts(restarted);
-    if hosts.len() > 2 && operator.chance(50) {
+    if hosts.len() > 2 && operator.cluster.either(50) {
         operator.note(format!(
             "shard {restarted} restarts without host {}",
             hosts[0]

@@ -11,7 +11,10 @@ use crate::requests::{abort, add_partition, init_producer};
 use crate::topology::CONTROLLER;
 
 pub(super) fn restore_several(operator: &mut Operator) -> Option<()> {
-    let shards = [operator.cluster.any_shard(), operator.cluster.any_shard()];
+    let shards = [
+        operator.cluster.variant_shard(),
+        operator.cluster.variant_shard(),
+    ];
     (shards[0] != shards[1]).then_some(())?;
     let backups = shards.map(|shard| (shard, operator.outdated_backup(shard)));
     operator.lose_and_recover(&backups, false);
@@ -20,7 +23,7 @@ pub(super) fn restore_several(operator: &mut Operator) -> Option<()> {
 
 /// The only member that survives was catching up, perhaps from a snapshot.
 pub(super) fn recover_lagging_member(operator: &mut Operator) -> Option<()> {
-    let shard = operator.cluster.any_shard();
+    let shard = operator.cluster.variant_shard();
     (operator.cluster.hosts(shard).len() > 1).then_some(())?;
     let topic = operator.topic_on(shard)?;
     // It must keep at least what it has now.
@@ -52,7 +55,7 @@ pub(super) fn recover_lagging_member(operator: &mut Operator) -> Option<()> {
 
 /// A recovered shard crashes while it copies a large update, which has a topic that is newer than its backup.
 pub(super) fn crash_during_first_update(operator: &mut Operator) -> Option<()> {
-    let shard = Some(operator.cluster.any_shard()).filter(|shard| *shard != CONTROLLER)?;
+    let shard = Some(operator.cluster.variant_shard()).filter(|shard| *shard != CONTROLLER)?;
     let topic = operator.topic_on(shard)?;
     let backup = operator.back_up_shard(shard);
     operator.note(format!("recreate {topic} on shard {shard}"));
@@ -80,7 +83,7 @@ pub(super) fn crash_during_first_update(operator: &mut Operator) -> Option<()> {
 /// The second backup is newer than the first, and older than the first recovery.
 pub(super) fn restore_twice(operator: &mut Operator) -> Option<()> {
     let backups = [(); 2].map(|()| {
-        let shard = operator.cluster.any_shard();
+        let shard = operator.cluster.variant_shard();
         // It is open in this backup, and has ended in the next.
         if let Some(topic) = operator.topic_on(shard) {
             operator
@@ -100,7 +103,7 @@ pub(super) fn restore_twice(operator: &mut Operator) -> Option<()> {
 
 /// A coordinator's recovery aborts a transaction. Backups of both shards, with its commit in flight between them, then commit it.
 pub(super) fn restore_commit_in_flight(operator: &mut Operator) -> Option<()> {
-    let owner = operator.cluster.any_shard();
+    let owner = operator.cluster.variant_shard();
     let topic = operator.topic_on(owner)?;
     let (coordinator, commit) = begin_remote_transaction(operator, owner, &topic)?;
     operator.load.check(&mut operator.cluster);
@@ -121,7 +124,7 @@ pub(super) fn restore_commit_in_flight(operator: &mut Operator) -> Option<()> {
     let aborted = operator.back_up_shard(coordinator);
     operator.lose_shards(&[owner, coordinator]);
     operator.recover(&[(owner, open), (coordinator, decided)]);
-    if operator.chance(50) {
+    if operator.cluster.either(50) {
         operator.lose_shards(&[coordinator]);
         operator.recover(&[(coordinator, aborted)]);
     }
@@ -145,7 +148,7 @@ fn begin_remote_transaction(
 
 /// A backup reopens an aborted TV1 transaction, and the commit marker of the producer's next epoch is waiting for that partition.
 pub(super) fn restore_aborted_transaction(operator: &mut Operator) -> Option<()> {
-    let owner = operator.cluster.any_shard();
+    let owner = operator.cluster.variant_shard();
     let topic = operator.topic_on(owner)?;
     let (_, commit) = begin_remote_transaction(operator, owner, &topic)?;
     let (id, aborted) = (&commit.transactional_id, operator.clients.last_value());
@@ -174,7 +177,7 @@ pub(super) fn restore_aborted_transaction(operator: &mut Operator) -> Option<()>
 
 /// A topic is recreated on the controller while its shard is down, and returns with a backup. Its leader epoch must not go back.
 pub(super) fn restore_missed_deletion(operator: &mut Operator) -> Option<()> {
-    let shard = Some(operator.cluster.any_shard()).filter(|shard| *shard != CONTROLLER)?;
+    let shard = Some(operator.cluster.variant_shard()).filter(|shard| *shard != CONTROLLER)?;
     let topic = operator.topic_on(shard)?;
     let backup = operator.back_up_shard(CONTROLLER);
     // A recovery and the restarts give the controller the highest term, as the clients need for the recreation.
