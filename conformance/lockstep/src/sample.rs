@@ -19,6 +19,10 @@ pub const WALK_SEED: u64 = 890;
 /// The number of random steps per run in default `conform`.
 pub const SAMPLED_STEPS: usize = 1_500;
 
+/// Transactions that overlap on their partitions. With few faults, a walk sees them end. Each producer draws its own timeout.
+const BUSY_WALK: &str = "P: id 0, 3 transactions, send p0, send p1, send p2;Q: id 1, 3 transactions, send p2, send p1, send p0;\
+    partitions: 7;faults: stranger 40, timer 1, lost-marker 2, election 1";
+
 /// These reach production code that the catalogue does not.
 const EXTRA_WALKS: [&str; 5] = [
     "P: id 0, 2 transactions, send p0, send p0, send p0, send p0;faults: resent-batch 2",
@@ -58,6 +62,9 @@ pub fn sample<I: Iterator<Item = (&'static Entry, RuleSet)>>(
     let tables = DECISION_TABLES.map(parse).into_iter().flat_map(&runs_of);
     Ok(sample_runs(unsearched, steps)?
         + sample_runs(searched, steps / 5)?
+        + on_each(runs_of(parse(BUSY_WALK)), |it| {
+            it.random_walks(steps, ExtendedLockstep::widening_walk)
+        })?
         + on_each(tables, |it| it.decision_tables())?)
 }
 
@@ -69,7 +76,7 @@ pub fn sample_runs(
     runs: impl IntoIterator<Item = (&'static Entry, RuleSet)>,
     steps: usize,
 ) -> Result<u64, Box<Divergence>> {
-    on_each(runs, |it| it.random_walks(steps))
+    on_each(runs, |it| it.random_walks(steps, ExtendedLockstep::walk))
 }
 
 /// Adds up the steps that `sample` compares in each run.
@@ -98,12 +105,16 @@ impl Sampler {
         }
     }
 
-    fn random_walks(&self, steps: usize) -> Result<usize, Box<Divergence>> {
+    fn random_walks(
+        &self,
+        steps: usize,
+        walk: fn(&ExtendedLockstep, &[u32]) -> ExtendedWalk,
+    ) -> Result<usize, Box<Divergence>> {
         let mut taken = 0;
         for seed in (WALK_SEED..).take(steps) {
             let mut choices = choices(seed);
             choices.truncate(steps - taken);
-            taken += self.check(self.lockstep.walk(&choices))?;
+            taken += self.check(walk(&self.lockstep, &choices))?;
             if taken == steps {
                 break;
             }
@@ -183,4 +194,45 @@ fn table_row(coordinator: &Coordinator) -> impl Eq + Hash + use<> {
         )
     });
     (coordinator.role, slot.pending.is_some(), metadata)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use fencepost_spec::partition::{Record, RecordKind};
+
+    #[test]
+    fn the_first_busy_walks_end_wide_transactions_that_overlap() {
+        let entry = named(BUSY_WALK).expect("a valid scenario");
+        let is_marker = |record: &Record| matches!(record.kind, RecordKind::Marker(_));
+        for (rules, _) in entry.runs {
+            let sampler = Sampler::new(entry, *rules);
+            let (mut steps, mut widest, mut overlaps) = (0, 0, 0);
+            for seed in WALK_SEED.. {
+                let walk = sampler.lockstep.widening_walk(&choices(seed));
+                steps += sampler.check(walk.clone()).expect("both sides agree");
+                if steps > SAMPLED_STEPS {
+                    break;
+                }
+                let logs = walk.last.world.partitions.iter().map(|it| &it.log);
+                let markers = logs.clone().flatten().filter(|record| is_marker(record));
+                for marker in markers.clone() {
+                    widest = widest.max(
+                        markers
+                            .clone()
+                            .filter(|it| it.ghost == marker.ghost)
+                            .count(),
+                    );
+                }
+                let pairs = logs.flat_map(|log| log.windows(2));
+                overlaps += pairs
+                    .filter(|pair| !is_marker(&pair[0]) && pair[0].ghost != pair[1].ghost)
+                    .count();
+            }
+            assert!(
+                widest >= 6 && overlaps >= 10,
+                "{rules:?}: {widest}, {overlaps}"
+            );
+        }
+    }
 }

@@ -7,6 +7,7 @@ use super::divergence::Location;
 use super::{Counters, Divergence, Edge, Exclusions, Lockstep, Mismatch};
 use crate::actors::Production;
 use crate::extended::ExtendedLockstep;
+use fencepost_spec::coordinator::TransactionState;
 use fencepost_spec::extended::{self, ExtendedWorld};
 use fencepost_spec::fault::Fault;
 use fencepost_spec::message::Message;
@@ -152,6 +153,25 @@ impl ExtendedLockstep {
     pub(super) fn walk(&self, choices: &[u32]) -> ExtendedWalk {
         let mut choices = choices.iter();
         let choose = |state: &_| Some(in_order(&self.model, state, *choices.next()?));
+        self.go(MAX_MISSES, choose).0
+    }
+
+    /// As [`Self::walk`], but arbitrary clients only add partitions to open transactions. The model's producers use at most three.
+    pub(super) fn widening_walk(&self, choices: &[u32]) -> ExtendedWalk {
+        let mut choices = choices.iter();
+        let choose = |state: &extended::State| {
+            let (choice, mut candidates) = (*choices.next()?, Vec::new());
+            if choice >> 30 == 0 {
+                self.model.actions(state, &mut candidates);
+                candidates.retain(|action| widens(&state.world, action));
+            }
+            candidates.extend(in_order(
+                &self.model,
+                &without_arbitrary_clients(state),
+                choice,
+            ));
+            Some(candidates)
+        };
         self.go(MAX_MISSES, choose).0
     }
 
@@ -334,6 +354,24 @@ fn in_order(world: &ExtendedWorld, state: &extended::State, choice: u32) -> Vec<
     }
     first.extend(rest);
     first
+}
+
+fn widens(state: &State, action: &extended::Action) -> bool {
+    let Some(Action::Stranger {
+        message: Message::AddPartitionsToTxn(request),
+        broker: Some(broker),
+    }) = action.base()
+    else {
+        return false;
+    };
+    let slots = &state.coordinators[usize::from(broker.0)].slots;
+    let slot = &slots[usize::from(request.transactional_id.0)];
+    slot.pending.is_none()
+        && slot.metadata.is_some_and(|it| {
+            it.state == TransactionState::Ongoing
+                && it.identity() == request.identity
+                && !it.partitions.contains(request.partition)
+        })
 }
 
 /// The same state without a budget for arbitrary clients, to enumerate the enabled actions without their thousands of requests.
