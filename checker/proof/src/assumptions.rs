@@ -1,26 +1,28 @@
 //! What the theorems assume, and the runs of the model that satisfy it.
 
+use crate::protocol::Version;
+use fencepost_spec::message::Message;
 use fencepost_spec::mutants::Mutant;
 use fencepost_spec::rules::Rules;
 use fencepost_spec::scenario::{CATALOGUE, Entry, Profile, RuleSet};
 use fencepost_spec::types::TransactionVersion;
-use fencepost_spec::world::{Action, World};
+use fencepost_spec::world::{Action, State, World};
 
 /// The assumptions, each of which is a guard or the absence of an action in the abstract protocol.
-pub const ASSUMPTIONS: [&str; 17] = [
+pub const ASSUMPTIONS: [&str; 24] = [
     "A transaction completes only after each of its partitions has replicated the marker or was deleted. \
      Kafka 4.4.0 needs fix F1 for this (markers.drop_leaderless=off, KAFKA-20734).",
     "No replica becomes the leader without a replicated record, or a replicated marker that its records need. This excludes \
      unclean elections, and Kafka 4.4.0 needs fix F5 for it (storage.compact_after_replicas=on).",
-    "A partition keeps a producer's epoch for as long as a verification that it fenced can still arrive \
+    "A partition keeps a producer's epoch and coordinator epoch for as long as a verification or marker that they fenced can still arrive \
      (producer.id.expiration.ms, delete.retention.ms).",
     "Each record of the transaction log is computed from the previous one, and is never lost once replicated. \
      Kafka 4.4.0 ignores the records after an unreadable one.",
     "A coordinator acts on a record that it loads only once that record is below the high watermark. \
      Kafka 4.4.0 does not wait for this (KAFKA-21349).",
     "A producer ID is allocated only once.",
-    "Every producer uses transaction version 2 and only what the coordinator returned to it. \
-     None sends InitProducerId with a producer ID and epoch, as TV1 clients do.",
+    "All producers of a transactional ID use one transaction version, and only what the coordinator returned to them. \
+     Each begins a transaction only after its EndTxn or epoch bump has succeeded, and under TV1 writes only after AddPartitionsToTxn has.",
     "No operator writes markers (KIP-664).",
     "A producer commits or prepares only after every send of the transaction has succeeded with acks=all, and sends no more. \
      Java 4.4.0's EndTxn can overtake the first batch.",
@@ -29,13 +31,23 @@ pub const ASSUMPTIONS: [&str; 17] = [
     "An instance that takes over a transaction commits it only if it was prepared (KIP-939).",
     "An application fetches its offset with require_stable (KIP-447) from the group's current coordinator. \
      In Kafka 4.4.0 a deposed one may respond.",
-    "An offset commit carries the generation in which the application last fetched its offset, and the group rejects any other generation. \
+    "The group rejects an offset for an input partition if its member has lost that partition since it fetched the offset. \
      In Kafka 4.4.0 a KIP-848 member can lose a partition and keep its epoch.",
-    "In one generation, only members with one transactional ID fetch the offset of an input partition.",
+    "An input partition has one owner at a time, and only that member fetches its offset.",
     "Only transactions change the committed offset: it neither expires nor is reset or committed outside one.",
-    "An application continues from its own position only after committing it in the same generation. \
-     After an abort or a rebalance, it fetches the committed offset.",
+    "An application keeps its position in an input partition only while its member owns that partition. After an abort it returns to \
+     where the transaction began. After a commit with an unknown outcome, or a takeover, it fetches the committed offset.",
     "If an application continues from its own position, no delayed TxnOffsetCommit of the same transaction replaces that offset with another.",
+    "The coordinator rejects an epoch bump for a transactional ID that has expired. \
+     Kafka 4.4.0 accepts it, as does Fencepost without transaction.protocol.fixes.enable.",
+    "No EndTxn, and no TxnOffsetCommit of a committed transaction, acts on a later transaction with the same epoch. \
+     No AddPartitionsToTxn begins a transaction after its EndTxn. Kafka 4.4.0 allows both (KAFKA-17754).",
+    "No write of an aborted transaction is appended during a later transaction with the same epoch. \
+     A client that gives up a write must bump its epoch: the connection fence stops only some such writes.",
+    "No marker arrives after the coordinator that sent it has completed its transaction. Kafka 4.4.0's resent markers can.",
+    "A partition verifies a transaction's first write with the coordinator, and a marker voids a verification that is under way.",
+    "A partition does not append a batch that it already has.",
+    "Only the current coordinator responds to EndTxn and to verifications. In Kafka 4.4.0 a deposed one may.",
 ];
 
 /// For each assumption, why Kafka satisfies it, or the scenarios that lift it.
@@ -57,7 +69,14 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "Kafka's assignors ensure that (KIP-429); an application that assigns partitions itself must.",
     "The scenarios `group-plain-commit` and `group.offset-expiry` lift this.",
     "The scenario `inputs-read-on` lifts this.",
-    "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that.",
+    "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that, as does the connection fence under TV1.",
+    "The setting turns on `repair.bump_needs_mapping`. Without it, only fencing is lost: the bump acts as a new instance would.",
+    "Fencepost's connection fence ensures that, as `check connections-retry` shows. The scenario `retry` lifts this.",
+    "The Java client and librdkafka bump it (KIP-360). The scenario `connections-unprotected` lifts this.",
+    "Fencepost delivers markers and verifications in order. The scenario `markers` lifts this.",
+    "That is the default (KIP-890). The scenario `hanging` lifts this.",
+    "Sequence numbers ensure that (KIP-98) while the partition has the producer's state.",
+    "A Fencepost leader responds only after a quorum round. The scenario `stale-coordinator` lifts this.",
 ];
 
 /// The name of each assumption, for `fencepost prove --without`.
@@ -79,33 +98,105 @@ pub const NAMES: [&str; ASSUMPTIONS.len()] = [
     "offset-retention",
     "rewind",
     "offset-order",
+    "id-expiry",
+    "request-order",
+    "abandoned-writes",
+    "marker-order",
+    "verification",
+    "sequences",
+    "current-coordinator",
 ];
 
-/// The rules to prove: Kafka's under transaction version 2, with the assumed fixes and then the mutant's edit.
-pub fn rules(mutant: Option<&Mutant>) -> Rules {
-    assumed(Rules::with_kip_939(TransactionVersion::Tv2), mutant)
+/// The assumptions that the connection fence ensures. The model has no connections, so a transition that violates one is skipped.
+pub(crate) fn ordering(rules: &Rules) -> &'static [&'static str] {
+    if !rules.client.bump_after_give_up {
+        return &["request-order"];
+    }
+    // An aborted transaction's only late writes at the same epoch are then copies of acknowledged ones.
+    &["request-order", "abandoned-writes"]
 }
 
-/// A scenario under those rules.
-pub fn world(entry: &Entry, mutant: Option<&Mutant>) -> World {
-    let rules = assumed(entry.rules(RuleSet::Tv2), mutant);
-    World::new(entry.scenario(RuleSet::Tv2), rules)
+/// The scenarios with over 100,000 states each, which a nightly test searches instead of `fencepost prove`.
+pub const LARGE_UNDER_TV1: [&str; 6] = [
+    "markers",
+    "election",
+    "re-election",
+    "offsets-restart",
+    "reader-fail-over",
+    "mix",
+];
+
+/// The only transaction version whose theorems need this assumption, unless both do.
+pub fn only_version(name: &str) -> Option<Version> {
+    match name {
+        "takeover" => Some(Version::Tv2),
+        "request-order"
+        | "abandoned-writes"
+        | "marker-order"
+        | "verification"
+        | "sequences"
+        | "current-coordinator" => Some(Version::Tv1),
+        _ => None,
+    }
 }
 
-/// The scenarios of the catalogue that `fencepost check` searches under transaction version 2, except those without a
-/// transactional ID, and those that lift the assumption `sender`.
-pub fn scenarios() -> impl Iterator<Item = &'static Entry> {
-    let has_tv2 = |entry: &Entry| entry.runs.iter().any(|(set, _)| *set == RuleSet::Tv2);
+/// The rules to prove: Kafka's, with the assumed fixes and then the mutant's edit.
+pub fn rules(version: Version, mutant: Option<&Mutant>) -> Rules {
+    let level = match version {
+        Version::Tv1 => TransactionVersion::Tv1,
+        Version::Tv2 => TransactionVersion::Tv2,
+    };
+    assumed(Rules::with_kip_939(level), mutant)
+}
+
+/// A scenario under those rules. Only Fencepost orders TV1's requests, so under TV1 it has Fencepost's other rules too.
+pub fn world(entry: &'static Entry, version: Version, mutant: Option<&Mutant>) -> World {
+    let rules = match version {
+        Version::Tv1 => entry.on_fencepost().rules(RuleSet::Tv1),
+        Version::Tv2 => entry.rules(RuleSet::Tv2),
+    };
+    World::new(entry.scenario(version.rule_set()), assumed(rules, mutant))
+}
+
+/// The scenarios of the catalogue that `fencepost check` searches under this version, except those without a transactional ID,
+/// those that lift the assumption `sender` or `verification`, and [`LARGE_UNDER_TV1`].
+pub fn scenarios(version: Version) -> impl Iterator<Item = &'static Entry> {
+    let set = version.rule_set();
+    let has_run = move |entry: &Entry| entry.runs.iter().any(|(it, _)| *it == set);
     let entries = CATALOGUE.iter();
-    let defaults = entries.filter(move |it| it.profile == Profile::Default && has_tv2(it));
+    let defaults = entries.filter(move |it| it.profile == Profile::Default && has_run(it));
     defaults
-        .filter(|it| it.scenario(RuleSet::Tv2).ids > 0)
-        .filter(|it| it.rules(RuleSet::Tv2).client.end_waits_for_registration)
+        .filter(move |it| it.scenario(set).ids > 0)
+        .filter(move |it| it.rules(set).client.end_waits_for_registration)
+        .filter(move |it| it.rules(set).verification || set == RuleSet::Tv2)
+        .filter(move |it| !LARGE_UNDER_TV1.contains(&it.name) || set == RuleSet::Tv2)
 }
 
-/// Whether the theorems assume that `action` never happens.
-pub(crate) fn excludes(action: &Action) -> bool {
-    matches!(action, Action::OperatorMarker(_) | Action::Stranger { .. })
+/// Whether the theorems assume that `action` never happens in `state`. The abstract protocol itself decides the [`ordering`].
+pub(crate) fn excludes(state: &State, action: &Action) -> bool {
+    let is_tv1 = state.version == TransactionVersion::Tv1;
+    match action {
+        Action::OperatorMarker(_) | Action::Stranger { .. } => true,
+        // `current-coordinator`.
+        Action::Deliver {
+            broker: Some(broker),
+            ..
+        } => is_tv1 && state.coordinators[usize::from(broker.0)].epoch != state.log.epoch,
+        // `marker-order`.
+        Action::Deliver {
+            message: Message::WriteTxnMarkers(marker),
+            ..
+        }
+        | Action::LoseMarkerAnswer(marker) => {
+            let logged = state.log.committed[usize::from(marker.transactional_id.0)];
+            let mut log = state.partitions[usize::from(marker.partition.0)].log.iter();
+            let copy = (marker.ghost, Some(marker.coordinator_epoch));
+            is_tv1
+                && logged.is_none_or(|it| it.ghost != marker.ghost)
+                && log.any(|it| (it.ghost, it.coordinator_epoch) == copy)
+        }
+        _ => false,
+    }
 }
 
 fn assumed(mut rules: Rules, mutant: Option<&Mutant>) -> Rules {

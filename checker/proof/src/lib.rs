@@ -1,4 +1,4 @@
-//! An unbounded proof of S1 to S5, S8, S14 and exactly-once offsets under transaction version 2. Not a stable API.
+//! An unbounded proof of S1 to S5, S8, S14 and exactly-once offsets under transaction versions 1 and 2. Not a stable API.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -19,4 +19,4 @@ mod protocol;
 pub mod refinement;
 
 pub use logic::{Value, pair};
-pub use protocol::{Protocol, Statement};
+pub use protocol::{Protocol, Statement, Version};

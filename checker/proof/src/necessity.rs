@@ -3,7 +3,7 @@
 //! The executions are written out, and the evaluator checks every step. Partition p2 stores the group's offset.
 
 use crate::assumptions;
-use crate::protocol::{Protocol, Statement};
+use crate::protocol::{Protocol, Statement, Version};
 use crate::refinement::values::parse;
 use crate::refinement::{Execution, Mismatch};
 use serde::Serialize;
@@ -22,9 +22,18 @@ const MARK: &str = "write_marker p0 1/1 P#0 true; replicate_marker p0 1/1 P#0 tr
 const MARK_OFFSET: &str = "write_marker p2 1/1 P#0 true; replicate_marker p2 1/1 P#0 true P#0.2";
 const ABORT: &str = "write_marker p0 1/1 P#0 false; replicate_marker p0 1/1 P#0 false P#0.0";
 const OTHER_COMMITS: &str = "other_fetch; other_append; other_commit 1; lose_other_pending";
-const COMMIT_NEXT_OFFSET: &str = "complete; send P#1.2 P#1 p2; add_partition p2 P#1; append P#1.2 P#1.2 1 2; \
-    replicate_record P#1.2; flush P#1; request_commit P#1; end_txn P#1 1/2 1/2 true; \
+const COMMIT_NEXT_OFFSET: &str = "replicate_record P#1.2; flush P#1; request_commit P#1; end_txn P#1 1/2 1/2 true; \
     write_marker p2 1/2 P#1 true; replicate_marker p2 1/2 P#1 true P#1.2";
+
+const SEND: &str = "send P#0.0 P#0 p0; add_partition p0 P#0";
+const TV1_ABORT: &str = "request_end P#0; end_txn P#0 false; begin_next P#0 P#1 1/0 false; \
+    write_marker p0 1/0 P#0 false 0; replicate_marker p0 1/0 P#0 false 0 P#0.0; complete";
+const TV1_COMMIT: &str = "flush P#0; request_end P#0; request_commit P#0; end_txn P#0 true; begin_next P#0 P#1 1/0 true; \
+    write_marker p0 1/0 P#0 true 0; replicate_marker p0 1/0 P#0 true 0 P#0.0; complete";
+const WRITE_NEXT: &str =
+    "send P#1.0 P#1 p0; add_partition p0 P#1; append P#1.0 P#1.0 0 0; replicate_record P#1.0";
+const REQUEST_NEXT: &str = "flush P#1; request_end P#1; request_commit P#1";
+const JOIN_NEXT: &str = "append P#0.0 P#0.0 0 0; end_txn P#1 true; write_marker p0 1/0 P#1 true 0";
 
 /// The steps after [`START`], in the order of the assumptions.
 const EXECUTIONS: [&[&str]; assumptions::NAMES.len()] = [
@@ -94,8 +103,11 @@ const EXECUTIONS: [&[&str]; assumptions::NAMES.len()] = [
     &[
         "fetch_offset P#0",
         WRITE_OFFSET,
-        "end_txn P#0 1/1 1/1 false; continue_reading P#0 P#1 1/1 false P#0.2 0",
-        "write_marker p2 1/1 P#0 false; replicate_marker p2 1/1 P#0 false P#0.2",
+        REQUEST,
+        COMMIT,
+        MARK_OFFSET,
+        "complete; retry_bump P#0 1 true; keep_position P#0 P#1 1/1 false 0",
+        "send P#1.2 P#1 p2; add_partition p2 P#1; append P#1.2 P#1.2 0 1",
         COMMIT_NEXT_OFFSET,
     ],
     &[
@@ -105,7 +117,41 @@ const EXECUTIONS: [&[&str]; assumptions::NAMES.len()] = [
         COMMIT,
         "continue_reading P#0 P#1 1/1 true P#0.2 0; append P#0.1 P#0.1 0 0",
         MARK_OFFSET,
+        "complete; send P#1.2 P#1 p2; add_partition p2 P#1; append P#1.2 P#1.2 1 2",
         COMMIT_NEXT_OFFSET,
+    ],
+    &[
+        "init_bump Q 1/1; start Q Q#0 1/1; expire; bump_unknown P#0 2/0; begin_next P#0 P#1 2/0 false",
+        WRITE_NEXT,
+    ],
+    &[
+        WRITE,
+        TV1_ABORT,
+        WRITE_NEXT,
+        "end_txn P#0 false; write_marker p0 1/0 P#1 false 0; replicate_marker p0 1/0 P#1 false 0 P#1.0; complete",
+        "send P#1.1 P#1 p1; add_partition p1 P#1; append P#1.1 P#1.1 0 0; replicate_record P#1.1",
+        REQUEST_NEXT,
+        "end_txn P#1 true; write_marker p1 1/0 P#1 true 0; replicate_marker p1 1/0 P#1 true 0 P#1.1",
+    ],
+    &[SEND, TV1_ABORT, WRITE_NEXT, REQUEST_NEXT, JOIN_NEXT],
+    &[
+        WRITE,
+        TV1_ABORT,
+        WRITE_NEXT,
+        "delay_marker p0 1/0 P#0 false; write_marker p0 1/0 P#0 false 0",
+    ],
+    &[
+        SEND,
+        TV1_ABORT,
+        "init_bump Q 1/1; start Q Q#0 1/1; skip_verification p0 1/0; append P#0.0 P#0.0 0 0",
+    ],
+    &[WRITE, TV1_COMMIT, WRITE_NEXT, REQUEST_NEXT, JOIN_NEXT],
+    &[
+        WRITE,
+        TV1_COMMIT,
+        WRITE_NEXT,
+        REQUEST_NEXT,
+        "retry_end_txn P#1 1/0 1 true; begin_next P#1 P#2 1/0 true",
     ],
 ];
 
@@ -136,7 +182,8 @@ pub struct Step {
 /// The execution for the assumption of this name, if there is such an assumption.
 pub fn violation(name: &str) -> Option<Violation> {
     let at = assumptions::NAMES.iter().position(|it| *it == name)?;
-    let protocol = || Protocol::new(&assumptions::rules(None));
+    let version = assumptions::only_version(name).unwrap_or(Version::Tv2);
+    let protocol = || Protocol::new(&assumptions::rules(version, None));
     let (proved, relaxed) = (protocol(), protocol().without(name));
     let mut execution = Execution::new(&relaxed);
     execution.set("offsets", &[], 2);
@@ -197,7 +244,7 @@ mod tests {
         });
         assert_eq!(
             violated.join(" "),
-            "S1 S1 S5 S1 S3 S8 S8 S1 S1 S4 S3 EO EO EO EO EO EO"
+            "S1 S1 S5 S1 S3 S8 S8 S1 S1 S4 S3 EO EO EO EO EO EO S5 S3 S4 S4 S5 S4 S1"
         );
     }
 }

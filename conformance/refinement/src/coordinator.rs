@@ -1,4 +1,4 @@
-//! The coordinator loads each record that satisfies the invariant, and gets each input of transaction version 2.
+//! The coordinator loads each record that satisfies the invariant, and gets each input of the protocol's transaction version.
 
 use crate::domain::{PRODUCER_IDS, coordinator_epochs, of_id, of_pair};
 use crate::{equal, failure};
@@ -9,7 +9,7 @@ use fencepost::records::transaction_log::{
 };
 use fencepost::types::*;
 use fencepost_proof::refinement::{Execution, Mismatch, Production, StepFailure};
-use fencepost_proof::{Protocol, Value};
+use fencepost_proof::{Protocol, Value, Version};
 
 /// Late enough for every timeout and expiry.
 const NOW: Timestamp = Timestamp::from_millis(1 << 40);
@@ -17,20 +17,35 @@ const NOW: Timestamp = Timestamp::from_millis(1 << 40);
 const SENDER: Value = 2;
 const SENDERS_TXN: Value = 32;
 const LOGGED_TXN: Value = 16;
+const COORDINATOR_EPOCH: i32 = 3;
 
-type Record = TransactionLogValue;
+/// Symbols with their arguments and values.
+type Facts = Vec<(&'static str, Vec<Value>, Value)>;
+
+/// With its LastProducerEpoch.
+type Record = (TransactionLogValue, Option<ProducerEpoch>);
 
 pub(crate) fn check(protocol: &Protocol, result: &mut Production) -> Result<(), Box<StepFailure>> {
-    let requests = requests();
+    let requests = requests(protocol.version);
+    // A TV1 client also runs on a broker at `transaction.version` 2, which ends its transactions as TV2 does.
+    let levels = match protocol.version {
+        Version::Tv1 => &[TransactionVersion::V1, TransactionVersion::V2][..],
+        Version::Tv2 => &[TransactionVersion::V2],
+    };
+    let settings = Vec::from_iter(levels.iter().flat_map(|it| [(*it, false), (*it, true)]));
     for record in records().into_iter().map(Some).chain([None]) {
-        for has_fixes in [false, true] {
-            let Some(mut start) = Run::new(protocol, record.clone(), has_fixes) else {
+        for &(level, has_fixes) in &settings {
+            let Some(mut start) = Run::new(protocol, record.clone(), level, has_fixes) else {
                 continue;
             };
             result.states += 1;
             let loaded = start.load();
             loaded.map_err(|mismatch| failure(&record, &"load", mismatch))?;
             for input in requests.iter().chain(&start.marker_responses()) {
+                // The assumption `id-expiry`.
+                if record.is_none() && !has_fixes && bump_of(input).is_some() {
+                    continue;
+                }
                 result.steps += 1;
                 let mut coordinator = start.coordinator.clone();
                 let effects = coordinator.step(input.clone(), NOW);
@@ -53,6 +68,17 @@ pub(crate) fn check(protocol: &Protocol, result: &mut Production) -> Result<(), 
 
 fn id() -> TransactionalId {
     TransactionalId::new("t")
+}
+
+/// The producer ID and epoch of an epoch bump.
+fn bump_of(input: &Input) -> Option<Claim> {
+    let Input::Request(_, Request::InitProducerId(request)) = input else {
+        return None;
+    };
+    request.expected_producer_id.is_some().then_some(Claim {
+        producer_id: request.expected_producer_id,
+        producer_epoch: request.expected_producer_epoch,
+    })
 }
 
 fn partitions(count: i32) -> Vec<TopicPartition> {
@@ -78,7 +104,7 @@ fn records() -> Vec<Record> {
         {
             for previous_producer_id in [first, second, third] {
                 records.extend([TransactionVersion::V0, TransactionVersion::V2].map(
-                    |client_transaction_version| Record {
+                    |client_transaction_version| TransactionLogValue {
                         producer_id: PRODUCER_IDS[0],
                         previous_producer_id,
                         next_producer_id,
@@ -95,34 +121,56 @@ fn records() -> Vec<Record> {
             }
         }
     }
-    records
+    // During a transaction the last epoch is only copied, so one value suffices.
+    let with_last_epochs = |record: TransactionLogValue| {
+        let is_idle = matches!(record.transaction_status, 0 | 4 | 5);
+        let lasts = epochs()
+            .chain([None])
+            .take(if is_idle { usize::MAX } else { 1 });
+        lasts.map(move |last| (record.clone(), last))
+    };
+    records.into_iter().flat_map(with_last_epochs).collect()
 }
 
-fn requests() -> Vec<Input> {
+fn requests(version: Version) -> Vec<Input> {
     let authorization = Authorization::Allowed;
-    let mut requests = Vec::from([false, true].map(|keeps| {
+    let init = |expected_producer_id, expected_producer_epoch, keeps| {
         Request::InitProducerId(InitProducerId {
             version: 6,
             transactional_id: Some(id()),
             transaction_timeout_ms: 1,
-            expected_producer_id: None,
-            expected_producer_epoch: None,
+            expected_producer_id,
+            expected_producer_epoch,
             enable_2pc: keeps,
             keep_prepared_txn: keeps,
             authorization,
             two_phase_commit_authorization: authorization,
         })
-    }));
+    };
+    let mut requests = vec![init(None, None, false)];
+    let (end_txn_version, forms) = match version {
+        Version::Tv1 => {
+            let client = AddPartitionsToTxnForm::Client { version: 3 };
+            (4, vec![client, AddPartitionsToTxnForm::VerifyOnly])
+        }
+        Version::Tv2 => {
+            requests.push(init(None, None, true));
+            (5, vec![AddPartitionsToTxnForm::Broker])
+        }
+    };
     for producer_id in PRODUCER_IDS[..4].iter().copied().map(Some).chain([None]) {
         for producer_epoch in coordinator_epochs().map(Some).chain([None]) {
             let claim = Claim {
                 producer_id,
                 producer_epoch,
             };
+            if producer_id.is_some() {
+                requests.push(init(producer_id, producer_epoch, false));
+            }
             requests.extend(
                 [TransactionResult::Commit, TransactionResult::Abort].map(|result| {
                     Request::EndTxn(EndTxn {
-                        version: 5,
+                        version: end_txn_version,
                         transactional_id: id(),
                         claim,
                         result,
@@ -130,9 +178,12 @@ fn requests() -> Vec<Input> {
                     })
                 }),
             );
-            requests.extend(partitions(2).into_iter().map(|partition| {
+            let additions = partitions(2)
+                .into_iter()
+                .flat_map(|it| forms.iter().map(move |form| (*form, it.clone())));
+            requests.extend(additions.map(|(form, partition)| {
                 Request::AddPartitionsToTxn(AddPartitionsToTxn {
-                    form: AddPartitionsToTxnForm::Broker,
+                    form,
                     transactional_id: id(),
                     claim,
                     partitions: vec![(partition, PartitionAccess::Allowed)],
@@ -166,10 +217,9 @@ fn is_rejection(effect: &Effect) -> bool {
     }
 }
 
-/// The abstract state of a record, as symbols with their arguments and values. A record that transaction version 2 does not
-/// write has none.
-fn image(record: Option<&Record>) -> Option<Vec<(&'static str, Vec<Value>, Value)>> {
-    let Some(record) = record else {
+/// The abstract state of a record. One that this version does not write has none.
+fn image(record: Option<&Record>, version: Version) -> Option<Facts> {
+    let Some((record, last)) = record else {
         return Some(vec![("phase", vec![], 0)]);
     };
     let state = TransactionState::from_record(record.transaction_status)?;
@@ -197,6 +247,8 @@ fn image(record: Option<&Record>) -> Option<Vec<(&'static str, Vec<Value>, Value
         ("prev_pid", vec![], previous),
         ("has_next", vec![], (next != 0).into()),
         ("next", vec![], next),
+        ("has_last", vec![], last.is_some().into()),
+        ("last_epoch", vec![], last.map_or(0, |it| it.get().into())),
     ];
     facts.extend(
         (phase == 4).then(|| ("cached_complete", vec![stored, previous, commits.into()], 1)),
@@ -209,12 +261,15 @@ fn image(record: Option<&Record>) -> Option<Vec<(&'static str, Vec<Value>, Value
             members.iter().any(|it| it.partition == p).into(),
         )
     }));
-    (phase == 1 || record.client_transaction_version == TransactionVersion::V2).then_some(facts)
+    let is_tv2 = record.client_transaction_version == TransactionVersion::V2;
+    let is_tv1 = version == Version::Tv1 && next == 0;
+    (phase == 1 || is_tv2 || is_tv1).then_some(facts)
 }
 
 /// The production coordinator, the last record that it has replicated, and the abstract protocol that follows them.
 #[derive(Clone)]
 struct Run<'a> {
+    version: Version,
     coordinator: Coordinator,
     record: Option<Record>,
     execution: Execution<'a>,
@@ -222,9 +277,14 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    fn new(protocol: &'a Protocol, record: Option<Record>, has_fixes: bool) -> Option<Self> {
+    fn new(
+        protocol: &'a Protocol,
+        record: Option<Record>,
+        level: TransactionVersion,
+        has_fixes: bool,
+    ) -> Option<Self> {
         let mut execution = Execution::new(protocol);
-        for (symbol, arguments, value) in image(record.as_ref())? {
+        for (symbol, arguments, value) in image(record.as_ref(), protocol.version)? {
             execution.set(symbol, &arguments, value);
         }
         if !execution.satisfies_lemmas() {
@@ -236,21 +296,23 @@ impl<'a> Run<'a> {
         }
         let [phase, stored, commits] =
             ["phase", "stored", "commits"].map(|it| execution.get(it, &[]));
-        for p in (0..2).filter(|_| phase == 3) {
-            execution.set(
-                "marker",
-                &[p, stored, LOGGED_TXN, commits],
-                execution.get("member", &[p]),
-            );
+        for p in 0..2 {
+            let is_member = execution.get("member", &[p]);
+            if phase == 3 {
+                execution.set("marker", &[p, stored, LOGGED_TXN, commits], is_member);
+            } else {
+                execution.set("verified", &[p, stored], is_member);
+            }
         }
         let config = Config {
             transaction_log_partitions: 1,
             two_phase_commit_enable: true,
             ..Config::default()
         };
-        let mut coordinator = Coordinator::new(config, TransactionVersion::V2);
+        let mut coordinator = Coordinator::new(config, level);
         coordinator.set_protocol_fixes(has_fixes);
         Some(Self {
+            version: protocol.version,
             coordinator,
             record,
             execution,
@@ -259,14 +321,14 @@ impl<'a> Run<'a> {
     }
 
     fn load(&mut self) -> Result<(), Mismatch> {
-        let (partition, coordinator_epoch) = (0, CoordinatorEpoch::new(0));
+        let (partition, coordinator_epoch) = (0, CoordinatorEpoch::new(COORDINATOR_EPOCH));
         let key = TransactionLogKey {
             transactional_id: id(),
         }
         .encode()
         .expect("the ID is short");
-        let value = self.record.as_ref().map(|it| {
-            it.encode(TransactionLogValueVersion::V1)
+        let value = self.record.as_ref().map(|(it, last)| {
+            it.encode_with_last_epoch(TransactionLogValueVersion::V1, *last)
                 .expect("the topic is short")
         });
         let records = vec![LogRecord { key, value }];
@@ -345,7 +407,7 @@ impl<'a> Run<'a> {
                         let earlier = append.replace((ticket, records));
                         equal("a second append", earlier, None)?;
                     }
-                    Effect::Reply(_, response) => self.response(&response, argument)?,
+                    Effect::Reply(_, response) => self.response(input, &response, argument)?,
                     Effect::SendMarkers { ticket, partitions } => {
                         self.send_markers(ticket, partitions)?
                     }
@@ -354,10 +416,9 @@ impl<'a> Run<'a> {
             }
             if let Some((ticket, records)) = append {
                 equal("the number of appended records", records.len(), 1)?;
-                self.record = records[0]
-                    .value
-                    .as_ref()
-                    .map(|it| Record::decode(it).expect("a valid record"));
+                self.record = records[0].value.as_ref().map(|it| {
+                    TransactionLogValue::decode_with_last_epoch(it).expect("a valid record")
+                });
                 self.appended(&ticket, argument)?;
                 effects = self
                     .coordinator
@@ -367,11 +428,13 @@ impl<'a> Run<'a> {
         self.is_cached_by(&self.coordinator)
     }
 
-    /// Sets what the input shows about its sender. Returns the outcome of an EndTxn, or the partition to add.
+    /// Sets what the input shows about its sender. Returns the outcome of an EndTxn, the partition to add, or whether an
+    /// InitProducerId is an epoch bump.
     fn assume(&mut self, input: &Input) -> Value {
         let execution = &mut self.execution;
         let (claim, argument) = match input {
             Input::Request(_, Request::EndTxn(it)) => {
+                execution.set("ending", &[SENDERS_TXN], 1);
                 (it.claim, (it.result == TransactionResult::Commit).into())
             }
             Input::Request(_, Request::AddPartitionsToTxn(it)) => {
@@ -379,7 +442,10 @@ impl<'a> Run<'a> {
             }
             Input::Request(_, Request::InitProducerId(it)) => {
                 execution.set("keeps", &[SENDER], it.keep_prepared_txn.into());
-                return 0;
+                let Some(claim) = bump_of(input) else {
+                    return 0;
+                };
+                (claim, 1)
             }
             Input::MarkersAnswered(_, outcomes) => {
                 for (p, outcome) in outcomes {
@@ -401,12 +467,14 @@ impl<'a> Run<'a> {
         let held = of_pair(claim.producer_id, claim.producer_epoch);
         execution.set("begun", &[SENDERS_TXN], 1);
         execution.set("held", &[SENDERS_TXN], held);
+        execution.set("current", &[SENDERS_TXN], 1);
         execution.set("commit_requested", &[held], argument);
+        execution.set("txn_commit_requested", &[SENDERS_TXN], argument);
         argument
     }
 
     fn appended(&mut self, ticket: &AppendTicket, argument: Value) -> Result<(), Mismatch> {
-        let facts = image(self.record.as_ref()).unwrap_or_default();
+        let facts = image(self.record.as_ref(), self.version).unwrap_or_default();
         let value = |name| {
             facts
                 .iter()
@@ -417,18 +485,29 @@ impl<'a> Run<'a> {
         let AppendTicket::Transition { then, .. } = ticket else {
             return self.take("expire", &[]);
         };
+        let after = if next == 0 { stored } else { next };
+        let end = match self.version {
+            Version::Tv1 => vec![SENDERS_TXN, argument],
+            Version::Tv2 => vec![SENDERS_TXN, stored, next, argument],
+        };
         match then {
+            Then::AnswerInitProducerId(..) if argument == 1 => {
+                if stored == self.execution.get("stored", &[]) {
+                    return self.take("retry_bump", &[SENDERS_TXN, value("prev_pid"), 1]);
+                }
+                self.take("bump_epoch", &[SENDERS_TXN, stored])
+            }
             Then::AnswerInitProducerId(..) => match self.execution.get("phase", &[]) {
                 0 => self.take("init_new", &[SENDER, stored]),
                 2 => self.take("init_keep", &[SENDER, next]),
                 _ => self.take("init_bump", &[SENDER, stored]),
             },
-            Then::AnswerFencedInitProducerId(..) => self.take("fence", &[stored, next]),
+            Then::AnswerFencedInitProducerId(..) => self.take("fence", &[stored, after]),
             Then::AnswerAddPartitionsToTxn(..) | Then::AnswerAddOffsetsToTxn(..) => {
                 self.take("add_partition", &[argument, SENDERS_TXN])
             }
-            Then::AnswerEndTxn(..) => self.take("end_txn", &[SENDERS_TXN, stored, next, argument]),
-            Then::AbortTimedOut => self.take("time_out", &[stored, next]),
+            Then::AnswerEndTxn(..) => self.take("end_txn", &end),
+            Then::AbortTimedOut => self.take("time_out", &[stored, after]),
             Then::Complete => self.take("complete", &[]),
         }
     }
@@ -436,7 +515,10 @@ impl<'a> Run<'a> {
     /// Takes an action, which must lead to the last replicated record.
     fn take(&mut self, action: &'static str, arguments: &[Value]) -> Result<(), Mismatch> {
         self.execution.step(action, arguments)?;
-        let Some(facts) = image(self.record.as_ref()) else {
+        if matches!(self.record, Some((_, None))) {
+            self.execution.step("lose_has_last", &[])?;
+        }
+        let Some(facts) = image(self.record.as_ref(), self.version) else {
             return equal("a record without an image", &self.record, &None);
         };
         facts.iter().try_for_each(|(symbol, arguments, value)| {
@@ -445,9 +527,24 @@ impl<'a> Run<'a> {
     }
 
     /// A success without an append must be an action that leaves the record as it is.
-    fn response(&mut self, response: &Response, argument: Value) -> Result<(), Mismatch> {
+    fn response(
+        &mut self,
+        input: &Input,
+        reply: &Response,
+        argument: Value,
+    ) -> Result<(), Mismatch> {
         let of = |it: ProducerIdAndEpoch| of_pair(it.producer_id, it.producer_epoch);
-        match response {
+        let held = self.execution.get("held", &[SENDERS_TXN]);
+        let previous = self.execution.get("prev_pid", &[]);
+        let only_verifies = matches!(input, Input::Request(_, Request::AddPartitionsToTxn(it)) if it.form == AddPartitionsToTxnForm::VerifyOnly);
+        match reply {
+            Response::InitProducerId(Ok(it)) if bump_of(input).is_some() => {
+                let fact = [SENDERS_TXN, of(it.producer), 0];
+                if self.execution.get("end_response", &fact) == 0 {
+                    self.take("retry_bump", &[SENDERS_TXN, previous, 0])?;
+                }
+                self.execution.expect("end_response", &fact, 1)
+            }
             Response::InitProducerId(Ok(it)) => {
                 let stored = self.execution.get("stored", &[]);
                 let kept = (self.execution.get("has_next", &[]) != 0).then_some(stored);
@@ -456,7 +553,7 @@ impl<'a> Run<'a> {
                     .expect("init_response", &[SENDER, of(it.producer)], 1)
             }
             Response::EndTxn(Ok(producer)) => {
-                let (x, previous) = (producer.map_or(0, of), self.execution.get("prev_pid", &[]));
+                let x = producer.map_or(held, of);
                 if self
                     .execution
                     .get("end_response", &[SENDERS_TXN, x, argument])
@@ -465,6 +562,9 @@ impl<'a> Run<'a> {
                     return Ok(());
                 }
                 self.take("retry_end_txn", &[SENDERS_TXN, x, previous, argument])
+            }
+            Response::AddPartitionsToTxn(Ok(_)) if only_verifies => {
+                self.execution.expect("verified", &[argument, held], 1)
             }
             Response::AddPartitionsToTxn(Ok(_)) => {
                 self.take("add_partition", &[argument, SENDERS_TXN])
@@ -478,11 +578,11 @@ impl<'a> Run<'a> {
         ticket: MarkerTicket,
         partitions: Vec<TopicPartition>,
     ) -> Result<(), Mismatch> {
-        equal(
-            "the marker's version",
-            ticket.transaction_version,
-            TransactionVersion::V2,
-        )?;
+        let (level, epoch) = (ticket.transaction_version, ticket.coordinator_epoch.get());
+        match self.version {
+            Version::Tv1 => equal("the marker's coordinator epoch", epoch, COORDINATOR_EPOCH)?,
+            Version::Tv2 => equal("the marker's version", level, TransactionVersion::V2)?,
+        }
         let m = of_pair(ticket.producer.producer_id, ticket.producer.producer_epoch);
         let (txn, commits) = (
             self.execution.get("txn", &[]),
@@ -511,20 +611,20 @@ impl<'a> Run<'a> {
             (
                 it.state.status(),
                 ids,
-                it.producer_epoch,
+                (it.producer_epoch, it.last_producer_epoch),
                 it.next_producer_epoch,
                 it.client_transaction_version,
                 partitions,
             )
         });
-        let logged = self.record.as_ref().map(|it| {
+        let logged = self.record.as_ref().map(|(it, last)| {
             let ids = (it.producer_id, it.previous_producer_id, it.next_producer_id);
             let partitions =
                 is_settled.then(|| it.transaction_partitions.as_deref().unwrap_or_default());
             (
                 it.transaction_status,
                 ids,
-                it.producer_epoch,
+                (it.producer_epoch, *last),
                 it.next_producer_epoch,
                 it.client_transaction_version,
                 partitions,

@@ -4,8 +4,8 @@
 //!
 //! - **Producer IDs** are only copied and tested for equality. A coordinator's step involves at most five: the record's three,
 //!   the request's and a fresh one. Every pattern of equalities among the first four is tried.
-//! - **The coordinator** reads at most three epochs: the record's two and the request's. It compares them with each other and with
-//!   0 and 32767, after adding at most one. Sort the three between those ends. Shrinking every gap above 2 to 2, except the
+//! - **The coordinator** reads at most three epochs: the request's, the record's, and either its next or its last one. It
+//!   compares them with each other and with 0 and 32767, after adding at most one. Sort the three between those ends. Shrinking every gap above 2 to 2, except the
 //!   largest, changes no comparison, and leaves each epoch within 6 of an end.
 //! - **The partition** only orders epochs. A case has at most four, so four values between the two ends give every order.
 //!

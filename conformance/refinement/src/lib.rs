@@ -11,17 +11,18 @@ mod domain;
 mod partition;
 
 use fencepost_proof::refinement::{Mismatch, Production, StepFailure};
-use fencepost_proof::{Protocol, assumptions};
+use fencepost_proof::{Protocol, Version, assumptions};
 use std::fmt::Debug;
 
 /// Checks each component up to its first mismatch.
 pub fn check() -> Vec<Production> {
-    let protocol = Protocol::new(&assumptions::rules(None)).without_history();
-    let components: [(_, Check); 2] = [
-        ("coordinator", coordinator::check),
-        ("partition", partition::check),
+    let components: [(_, _, Check); 3] = [
+        ("coordinator", Version::Tv2, coordinator::check),
+        ("partition", Version::Tv2, partition::check),
+        ("coordinator under TV1", Version::Tv1, coordinator::check),
     ];
-    let run = |(component, check): (_, Check)| {
+    let run = |(component, version, check): (_, _, Check)| {
+        let protocol = Protocol::new(&assumptions::rules(version, None)).without_history();
         let mut result = Production {
             component,
             ..Production::default()

@@ -2,7 +2,7 @@
 
 use crate::support::{code, command, json, stderr};
 use fencepost_proof::induction::{self, Induction, Solver};
-use fencepost_proof::{Protocol, assumptions};
+use fencepost_proof::{Protocol, Version, assumptions};
 use fencepost_spec::mutants;
 use fencepost_tests::cpu;
 use fencepost_tests::setup;
@@ -32,9 +32,9 @@ fn prove(z3: &Path, arguments: &[&str]) -> Output {
     command.env("Z3", z3).output().expect("the program runs")
 }
 
-fn induct(z3: &Path, mutant: Option<&str>) -> Induction {
+fn induct(z3: &Path, version: Version, mutant: Option<&str>) -> Induction {
     let mutant = mutant.map(|it| mutants::find(it).expect(it));
-    let protocol = Protocol::new(&assumptions::rules(mutant));
+    let protocol = Protocol::new(&assumptions::rules(version, mutant));
     let result = Solver::start(z3).and_then(|solver| induction::check(&protocol, solver));
     result.expect("the solver decides every obligation")
 }
@@ -47,22 +47,26 @@ fn the_theorems_are_proved_and_every_default_scenario_refines_the_protocol() {
     let report = json(&output);
     assert_eq!(code(&output), 0, "{report:#}");
     assert_eq!(report["verdict"], "proved");
-    let runs = report["refinement"].as_array().expect("a list");
-    let names = Vec::from_iter(runs.iter().map(|it| &it["scenario"]));
-    assert_eq!(
-        names,
-        Vec::from_iter(assumptions::scenarios().map(|it| it.name))
-    );
-    for run in runs {
-        assert!(run["transitions"].as_u64() > Some(0), "{run}");
-        assert_eq!(run["excluded"] != 0, run["scenario"] == "operator", "{run}");
+    for (version, proof) in [(Version::Tv2, &report), (Version::Tv1, &report["tv1"])] {
+        let runs = proof["refinement"].as_array().expect("a list");
+        let names = Vec::from_iter(runs.iter().map(|it| &it["scenario"]));
+        assert_eq!(
+            names,
+            Vec::from_iter(assumptions::scenarios(version).map(|it| it.name))
+        );
+        for run in runs {
+            assert!(run["transitions"].as_u64() > Some(0), "{run}");
+            if version == Version::Tv2 {
+                assert_eq!(run["excluded"] != 0, run["scenario"] == "operator", "{run}");
+            }
+        }
     }
     let production = report["production"].as_array().expect("a list");
     let actions = |result: &serde_json::Value| result["actions"].as_array().map(Vec::len);
-    // Each action of the coordinator except `allocate_elsewhere`, and those of a partition that loses nothing.
+    // Each action of the coordinator except `allocate_elsewhere` and `elect`, and those of a partition that loses nothing.
     assert_eq!(
         Vec::from_iter(production.iter().map(actions)),
-        [Some(10), Some(5)]
+        [Some(13), Some(5), Some(12)]
     );
 }
 
@@ -82,8 +86,10 @@ fn each_assumption_has_an_execution_that_needs_no_solver() {
 fn the_systems_solver_agrees() {
     let _cores = cpu::reserve(1);
     let Some(z3) = system_z3() else { return };
-    let result = induct(&z3, None);
-    assert!(result.holds(), "{result:#?}");
+    for version in [Version::Tv1, Version::Tv2] {
+        let result = induct(&z3, version, None);
+        assert!(result.holds(), "{result:#?}");
+    }
     assert_mutants_break_the_induction(&z3);
 }
 
@@ -95,15 +101,19 @@ fn mutants_break_the_induction_at_the_action_that_they_change() {
 }
 
 fn assert_mutants_break_the_induction(z3: &Path) {
-    for (mutant, action, violated) in [
-        ("M01c", "retry_end_txn", "end_response"),
-        ("M07", "fence", "prepared"),
-        ("M19b", "fence", "issued_range"),
-        ("M19c", "end_txn", "end_response"),
-        ("M33", "append", "S5"),
-        ("M66b", "init_bump", "issued_range"),
+    for (version, mutant, action, violated) in [
+        (Version::Tv2, "M01c", "retry_end_txn", "end_response"),
+        (Version::Tv2, "M07", "fence", "init_response"),
+        (Version::Tv2, "M19b", "fence", "issued_range"),
+        (Version::Tv2, "M19c", "end_txn", "last_epoch_is_reserved"),
+        (Version::Tv2, "M33", "append", "S5"),
+        (Version::Tv2, "M66b", "init_bump", "issued_range"),
+        (Version::Tv1, "M03", "write_marker", "stale_verification"),
+        (Version::Tv1, "M32a", "write_marker", "S4"),
     ] {
-        let step = induct(z3, Some(mutant)).counterexample.expect(mutant);
+        let step = induct(z3, version, Some(mutant))
+            .counterexample
+            .expect(mutant);
         assert_eq!(
             (&*step.action, step.violated.name),
             (action, violated),

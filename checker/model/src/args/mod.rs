@@ -33,7 +33,7 @@ pub enum Command {
     /// Model-check scenarios against every property, within their bounds.
     #[command(after_help = example("check leaderless --rules tv2"))]
     Check(Check),
-    /// Prove atomicity, fencing and exactly-once offsets under transaction.version 2. Needs z3.
+    /// Prove atomicity, fencing and exactly-once offsets for systems of any size. Needs z3.
     #[command(after_help = format!("{}\n\n{PROVE_HELP}", example("prove --mutant M19b")))]
     Prove(Prove),
     /// List the scenarios and their bounds, or print one as a file.

@@ -8,9 +8,9 @@ use crate::progress::Pace;
 use crate::{parallel, program};
 use fencepost_proof::induction::{self, Counterexample, Induction, Solver};
 use fencepost_proof::refinement::{self, Mismatch, PROPERTIES, Production, Refinement};
-use fencepost_proof::{Protocol, Statement, assumptions, necessity};
+use fencepost_proof::{Protocol, Statement, Version, assumptions, necessity};
 use fencepost_spec::mutants::{self, Expect, MUTANTS, Mutant, Plan};
-use fencepost_spec::scenario::{self, Entry, RuleSet};
+use fencepost_spec::scenario::{self, Entry};
 use serde::Serialize;
 use std::cell::RefCell;
 use std::path::PathBuf;
@@ -32,18 +32,67 @@ enum Verdict {
 struct Report {
     verdict: Verdict,
     mutant: Option<&'static str>,
+    #[serde(flatten)]
+    tv2: Proof,
+    /// Absent after a failure under TV2.
+    tv1: Option<Proof>,
+    /// Empty with a mutant, after another failure, and in `fencepost-model`.
+    production: Vec<Production>,
+    seconds: f64,
+}
+
+/// The result for one transaction version.
+#[derive(Serialize)]
+struct Proof {
+    #[serde(skip)]
+    version: Version,
     theorems: Vec<Statement>,
-    assumptions: &'static [&'static str],
-    assumption_names: &'static [&'static str],
+    assumptions: Vec<&'static str>,
+    assumption_names: Vec<&'static str>,
     lemmas: Vec<Statement>,
     actions: Vec<String>,
     definitions: std::collections::BTreeMap<String, Vec<String>>,
     induction: Induction,
     /// Up to the first scenario that fails.
     refinement: Vec<Refinement>,
-    /// Empty with a mutant, after another failure, and in `fencepost-model`.
-    production: Vec<Production>,
-    seconds: f64,
+}
+
+impl Proof {
+    fn new(version: Version, mutant: Option<&Mutant>, pace: Pace) -> Result<Self, Failure> {
+        let protocol = Protocol::new(&assumptions::rules(version, mutant));
+        let program = std::env::var_os("Z3").filter(|it| !it.is_empty());
+        let induction = Solver::start(&PathBuf::from(program.unwrap_or("z3".into())))
+            .and_then(|solver| induction::check(&protocol, solver))
+            .map_err(|error| Failure::Usage(error.to_string()))?;
+        let entries = scenarios(version, mutant, induction.holds());
+        let named = assumptions::NAMES.into_iter().zip(assumptions::ASSUMPTIONS);
+        let (assumption_names, assumptions) = named
+            .filter(|(name, _)| assumptions::only_version(name).is_none_or(|it| it == version))
+            .unzip();
+        Ok(Self {
+            version,
+            theorems: protocol.theorems(),
+            assumptions,
+            assumption_names,
+            lemmas: protocol.lemmas(),
+            actions: protocol.actions().map(str::to_owned).collect(),
+            definitions: protocol.definitions(),
+            induction,
+            refinement: refine(&protocol, &entries, mutant, pace),
+        })
+    }
+
+    fn verdict(&self) -> Verdict {
+        if !self.induction.holds() {
+            Verdict::NotInductive
+        } else if self.refinement.iter().any(|it| it.failure.is_some()) {
+            Verdict::NotRefined
+        } else if self.refinement.iter().any(|it| it.incomplete) {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Proved
+        }
+    }
 }
 
 /// Runs the command. A binary that has the production code passes its check.
@@ -58,37 +107,22 @@ pub fn run(
     }
     let started = Instant::now();
     let mutant = args.mutant.as_deref().map(find_mutant).transpose()?;
-    let protocol = Protocol::new(&assumptions::rules(mutant));
-    let program = std::env::var_os("Z3").filter(|it| !it.is_empty());
-    let induction = Solver::start(&PathBuf::from(program.unwrap_or("z3".into())))
-        .and_then(|solver| induction::check(&protocol, solver))
-        .map_err(|error| Failure::Usage(error.to_string()))?;
-    let entries = scenarios(mutant, induction.holds());
-    let refinement = refine(&protocol, &entries, mutant, Pace::of(progress));
-    let is_refined = refinement.iter().all(|it| it.failure.is_none());
+    let prove = |version| Proof::new(version, mutant, Pace::of(progress));
+    let tv2 = prove(Version::Tv2)?;
+    let tv1 = (tv2.verdict() == Verdict::Proved).then(|| prove(Version::Tv1));
+    let tv1 = tv1.transpose()?;
+    let mut verdict = tv1.as_ref().unwrap_or(&tv2).verdict();
     let check_production =
-        check_production.filter(|_| mutant.is_none() && induction.holds() && is_refined);
+        check_production.filter(|_| mutant.is_none() && verdict == Verdict::Proved);
     let production = check_production.map_or_else(Vec::new, |check| check());
-    let verdict = if !induction.holds() {
-        Verdict::NotInductive
-    } else if !is_refined || production.iter().any(|it| it.failure.is_some()) {
-        Verdict::NotRefined
-    } else if refinement.iter().any(|it| it.incomplete) {
-        Verdict::Inconclusive
-    } else {
-        Verdict::Proved
-    };
+    if production.iter().any(|it| it.failure.is_some()) {
+        verdict = Verdict::NotRefined;
+    }
     let report = Report {
         verdict,
         mutant: mutant.map(|it| it.id),
-        theorems: protocol.theorems(),
-        assumptions: &assumptions::ASSUMPTIONS,
-        assumption_names: &assumptions::NAMES,
-        lemmas: protocol.lemmas(),
-        actions: protocol.actions().map(str::to_owned).collect(),
-        definitions: protocol.definitions(),
-        induction,
-        refinement,
+        tv2,
+        tv1,
         production,
         seconds: started.elapsed().as_secs_f64(),
     };
@@ -142,15 +176,15 @@ fn find_mutant(id: &str) -> Result<&'static Mutant, Failure> {
 
 /// A mutant's own scenarios come first. If the induction has failed, only those that violate a theorem are searched, for a
 /// reachable counterexample.
-fn scenarios(mutant: Option<&Mutant>, is_inductive: bool) -> Vec<&'static Entry> {
+fn scenarios(version: Version, mutant: Option<&Mutant>, is_inductive: bool) -> Vec<&'static Entry> {
     let is_relevant = |plan: &&Plan| {
         let violates = matches!(plan.expect, Expect::Killed(id) if PROPERTIES.contains(&id));
-        plan.rules == RuleSet::Tv2 && (violates || is_inductive)
+        plan.rules == version.rule_set() && (violates || is_inductive)
     };
     let plans = mutant.iter().flat_map(|it| it.plans).filter(is_relevant);
     let own = plans.filter_map(|plan| scenario::find(plan.scenario));
     let mut entries = Vec::<&Entry>::new();
-    for entry in own.chain(assumptions::scenarios().filter(|_| is_inductive)) {
+    for entry in own.chain(assumptions::scenarios(version).filter(|_| is_inductive)) {
         if entries.iter().all(|it| it.name != entry.name) {
             entries.push(entry);
         }
@@ -160,7 +194,7 @@ fn scenarios(mutant: Option<&Mutant>, is_inductive: bool) -> Vec<&'static Entry>
 
 fn refine(
     protocol: &Protocol,
-    entries: &[&Entry],
+    entries: &[&'static Entry],
     mutant: Option<&Mutant>,
     pace: Pace,
 ) -> Vec<Refinement> {
@@ -168,7 +202,7 @@ fn refine(
     let results = RefCell::new(Vec::new());
     let check = |at: usize| {
         pace.report(|| format!("refinement of {}", entries[at].name));
-        let world = assumptions::world(entries[at], mutant);
+        let world = assumptions::world(entries[at], protocol.version, mutant);
         Ok(refinement::check(protocol, &world))
     };
     let collect = |result: &Refinement| {
@@ -182,26 +216,35 @@ fn refine(
 
 fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
     let mut lines = vec![bold(
-        "Kafka transactions under transaction.version 2, for any number of instances, transactions, records, partitions, retries and failovers",
+        "Kafka transactions under transaction versions 1 and 2 (TV1, TV2), for any number of instances, transactions, records, partitions, retries and failovers",
     )];
     lines.extend(mutant.map(|it| format!("Mutant {}: {}", it.id, it.says)));
     if report.verdict == Verdict::Proved {
         lines.push("\nTheorems:".to_owned());
-        let theorems = report.theorems.iter();
+        let theorems = report.tv2.theorems.iter();
         lines.extend(theorems.map(|it| format!("  {:<4}{}", it.name, it.description)));
         lines.push(format!(
             "\nAssumptions (`{} prove --without NAME` shows why each is needed):",
             program::name()
         ));
-        let named = report.assumption_names.iter().zip(report.assumptions);
-        lines.extend(named.map(|(name, text)| format!("  {name:<18}{text}")));
+        for (name, text) in assumptions::NAMES.into_iter().zip(assumptions::ASSUMPTIONS) {
+            let only = assumptions::only_version(name);
+            let only = only.map_or_else(String::new, |it| format!("{} only: ", title(it)));
+            lines.push(format!("  {name:<21}{only}{text}"));
+        }
     }
-    lines.push(String::new());
-    lines.extend(induction_lines(report));
-    lines.extend(refinement_lines(report));
+    for proof in [&report.tv2].into_iter().chain(&report.tv1) {
+        lines.push(format!("\n{}:", title(proof.version)));
+        lines.extend(induction_lines(proof));
+        lines.extend(refinement_lines(proof, report.mutant));
+    }
+    lines.extend((!report.production.is_empty()).then(String::new));
     lines.extend(report.production.iter().map(production_text));
     if report.verdict == Verdict::Proved && report.production.is_empty() && mutant.is_none() {
         lines.push("Production code: not checked, because this binary has none. `fencepost prove` checks it.".to_owned());
+    }
+    if report.verdict == Verdict::Proved {
+        lines.push("Only checked within bounds: that the production partition follows under TV1 (`conform`), and that the connection fence gives `request-order` (`check connections-retry`).".to_owned());
     }
     let verdict = match report.verdict {
         Verdict::Proved => {
@@ -220,7 +263,11 @@ fn lines(report: &Report, mutant: Option<&Mutant>) -> Vec<String> {
     lines
 }
 
-fn induction_lines(report: &Report) -> Vec<String> {
+fn title(version: Version) -> String {
+    version.rule_set().name().to_uppercase()
+}
+
+fn induction_lines(report: &Proof) -> Vec<String> {
     let induction = &report.induction;
     if let Some(counterexample) = &induction.counterexample {
         return counterexample_lines(counterexample);
@@ -260,7 +307,7 @@ fn counterexample_lines(it: &Counterexample) -> Vec<String> {
     lines
 }
 
-fn refinement_lines(report: &Report) -> Vec<String> {
+fn refinement_lines(report: &Proof, mutant: Option<&str>) -> Vec<String> {
     let runs = &report.refinement;
     let Some(last) = runs.last() else {
         return Vec::new();
@@ -275,9 +322,10 @@ fn refinement_lines(report: &Report) -> Vec<String> {
         let shown = shown.skip(failure.trace.len().saturating_sub(LAST_STEPS));
         lines.extend(shown.map(|(number, line)| format!("  {number:>3} {line}")));
         lines.push(mismatch_text(&failure.mismatch, "the model"));
-        lines.extend(report.mutant.map(|mutant| {
+        lines.extend(mutant.map(|mutant| {
             let (program, scenario) = (program::name(), last.scenario);
-            format!("See the model's violations:  {program} check {scenario} --rules tv2 --mutant {mutant}")
+            let rules = report.version.rule_set().name();
+            format!("See the model's violations:  {program} check {scenario} --rules {rules} --mutant {mutant}")
         }));
         return lines;
     }
@@ -285,14 +333,30 @@ fn refinement_lines(report: &Report) -> Vec<String> {
         return Vec::new();
     }
     let is_taken = |action: &&String| runs.iter().any(|it| it.actions.contains(*action));
+    let excluded = match report.version {
+        Version::Tv1 => {
+            "late requests and markers, requests to deposed coordinators, and operators' markers"
+        }
+        Version::Tv2 => "operators' markers and arbitrary clients' requests",
+    };
     let mut lines = vec![format!(
-        "Refinement: {} transitions of {} follow the abstract protocol, and take {} of its {} actions. The assumptions exclude {} more transitions: operators' markers and arbitrary clients' requests.",
+        "Refinement: {} transitions of {} follow the abstract protocol, and take {} of its {} actions. The assumptions exclude {} more transitions: {excluded}.",
         count(runs.iter().map(|it| it.transitions).sum()),
         several(runs.len(), "scenario"),
         report.actions.iter().filter(is_taken).count(),
         report.actions.len(),
         count(runs.iter().map(|it| it.excluded).sum()),
     )];
+    let untaken = Vec::from_iter(
+        report
+            .actions
+            .iter()
+            .filter(|it| !is_taken(it))
+            .map(String::as_str),
+    );
+    lines.extend(
+        (!untaken.is_empty()).then(|| format!("  The model never takes {}.", untaken.join(", "))),
+    );
     let incomplete = runs.iter().filter(|it| it.incomplete);
     lines.extend(
         incomplete.map(|it| format!("  {} stopped at {} states", it.scenario, count(it.states))),

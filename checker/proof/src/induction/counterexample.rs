@@ -107,6 +107,7 @@ impl Model<'_> {
             Sort::Partition => format!("p{}", self.number(&term, when)?),
             Sort::Record => format!("record{}", self.number(&term, when)?),
             Sort::Offset => format!("offset{}", self.number(&term, when)?),
+            Sort::Coordinator => format!("coordinator{}", self.number(&term, when)?),
             Sort::ProducerId => char::from(b'A' + self.number(&term, when)?).to_string(),
             Sort::Bool | Sort::Phase | Sort::Time => self.name(&term, when)?,
         })

@@ -64,7 +64,9 @@ fn check_action(
         result.disabled_actions.push(action.name.clone());
     }
     let assertions = action.assertions.iter().map(|it| (it, When::Before));
-    let invariant = protocol.invariant().map(|it| (it, When::After));
+    // A formula stays true if the action assigns none of its symbols.
+    let affected = protocol.invariant().filter(|it| action.affects(&it.body));
+    let invariant = affected.map(|it| (it, When::After));
     let goals = Vec::from_iter(assertions.chain(invariant));
     result.counterexample = refute(solver, action, &goals)?;
     if result.counterexample.is_none() {

@@ -62,6 +62,17 @@ impl Action {
         }
     }
 
+    /// Whether it assigns a symbol that `formula` reads.
+    pub(crate) fn affects(&self, formula: &Term) -> bool {
+        let mut is_affected = false;
+        formula.walk(&mut |term| {
+            if let Term::Read(symbol, _) = term {
+                is_affected |= self.assignments.iter().any(|it| it.symbol == *symbol);
+            }
+        });
+        is_affected
+    }
+
     pub(crate) fn require(mut self, guard: Term) -> Self {
         assert_eq!(guard.sort(), Sort::Bool, "{guard}");
         self.guards.push(guard);

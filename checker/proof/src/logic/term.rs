@@ -19,6 +19,8 @@ pub(crate) enum Sort {
     ProducerId,
     /// A producer ID and epoch. Two are equal if their components are.
     IdAndEpoch,
+    /// A transaction coordinator during one coordinator epoch.
+    Coordinator,
     // Interpreted.
     Bool,
     Phase,
@@ -29,7 +31,7 @@ pub(crate) enum Sort {
 }
 
 impl Sort {
-    pub(crate) const UNINTERPRETED: [Self; 7] = [
+    pub(crate) const UNINTERPRETED: [Self; 8] = [
         Self::Instance,
         Self::Txn,
         Self::Partition,
@@ -37,6 +39,7 @@ impl Sort {
         Self::Offset,
         Self::ProducerId,
         Self::IdAndEpoch,
+        Self::Coordinator,
     ];
 }
 

@@ -2,22 +2,35 @@
 
 use super::state::*;
 use super::theorems;
+use super::version::Version::Tv2;
 use crate::logic::{Action, FALSE, Sort, TRUE, Term, all, ite};
 use fencepost_spec::rules::Rules;
 
+pub(super) const FENCE: &str = "InitProducerId aborts the ongoing transaction";
+pub(super) const TIME_OUT: &str = "the ongoing transaction times out";
+
+/// Those of both transaction versions.
 pub(super) fn actions(rules: &Rules) -> Vec<Action> {
     vec![
         init_new(),
         init_bump(rules),
+        bump_epoch(rules),
+        retry_bump(),
+        lose_has_last(),
+        expire(),
+        allocate_elsewhere(),
+    ]
+}
+
+pub(super) fn tv2_actions(rules: &Rules) -> Vec<Action> {
+    vec![
         init_keep(),
-        add_partition(),
+        add_partition("a partition leader adds its partition to the transaction"),
         end_txn(rules),
         fence(rules),
         time_out(rules),
-        complete(),
+        complete().set(cached_complete(latest(), prev_pid(), commits()), TRUE),
         retry_end_txn(rules),
-        expire(),
-        allocate_elsewhere(),
     ]
 }
 
@@ -33,7 +46,51 @@ fn init_new() -> Action {
 
 fn init_bump(rules: &Rules) -> Action {
     let description = "InitProducerId bumps the epoch or rotates the producer ID";
-    grant(Action::new("init_bump", &[I, X], description))
+    let action = grant(Action::new("init_bump", &[I, X], description));
+    next_epoch(without_last_epoch(action), rules)
+}
+
+/// KIP-360. If a transaction is ongoing, `fence` comes first.
+fn bump_epoch(rules: &Rules) -> Action {
+    let description = "InitProducerId with a producer's own epoch bumps it, or rotates the ID";
+    let is_own = is_known(held(T)) & held(T).epoch().is(stored().epoch());
+    // A TV1 abort has used up the epochs, so the retry cannot have the record's.
+    let is_used_up = stored().epoch().is(MAX_EPOCH) & is_bump_retry(held(T));
+    let action = Action::new("bump_epoch", &[T, X], description)
+        .require(begun(T) & (is_own | is_used_up))
+        .set(end_response(T, X, FALSE), TRUE);
+    let action = issue(action, X, owner(stored()), origin(stored()));
+    next_epoch(with_last_epoch(action, held(T).epoch()), rules)
+}
+
+/// Kafka resets the state to Empty and overwrites PrevProducerId. Fencepost may keep either.
+fn retry_bump() -> Action {
+    let description = "InitProducerId with the last epoch returns the current one";
+    Action::new("retry_bump", &[T, PID, RESETS], description)
+        .require(is_idle() & !stored().epoch().is(MAX_EPOCH))
+        .require(begun(T) & is_bump_retry(held(T)))
+        .require(PID.is(prev_pid()) | PID.is(stored().pid()))
+        .set(phase(), ite(RESETS, EMPTY, phase()))
+        .set(prev_pid(), PID)
+        .set(end_response(T, stored(), FALSE), TRUE)
+}
+
+fn lose_has_last() -> Action {
+    let description = "the coordinator forgets the last epoch";
+    without_last_epoch(Action::new("lose_has_last", &[], description))
+}
+
+pub(super) fn with_last_epoch(action: Action, epoch: Term) -> Action {
+    action.set(has_last(), TRUE).set(last_epoch(), epoch)
+}
+
+fn without_last_epoch(action: Action) -> Action {
+    action.set(has_last(), FALSE).set(last_epoch(), FIRST_EPOCH)
+}
+
+/// The Empty record with `x`.
+fn next_epoch(action: Action, rules: &Rules) -> Action {
+    action
         .require(is_idle())
         .require(succeeds_latest(X, rules.init.init_rotates))
         .set(phase(), EMPTY)
@@ -51,8 +108,7 @@ fn init_keep() -> Action {
         .set(kept(X, txn()), TRUE)
 }
 
-fn add_partition() -> Action {
-    let description = "a partition leader adds its partition to the transaction";
+pub(super) fn add_partition(description: &'static str) -> Action {
     Action::new("add_partition", &[P, T], description)
         .require(is_idle() | phase().is(ONGOING))
         .require(begun(T) & held(T).is(stored()))
@@ -77,25 +133,23 @@ fn end_txn(rules: &Rules) -> Action {
         .require(is_idle() | phase().is(ONGOING))
         .require(begun(T) & held(T).is(latest()))
         .require(C.implies(commit_requested(held(T))))
-        .assert(theorems::s5_decision(ended.clone()))
+        .assert(theorems::s5_decision(Tv2, ended.clone()))
         .set(txn(), ended)
         .set(end_response(T, response, C), TRUE);
     prepare(action, C, bumps, true)
 }
 
 fn fence(rules: &Rules) -> Action {
-    let description = "InitProducerId aborts the ongoing transaction";
-    let action = Action::new("fence", &[M, X], description);
+    let action = Action::new("fence", &[M, X], FENCE);
     abort(action, rules, rules.init.fence_bumps_epoch)
 }
 
 fn time_out(rules: &Rules) -> Action {
-    let description = "the ongoing transaction times out";
-    let action = Action::new("time_out", &[M, X], description);
+    let action = Action::new("time_out", &[M, X], TIME_OUT);
     abort(action, rules, rules.log.timer_bumps_epoch)
 }
 
-fn complete() -> Action {
+pub(super) fn complete() -> Action {
     let description = "the coordinator completes the transaction";
     let has_markers = member(ANY_P).implies(acked(ANY_P) | deleted(ANY_P));
     Action::new("complete", &[], description)
@@ -109,7 +163,6 @@ fn complete() -> Action {
         .set(member(ANY_P), FALSE)
         .set(acked(ANY_P), FALSE)
         .set(txn(), unused(Sort::Txn))
-        .set(cached_complete(latest(), prev_pid(), commits()), TRUE)
 }
 
 fn retry_end_txn(rules: &Rules) -> Action {
@@ -126,7 +179,7 @@ fn retry_end_txn(rules: &Rules) -> Action {
 }
 
 fn expire() -> Action {
-    Action::new("expire", &[], "the transactional ID expires")
+    without_last_epoch(Action::new("expire", &[], "the transactional ID expires"))
         .require(is_idle())
         .set(phase(), ABSENT)
         .set(stored(), unused(Sort::IdAndEpoch))
@@ -154,7 +207,7 @@ fn prepare(action: Action, outcome: Term, bumps: usize, rotates: bool) -> Action
     let request = || marker(ANY_P, M, txn(), outcome.clone());
     let decision = || decided(ANY_X, outcome.clone());
     let is_ending = ANY_X.is(stored()) | ANY_X.is(latest());
-    let action = action
+    let action = with_last_epoch(action, latest().epoch())
         .require(same_pid(M, stored()) & M.epoch().is(marker_epoch))
         .require(needs_next(rotates).implies(succeeds_latest(X, rotates)))
         .set(phase(), PREPARE)
@@ -194,7 +247,7 @@ fn succeeds_latest(x: Term, rotates: bool) -> Term {
     )
 }
 
-fn is_fresh(x: Term) -> Term {
+pub(super) fn is_fresh(x: Term) -> Term {
     all([!taken(x.clone().pid()), x.epoch().is(FIRST_EPOCH)])
 }
 
@@ -203,7 +256,7 @@ fn grant(action: Action) -> Action {
     issue(action, X, I, clock().plus_one()).set(init_response(I, X), TRUE)
 }
 
-fn issue(action: Action, x: Term, to: Term, since: Term) -> Action {
+pub(super) fn issue(action: Action, x: Term, to: Term, since: Term) -> Action {
     action
         .set(taken(x.clone().pid()), TRUE)
         .set(clock(), clock().plus_one())

@@ -1,5 +1,6 @@
 //! The actions that an assumption rules out. They are no part of the proved protocol.
 
+use super::coordinator::{is_fresh, issue};
 use super::state::*;
 use crate::logic::{Action, FALSE, TRUE};
 
@@ -26,7 +27,24 @@ pub(super) fn actions() -> Vec<(&'static str, Action)> {
         .require(sent(R) & current(U) & instance(U).is(instance(txn_of(R))))
         .require(verified(partition_of(R), held(U)))
         .set(open(R), TRUE);
+    let description = "an epoch bump creates the expired transactional ID anew";
+    let bump_unknown = Action::new("bump_unknown", &[T, X], description)
+        .require(phase().is(ABSENT) & begun(T) & is_fresh(X))
+        .set(phase(), EMPTY)
+        .set(stored(), X)
+        .set(end_response(T, X, FALSE), TRUE);
+    let bump_unknown = issue(bump_unknown, X, instance(T), origin(held(T)));
+    let description = "a copy of the coordinator's own marker outlasts its transaction";
+    let delay_marker = Action::new("delay_marker", &[P, M, T, C], description)
+        .require(marker(P, M, T, C))
+        .set(sent_by(P, T, leader()), TRUE);
+    let description = "a partition takes a write for verified";
+    let skip_verification =
+        Action::new("skip_verification", &[P, X], description).set(verified(P, X), TRUE);
     vec![
+        ("id-expiry", bump_unknown),
+        ("marker-order", delay_marker),
+        ("verification", skip_verification),
         ("sender", append_overtaken),
         ("transaction-log", lose_prepare),
         ("replicated-loads", load_unreplicated),

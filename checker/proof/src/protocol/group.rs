@@ -1,24 +1,28 @@
 //! The consumer group, which members with other transactional IDs share. `partition` appends and applies offset commits.
 
 use super::state::*;
+use super::version::Version;
 use crate::logic::{Action, TRUE};
 
-pub(super) fn actions() -> Vec<Action> {
+pub(super) fn actions(version: Version) -> Vec<Action> {
     vec![
-        fetch_offset(),
+        fetch_offset(version),
         other_fetch(),
         other_append(),
         other_commit(),
     ]
 }
 
-fn fetch_offset() -> Action {
+fn fetch_offset(version: Version) -> Action {
     let description = "the member that owns the input fetches the committed offset";
     let is_stable = !is_pending_offset(ANY_R) & !other_pending();
     Action::new("fetch_offset", &[T], description)
         .require(begun(T))
-        // A fetch during the commit would give the old position a new generation.
-        .assume("rewind", continues(instance(T)).implies(!flushed(held(T))))
+        // A fetch during the commit would hide that the member has lost the input partition since it read.
+        .assume(
+            "rewind",
+            continues(instance(T)).implies(!version.flushed(T)),
+        )
         .assume("one-owner", !other_position())
         .assume("stable-offsets", is_stable)
         .set(position(T, group_offset()), TRUE)

@@ -1,7 +1,8 @@
-//! Transaction version 2 for any number of instances, transactions, records and partitions.
+//! Kafka's transactions for any number of instances, transactions, records and partitions.
 //!
-//! Read `state`, then `theorems`, then the actions of `coordinator`, `producer`, `partition` and `group`. The `lemmas`
-//! need no review: the solver checks them. As in the model, a condition on `rules` is a switch for injecting a bug.
+//! Read `state`, then `theorems`, then the actions of `coordinator`, `producer`, `partition` and `group`. `tv1` has
+//! what differs under transaction version 1. The `lemmas` need no review: the solver checks them. As in the model, a condition
+//! on `rules` is a switch for injecting a bug.
 
 mod coordinator;
 mod faults;
@@ -13,6 +14,10 @@ pub(crate) mod state;
 #[cfg(test)]
 mod tests;
 mod theorems;
+mod tv1;
+mod version;
+
+pub use version::Version;
 
 use crate::logic::{Action, FALSE, Formula, Kind, Sort, Symbol, Term};
 use fencepost_spec::rules::Rules;
@@ -23,6 +28,8 @@ use std::collections::BTreeMap;
 /// The abstract protocol and its invariant, which is the conjunction of the theorems and the lemmas.
 #[derive(Debug)]
 pub struct Protocol {
+    /// The transaction version of its clients.
+    pub version: Version,
     pub(crate) actions: Vec<Action>,
     /// The theorems about states. Those about steps are the assertions of the actions.
     pub(crate) theorems: Vec<Formula>,
@@ -53,23 +60,37 @@ impl From<&Formula> for Statement {
 impl Protocol {
     /// The protocol under `rules`. It reads only some of them; a change to another can only affect refinement.
     pub fn new(rules: &Rules) -> Self {
+        let version = Version::of(rules);
+        let own = match version {
+            Version::Tv1 => tv1::actions(rules),
+            Version::Tv2 => [
+                coordinator::tv2_actions(rules),
+                vec![producer::request_commit()],
+                partition::tv2_actions(rules),
+            ]
+            .concat(),
+        };
         let mut actions = [
             coordinator::actions(rules),
-            producer::actions(),
-            partition::actions(rules),
-            group::actions(),
+            own,
+            producer::actions(version),
+            partition::actions(),
+            group::actions(version),
         ]
         .concat();
         for symbol in SYMBOLS.iter().filter(|it| it.kind == Kind::Lossy) {
+            let mut assignments = actions.iter().flat_map(|it| &it.assignments);
+            let is_used = assignments.any(|it| it.symbol == *symbol);
             // A loss that has a guard or further effects is written out.
-            if actions.iter().all(|it| it.name != loss_name(symbol)) {
+            if is_used && actions.iter().all(|it| it.name != loss_name(symbol)) {
                 actions.push(loss(symbol));
             }
         }
         Self {
+            version,
             actions,
-            theorems: theorems::of_states(),
-            lemmas: lemmas::all_lemmas(),
+            theorems: theorems::of_states(version),
+            lemmas: lemmas::all_lemmas(version),
         }
     }
 
@@ -96,7 +117,7 @@ impl Protocol {
             .iter_mut()
             .for_each(|action| action.assertions.clear());
         self.theorems.clear();
-        self.lemmas = vec![lemmas::log_record()];
+        self.lemmas = vec![lemmas::log_record(self.version)];
         self
     }
 
@@ -105,7 +126,7 @@ impl Protocol {
         let assertions = self.actions.iter().flat_map(|it| &it.assertions);
         let mut all = Vec::from_iter(assertions.chain(&self.theorems).map(Statement::from));
         all.sort_by_key(|it| (!it.name.starts_with('S'), it.name.len(), it.name));
-        // Both ways to begin the next transaction assert the same clause.
+        // All ways to begin the next transaction assert the same clause.
         all.dedup();
         all
     }
@@ -133,6 +154,12 @@ impl Protocol {
         self.actions.iter().map(definition).collect()
     }
 
+    /// Whether a guard with this text rests on one of `assumptions`.
+    pub(crate) fn assumes(&self, assumptions: &[&str], guard: &str) -> bool {
+        let mut assumed = self.actions.iter().flat_map(|it| &it.assumed);
+        assumed.any(|(name, term)| assumptions.contains(name) && term.to_string() == guard)
+    }
+
     pub(crate) fn invariant(&self) -> impl Iterator<Item = &Formula> {
         self.theorems.iter().chain(&self.lemmas)
     }
@@ -140,7 +167,9 @@ impl Protocol {
 
 /// Leads from any state to the initial one, in which the log, the network and the partitions are empty.
 pub(crate) fn initialization() -> Action {
-    let variables = [ANY_I, ANY_T, ANY_P, ANY_X, ANY_PID, ANY_R, ANY_O, ANY_C];
+    let variables = [
+        ANY_I, ANY_T, ANY_P, ANY_X, ANY_PID, ANY_R, ANY_O, ANY_C, ANY_K,
+    ];
     let symbols = SYMBOLS.iter().filter(|it| it.kind != Kind::Constant);
     let action = Action::new("initialize", &[], "the initial state");
     symbols.fold(action, |action, symbol| {
@@ -155,7 +184,7 @@ pub(crate) fn loss_name(symbol: &Symbol) -> String {
 }
 
 fn loss(symbol: &'static Symbol) -> Action {
-    let parameters = arguments(symbol, &[I, T, P, X, PID, R, O, C]);
+    let parameters = arguments(symbol, &[I, T, P, X, PID, R, O, C, K]);
     let description = "a message, a cached record or a member's position is gone";
     Action::new(&loss_name(symbol), &parameters, description)
         .set(Term::read(symbol, parameters), FALSE)

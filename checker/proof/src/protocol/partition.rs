@@ -1,19 +1,27 @@
 //! Partition leaders, including that of the offsets partition, and their consumers.
 //!
 //! They accept more than Kafka does. Sequences, the verification guard and the coordinator epoch only reject further
-//! requests, and the theorems need none of them.
+//! requests. The theorems need them only under TV1, which adds them.
 
 use super::state::*;
 use super::theorems;
+use super::version::Version;
 use crate::logic::{Action, FALSE, TRUE, Term, all, ite};
 use fencepost_spec::rules::{OpenRule, Rules};
 
-pub(super) fn actions(rules: &Rules) -> Vec<Action> {
+pub(super) fn tv2_actions(rules: &Rules) -> Vec<Action> {
+    let is_awaited = phase().is(PREPARE) & M.is(stored());
     vec![
-        append(rules),
+        append(rules, TRUE),
+        write_marker(&[P, M, T, C], rules.strict_marker_epoch),
+        replicate_marker(&[P, M, T, C, R], is_awaited),
+    ]
+}
+
+/// Those of both transaction versions.
+pub(super) fn actions() -> Vec<Action> {
+    vec![
         replicate_record(),
-        write_marker(rules),
-        replicate_marker(),
         lose_open(),
         lose_written(),
         consume(),
@@ -22,9 +30,9 @@ pub(super) fn actions(rules: &Rules) -> Vec<Action> {
     ]
 }
 
-/// Verification is skipped if some record `q` with the same producer ID and epoch is open. An offset commit covers the input
-/// from `o` to `end`, and must carry the generation in which `o` was fetched (KIP-447).
-fn append(rules: &Rules) -> Action {
+/// Verification is skipped if some record `q` with the same producer ID and epoch is open and `is_unmarked`. An offset commit
+/// covers the input from `o` to `end`, and its member must still own the input partition (KIP-447).
+pub(super) fn append(rules: &Rules, is_unmarked: Term) -> Action {
     let description = "a partition appends a record or a transactional offset commit";
     let (t, p) = (|| txn_of(R), || partition_of(R));
     let is_same_txn = match rules.produce.open_rule {
@@ -43,10 +51,10 @@ fn append(rules: &Rules) -> Action {
         .require(sent(R) & !deleted(p()))
         .require(!is_fenced(p(), writer(R)))
         .require(is_earlier_marker.implies(ANY_X.epoch().at_most(writer(R).epoch())))
-        .require(is_verified | (is_open_in(Q, p()) & is_same_txn))
+        .require(is_verified | all([is_open_in(Q, p()), is_same_txn, is_unmarked]))
         .assume("generation", is_offset().implies(position(t(), O)))
         .assume("offset-order", has_moved_on.implies(END.is(input_end(t()))))
-        .assert(theorems::s5_append())
+        .assert(theorems::s5_append(Version::of(rules)))
         .set(open(R), TRUE)
         .set(input_start(t()), ite(is_offset(), O, input_start(t())))
         .set(input_end(t()), ite(is_offset(), END, input_end(t())))
@@ -59,38 +67,40 @@ fn replicate_record() -> Action {
 }
 
 /// The marker follows every open record of its producer ID, whatever their epochs.
-fn write_marker(rules: &Rules) -> Action {
-    let is_new_enough = if rules.strict_marker_epoch {
+pub(super) fn write_marker(parameters: &[Term], needs_higher_epoch: bool) -> Action {
+    let is_new_enough = if needs_higher_epoch {
         writer(ANY_R).epoch().below(M.epoch())
     } else {
         writer(ANY_R).epoch().at_most(M.epoch())
     };
     let precedes = || is_open_in(ANY_R, P) & same_pid(writer(ANY_R), M);
     let description = "a partition appends a marker";
-    Action::new("write_marker", &[P, M, T, C], description)
+    Action::new("write_marker", parameters, description)
         .require(marker(P, M, T, C))
         .require(precedes().implies(is_new_enough))
         .assert(theorems::s4_written(precedes()))
         .set(written(P, M, T, C), TRUE)
-        .set(followed(ANY_R, M), followed(ANY_R, M) | precedes())
+        .set(followed(ANY_R, M, T), followed(ANY_R, M, T) | precedes())
 }
 
 /// `r` is a record that the marker ends, if there is any. On the offsets partition this is also the moment at which the
 /// group coordinator applies the marker.
-fn replicate_marker() -> Action {
+pub(super) fn replicate_marker(parameters: &[Term], is_awaited: Term) -> Action {
     let old = || min_epoch(P, M.pid());
-    let is_awaited = phase().is(PREPARE) & M.is(stored());
     let commits_offset = || all([C, P.is(offsets()), is_ended(R)]);
     let new_offset = ite(commits_offset(), input_end(txn_of(R)), group_offset());
     let remains = |fact: Term| fact & !is_ended(ANY_R);
     let description = "a marker is replicated";
-    Action::new("replicate_marker", &[P, M, T, C, R], description)
+    Action::new("replicate_marker", parameters, description)
         .require(written(P, M, T, C))
         .require(is_ended(ANY_R).implies(is_ended(R)))
         .assert(theorems::s4_replicated())
         .assert(theorems::exactly_once(commits_offset()))
         .set(open(ANY_R), remains(open(ANY_R)))
-        .set(followed(ANY_R, ANY_X), remains(followed(ANY_R, ANY_X)))
+        .set(
+            followed(ANY_R, ANY_X, ANY_T),
+            remains(followed(ANY_R, ANY_X, ANY_T)),
+        )
         .set(durable(ANY_R), durable(ANY_R) | is_ended(ANY_R))
         .set(committed(ANY_R), committed(ANY_R) | (is_ended(ANY_R) & C))
         .set(aborted(ANY_R), aborted(ANY_R) | (is_ended(ANY_R) & !C))
@@ -104,17 +114,17 @@ fn lose_open() -> Action {
         .require(open(R))
         .assume("clean-elections", !durable(R))
         .set(open(R), FALSE)
-        .set(followed(R, ANY_X), FALSE)
+        .set(followed(R, ANY_X, ANY_T), FALSE)
 }
 
 fn lose_written() -> Action {
     let description =
         "no copy of a marker awaits replication any more, for example after a failover";
-    let is_elsewhere = followed(ANY_R, M) & !partition_of(ANY_R).is(P);
+    let is_elsewhere = followed(ANY_R, M, T) & !partition_of(ANY_R).is(P);
     Action::new("lose_written", &[P, M, T, C], description)
         .require(written(P, M, T, C))
         .set(written(P, M, T, C), FALSE)
-        .set(followed(ANY_R, M), is_elsewhere)
+        .set(followed(ANY_R, M, T), is_elsewhere)
 }
 
 /// A record below the last stable offset is replicated and not open. The consumer drops those of aborted transactions.
@@ -139,7 +149,7 @@ fn delete_topic() -> Action {
     let facts = [
         open(ANY_R),
         durable(ANY_R),
-        followed(ANY_R, ANY_X),
+        followed(ANY_R, ANY_X, ANY_T),
         committed(ANY_R),
         aborted(ANY_R),
     ];

@@ -2,16 +2,18 @@
 
 use super::state::*;
 use super::theorems;
+use super::version::Version;
 use crate::logic::{Action, TRUE, all, ite};
 
-pub(super) fn actions() -> Vec<Action> {
+/// Those of both transaction versions.
+pub(super) fn actions(version: Version) -> Vec<Action> {
     vec![
         start(),
-        send(),
-        flush(),
-        request_commit(),
-        begin_next(),
-        continue_reading(),
+        send(version),
+        flush(version),
+        begin_next(version),
+        continue_reading(version),
+        keep_position(version),
     ]
 }
 
@@ -28,28 +30,30 @@ fn start() -> Action {
         .set(held(T), X)
 }
 
-fn send() -> Action {
+fn send(version: Version) -> Action {
     let description = "an application sends a record or an offset";
     Action::new("send", &[R, T, P], description)
         .require(!sent(R) & begun(T))
-        .assume("flush", !flushed(held(T)))
+        .assume("flush", !version.flushed(T))
         .set(sent(R), TRUE)
         .set(txn_of(R), T)
         .set(partition_of(R), P)
+        .set(sends_offset(T), sends_offset(T) | P.is(offsets()))
 }
 
 /// With acks=all, a successful response shows that the record was replicated. Its topic may have been deleted since.
-fn flush() -> Action {
+fn flush(version: Version) -> Action {
     let description = "a producer has a successful response to every send of its transaction";
     let is_own = sent(ANY_R) & txn_of(ANY_R).is(T);
     let has_succeeded = durable(ANY_R) | deleted(partition_of(ANY_R));
     Action::new("flush", &[T], description)
         .require(begun(T))
         .assume("flush", is_own.implies(has_succeeded))
-        .set(flushed(held(T)), TRUE)
+        .set(version.flushed(T), TRUE)
 }
 
-fn request_commit() -> Action {
+/// Under TV2.
+pub(super) fn request_commit() -> Action {
     let description =
         "a producer sends EndTxn to commit its transaction, or the one that it took over";
     let is_covered = ANY_X.is(held(T)) | all([is_takeover(held(T)), ANY_X.is(stored())]);
@@ -60,33 +64,48 @@ fn request_commit() -> Action {
         .set(wanted(ANY_X), wanted(ANY_X) | is_covered)
 }
 
-fn begin_next() -> Action {
-    let description = "an instance receives its EndTxn response and begins the next transaction";
-    next_transaction(Action::new("begin_next", &[T, U, X, C], description))
+fn begin_next(version: Version) -> Action {
+    let description =
+        "an instance has a response to EndTxn or an epoch bump, and begins the next transaction";
+    next_transaction(
+        version,
+        Action::new("begin_next", &[T, U, X, C], description),
+    )
 }
 
 /// `t` read from `o`, and `r` is its offset commit. EndTxn responds before the markers are written, so `r` may still be pending.
-/// After an abort or a rebalance, the application takes `begin_next` and `fetch_offset` instead.
-fn continue_reading() -> Action {
+/// After losing the input partition, the application takes `begin_next` and `fetch_offset` instead.
+fn continue_reading(version: Version) -> Action {
     let description =
         "an instance begins the next transaction at its own position, without an OffsetFetch";
-    next_transaction(Action::new(
-        "continue_reading",
-        &[T, U, X, C, R, O],
-        description,
-    ))
-    .require(continues(instance(T)) & is_offset_of(R, T))
-    .assume("rewind", C & position(T, O))
-    .set(position(U, input_end(T)), TRUE)
-    .set(carried(), ite(open(R), R, carried()))
+    let action = Action::new("continue_reading", &[T, U, X, C, R, O], description);
+    next_transaction(version, action)
+        .require(continues(instance(T)) & is_offset_of(R, T))
+        .assume("rewind", C & position(T, O))
+        .set(position(U, input_end(T)), TRUE)
+        .set(carried(), ite(open(R), R, carried()))
 }
 
-fn next_transaction(action: Action) -> Action {
+/// `t` has left this input partition alone, or has aborted without ever requesting a commit. After a commit with an unknown
+/// outcome, only the group knows the offset. So it does after a takeover.
+fn keep_position(version: Version) -> Action {
+    let description =
+        "an instance begins the next transaction where the last one began, without an OffsetFetch";
+    let may_have_moved = sends_offset(T) & version.commit_requested(T);
+    let action = Action::new("keep_position", &[T, U, X, C, O], description);
+    next_transaction(version, action)
+        .require(continues(instance(T)))
+        .assume("rewind", position(T, O) & !may_have_moved)
+        .assume("rewind", !version.with_takeover(keeps(instance(T))))
+        .set(position(U, O), TRUE)
+}
+
+fn next_transaction(version: Version, action: Action) -> Action {
     let is_current = ite(ANY_T.is(U), TRUE, current(ANY_T) & !ANY_T.is(T));
     action
         .assume("clients", end_response(T, X, C))
         .require(current(T) & !begun(U))
-        .assert(theorems::s8_increase())
+        .assert(theorems::s8_increase(version))
         .set(acknowledged(T), C)
         .set(begun(U), TRUE)
         .set(current(ANY_T), is_current)

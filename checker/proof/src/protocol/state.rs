@@ -44,6 +44,10 @@ state! {
     State has_next() -> Bool as HAS_NEXT;
     /// NextProducerId and NextProducerEpoch.
     State next() -> IdAndEpoch as NEXT;
+    /// Whether the coordinator knows LastProducerEpoch. Kafka 4.4.0 does not log it.
+    Lossy has_last() -> Bool as HAS_LAST;
+    /// LastProducerEpoch, by which it recognizes the retry of an epoch bump.
+    State last_epoch() -> Epoch as LAST_EPOCH;
     /// The partitions of the transaction.
     State member(p: Partition) -> Bool as MEMBER;
     /// The transaction that the record is about, in Ongoing and Prepare.
@@ -52,13 +56,14 @@ state! {
     State taken(pid: ProducerId) -> Bool as TAKEN;
 
     // What a coordinator has sent, or could still send from its cache. A deposed coordinator may keep any past record
-    // forever, and a message may arrive any number of times, so retries and failovers need no actions.
+    // forever, and a message may arrive any number of times, so retries need no actions, and neither do TV2's failovers.
 
     /// A successful InitProducerId response.
     Lossy init_response(i: Instance, x: IdAndEpoch) -> Bool as INIT_RESPONSE;
-    /// A successful EndTxn response, with the producer ID and epoch for the next transaction.
+    /// A successful response to EndTxn or to an epoch bump, with the producer ID and epoch for the next transaction. It
+    /// acknowledges a commit if `c`.
     Lossy end_response(t: Txn, x: IdAndEpoch, c: Bool) -> Bool as END_RESPONSE;
-    /// A successful AddPartitionsToTxn response to the partition's leader.
+    /// A successful AddPartitionsToTxn response to the partition's leader. Under TV1, its verification guard is still valid.
     Lossy verified(p: Partition, x: IdAndEpoch) -> Bool as VERIFIED;
     /// A WriteTxnMarkers request for transaction `t`.
     Lossy marker(p: Partition, m: IdAndEpoch, t: Txn, c: Bool) -> Bool as MARKER;
@@ -73,8 +78,8 @@ state! {
     Lossy open(r: Record) -> Bool as OPEN;
     /// The record is replicated. Compaction may have removed it since, if it was aborted.
     State durable(r: Record) -> Bool as DURABLE;
-    /// The order of the log: an unreplicated marker `m` follows the open record, and has its producer ID.
-    State followed(r: Record, m: IdAndEpoch) -> Bool as FOLLOWED;
+    /// The order of the log: an unreplicated marker `m` for `t` follows the open record, and has its producer ID.
+    State followed(r: Record, m: IdAndEpoch, t: Txn) -> Bool as FOLLOWED;
     /// A replicated commit marker has ended the record.
     State committed(r: Record) -> Bool as COMMITTED;
     /// A replicated abort marker has ended the record, so the index of aborted transactions covers it.
@@ -88,7 +93,7 @@ state! {
     /// A read_committed consumer passes the record, and delivers it if `c`.
     Lossy consumed(r: Record, c: Bool) -> Bool as CONSUMED;
 
-    // One input partition of a consumer group. A rebalance is the loss of every position.
+    // One input partition of a consumer group. A rebalance loses a position only if it takes that partition from the member.
 
     /// The partition of `__consumer_offsets` that stores its offset.
     Constant offsets() -> Partition as OFFSETS;
@@ -96,11 +101,13 @@ state! {
     State group_offset() -> Offset as GROUP_OFFSET;
     /// The instance's application may continue from its own position after a commit, without fetching the offset.
     Constant continues(i: Instance) -> Bool as CONTINUES;
-    /// The transaction reads from `o` as a member of the current generation.
+    /// The transaction reads from `o`, and its member has owned the input partition ever since it fetched an offset.
     Lossy position(t: Txn, o: Offset) -> Bool as POSITION;
+    /// The transaction has sent an offset commit for the input partition.
+    State sends_offset(t: Txn) -> Bool as SENDS_OFFSET;
     /// The offset in the transaction's last offset commit.
     State input_end(t: Txn) -> Offset as INPUT_END;
-    /// A member with another transactional ID has fetched the offset in the current generation.
+    /// A member with another transactional ID owns the input partition, and has fetched the offset.
     Lossy other_position() -> Bool as OTHER_POSITION;
     /// Such a member has a pending offset.
     Lossy other_pending() -> Bool as OTHER_PENDING;
@@ -111,7 +118,7 @@ state! {
     Constant keeps(i: Instance) -> Bool as KEEPS;
     /// The instance has received its first producer ID and epoch.
     State started(i: Instance) -> Bool as STARTED;
-    /// An instance begins a transaction whenever it receives a producer ID and epoch.
+    /// An instance begins a transaction whenever InitProducerId or EndTxn succeeds.
     State begun(t: Txn) -> Bool as BEGUN;
     /// The transaction is its instance's latest.
     State current(t: Txn) -> Bool as CURRENT;
@@ -134,6 +141,31 @@ state! {
     State commit_requested(x: IdAndEpoch) -> Bool as COMMIT_REQUESTED;
     /// Its commitTransaction has returned successfully.
     State acknowledged(t: Txn) -> Bool as ACKNOWLEDGED;
+
+    // TV1 only.
+
+    /// The coordinator that leads the transaction log.
+    State leader() -> Coordinator as LEADER;
+    /// A coordinator's coordinator epoch.
+    Constant coordinator_epoch(k: Coordinator) -> Time as COORDINATOR_EPOCH;
+    /// The coordinator has sent, or could still send, the transaction's marker to the partition.
+    Lossy sent_by(p: Partition, t: Txn, k: Coordinator) -> Bool as SENT_BY;
+    /// The partition's log has that marker, not yet replicated.
+    Lossy written_by(p: Partition, t: Txn, k: Coordinator) -> Bool as WRITTEN_BY;
+    /// The coordinator epoch of the last replicated marker. The leader and its successors reject markers below it.
+    State min_coordinator_epoch(p: Partition, pid: ProducerId) -> Time as MIN_COORDINATOR_EPOCH;
+    /// The partition belongs to `__consumer_offsets`, so its records have no sequence numbers.
+    Constant stores_offsets(p: Partition) -> Bool as STORES_OFFSETS;
+    /// An AddPartitionsToTxn or AddOffsetsToTxn of the transaction has succeeded.
+    Lossy added(t: Txn) -> Bool as ADDED;
+    /// The transaction has sent EndTxn.
+    State ending(t: Txn) -> Bool as ENDING;
+    /// As `flushed`.
+    State txn_flushed(t: Txn) -> Bool as TXN_FLUSHED;
+    /// As `commit_requested`.
+    State txn_commit_requested(t: Txn) -> Bool as TXN_COMMIT_REQUESTED;
+    /// As `decided`.
+    History txn_decided(t: Txn, c: Bool) -> Bool as TXN_DECIDED;
 
     // History.
 
@@ -175,6 +207,8 @@ pub(crate) const Q: Term = Term::variable("q", Sort::Record);
 pub(crate) const O: Term = Term::variable("o", Sort::Offset);
 pub(crate) const END: Term = Term::variable("end", Sort::Offset);
 pub(crate) const C: Term = Term::variable("commit", Sort::Bool);
+pub(crate) const K: Term = Term::variable("k", Sort::Coordinator);
+pub(crate) const RESETS: Term = Term::variable("resets", Sort::Bool);
 
 // Universally quantified variables.
 pub(crate) const ANY_I: Term = Term::variable("I", Sort::Instance);
@@ -188,6 +222,7 @@ pub(crate) const ANY_R: Term = Term::variable("R", Sort::Record);
 pub(crate) const ANY_Q: Term = Term::variable("Q", Sort::Record);
 pub(crate) const ANY_O: Term = Term::variable("O", Sort::Offset);
 pub(crate) const ANY_C: Term = Term::variable("COMMIT", Sort::Bool);
+pub(crate) const ANY_K: Term = Term::variable("K", Sort::Coordinator);
 
 pub(crate) const ABSENT: Term = Term::Literal(Sort::Phase, 0);
 pub(crate) const EMPTY: Term = Term::Literal(Sort::Phase, 1);
@@ -251,14 +286,35 @@ pub(crate) fn is_pending_offset(r: Term) -> Term {
     is_open_in(r, offsets())
 }
 
-/// The replication of marker `m` on partition `p` ends the record.
+/// The replication of marker `m` for `t` on partition `p` ends the record.
 pub(crate) fn is_ended(r: Term) -> Term {
-    followed(r.clone(), M) & partition_of(r).is(P)
+    followed(r.clone(), M, T) & partition_of(r).is(P)
 }
 
 /// A replicated marker has raised the partition's epoch above `x`.
 pub(crate) fn is_fenced(p: Term, x: Term) -> Term {
     x.clone().epoch().below(min_epoch(p, x.pid()))
+}
+
+/// A replicated marker has raised the partition's coordinator epoch for this producer ID above that of `k`.
+pub(crate) fn is_deposed(p: Term, pid: Term, k: Term) -> Term {
+    coordinator_epoch(k).below(min_coordinator_epoch(p, pid))
+}
+
+/// A transaction that holds `x` can still be decided, as far as the record shows.
+pub(crate) fn is_current(x: Term) -> Term {
+    (!phase().is(ABSENT) & x.clone().is(latest())) | (phase().is(ONGOING) & x.is(stored()))
+}
+
+/// InitProducerId accepts the producer ID of `x`: it is the record's, or the previous one at its last epoch.
+pub(crate) fn is_known(x: Term) -> Term {
+    let was_rotated = x.clone().pid().is(prev_pid()) & EXHAUSTED.at_most(x.clone().epoch());
+    same_pid(x, latest()) | was_rotated
+}
+
+/// InitProducerId with `x` counts as the retry of an epoch bump.
+pub(crate) fn is_bump_retry(x: Term) -> Term {
+    all([has_last(), is_known(x.clone()), x.epoch().is(last_epoch())])
 }
 
 /// The producer ID and epoch that the log issued last.

@@ -4,8 +4,8 @@ use super::*;
 use crate::assumptions;
 use std::collections::BTreeSet;
 
-fn protocol() -> Protocol {
-    Protocol::new(&assumptions::rules(None))
+fn protocols() -> [Protocol; 2] {
+    [Version::Tv1, Version::Tv2].map(|version| Protocol::new(&assumptions::rules(version, None)))
 }
 
 fn reads_history(term: &Term) -> bool {
@@ -16,7 +16,7 @@ fn reads_history(term: &Term) -> bool {
 
 #[test]
 fn history_influences_only_history() {
-    for action in protocol().actions {
+    for action in protocols().into_iter().flat_map(|it| it.actions) {
         assert!(!action.guards.iter().any(reads_history), "{}", action.name);
         for it in &action.assignments {
             let depends = it.arguments.iter().chain([&it.value]).any(reads_history);
@@ -28,12 +28,16 @@ fn history_influences_only_history() {
 
 #[test]
 fn only_bool_and_uninterpreted_sorts_are_quantified() {
-    let protocol = protocol();
-    let invariant = protocol.invariant().map(|it| it.body.free_variables(&[]));
-    let guards = protocol.actions.iter().flat_map(|action| {
-        let guards = action.guards.iter();
-        guards.map(|it| it.free_variables(&action.parameters))
-    });
+    let protocols = protocols();
+    let invariant = protocols.iter().flat_map(Protocol::invariant);
+    let invariant = invariant.map(|it| it.body.free_variables(&[]));
+    let guards = protocols
+        .iter()
+        .flat_map(|it| &it.actions)
+        .flat_map(|action| {
+            let guards = action.guards.iter();
+            guards.map(|it| it.free_variables(&action.parameters))
+        });
     for variable in invariant.chain(guards).flatten() {
         let is_uninterpreted = Sort::UNINTERPRETED.contains(&variable.sort);
         assert!(
@@ -70,16 +74,31 @@ fn no_symbol_has_two_arguments_of_one_sort() {
 
 #[test]
 fn the_theorems_are_the_properties_and_exactly_once_offsets() {
-    let mut names = Vec::from_iter(protocol().theorems().iter().map(|it| it.name));
-    names.dedup();
-    assert_eq!(names.pop(), Some("EO"));
-    assert_eq!(names, crate::refinement::PROPERTIES.map(|it| it.name()));
+    for protocol in protocols() {
+        let mut names = Vec::from_iter(protocol.theorems().iter().map(|it| it.name));
+        names.dedup();
+        assert_eq!(names.pop(), Some("EO"));
+        assert_eq!(names, crate::refinement::PROPERTIES.map(|it| it.name()));
+    }
+}
+
+/// The solver is asked only about the formulas that an action affects.
+#[test]
+fn the_initial_state_has_an_obligation_for_every_formula() {
+    for formula in protocols().iter().flat_map(Protocol::invariant) {
+        assert!(initialization().affects(&formula.body), "{}", formula.name);
+    }
 }
 
 #[test]
 fn every_assumption_that_the_protocol_names_is_listed() {
-    let guards = protocol().actions.into_iter().flat_map(|it| it.assumed);
-    let ruled_out = faults::actions().into_iter().map(|(name, _)| name);
-    let named = BTreeSet::from_iter(guards.map(|(name, _)| name).chain(ruled_out));
+    let mut named = BTreeSet::from_iter(faults::actions().into_iter().map(|(name, _)| name));
+    for protocol in protocols() {
+        for (name, _) in protocol.actions.iter().flat_map(|it| &it.assumed) {
+            let only = assumptions::only_version(name);
+            assert!(only.is_none_or(|it| it == protocol.version), "{name}");
+            named.insert(*name);
+        }
+    }
     assert_eq!(named, BTreeSet::from(assumptions::NAMES));
 }

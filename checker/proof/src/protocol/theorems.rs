@@ -4,6 +4,7 @@
 //! A clause about a step is an assertion of its action, and mentions that action's parameters.
 
 use super::state::*;
+use super::version::Version;
 use crate::logic::{Formula, TRUE, Term, all, any};
 
 /// For `consume(r, commit)`.
@@ -44,42 +45,47 @@ pub(super) fn exactly_once(commits_offset: Term) -> Formula {
 }
 
 /// For `append(r, q, o, end)`.
-pub(super) fn s5_append() -> Formula {
+pub(super) fn s5_append(version: Version) -> Formula {
     let was_taken_over = all([keeps(ANY_I), is_active(), txn().is(txn_of(R))]);
     Formula::new(
         "S5",
         "Once a newer instance has its producer ID and epoch, no record or offset of an older one is appended, \
          except to a transaction that the newer one took over.",
-        is_newer(ANY_I, instance(txn_of(R))).implies(was_taken_over),
+        is_newer(ANY_I, instance(txn_of(R))).implies(version.with_takeover(was_taken_over)),
     )
 }
 
 /// For `end_txn`, which decides the transaction `ended`.
-pub(super) fn s5_decision(ended: Term) -> Formula {
+pub(super) fn s5_decision(version: Version, ended: Term) -> Formula {
     Formula::new(
         "S5",
         "Once a newer instance has its producer ID and epoch, no transaction of an older one is committed, \
          unless the newer one took it over.",
-        is_newer(ANY_I, instance(ended)).implies(keeps(ANY_I)),
+        is_newer(ANY_I, instance(ended)).implies(version.with_takeover(keeps(ANY_I))),
     )
 }
 
 /// For `begin_next(t, u, x, commit)`.
-pub(super) fn s8_increase() -> Formula {
+pub(super) fn s8_increase(version: Version) -> Formula {
     let is_earlier = all([
         begun(ANY_T),
         instance(ANY_T).is(instance(T)),
         same_pid(held(ANY_T), X),
     ]);
+    let is_higher = is_earlier.implies(held(ANY_T).epoch().below(X.epoch()));
     Formula::new(
         "S8",
         "An instance receives only epochs above all that it has held under the same producer ID.",
-        is_earlier.implies(held(ANY_T).epoch().below(X.epoch())),
+        match version {
+            // TV1's EndTxn returns no epoch, so the instance keeps its own.
+            Version::Tv1 => X.is(held(T)) | is_higher,
+            Version::Tv2 => is_higher,
+        },
     )
 }
 
 /// The clauses about a single state.
-pub(super) fn of_states() -> Vec<Formula> {
+pub(super) fn of_states(version: Version) -> Vec<Formula> {
     let is_held = |x: Term| begun(ANY_T) & held(ANY_T).is(x);
     let is_sibling = all([
         committed(ANY_Q),
@@ -96,12 +102,12 @@ pub(super) fn of_states() -> Vec<Formula> {
         Formula::new(
             "S2",
             "A record or offset is committed only at the request of its application, or of one that took its transaction over.",
-            committed(ANY_R).implies(wanted(writer(ANY_R))),
+            committed(ANY_R).implies(version.wanted(txn_of(ANY_R))),
         ),
         Formula::new(
             "S2",
             "A read_committed consumer receives only such records.",
-            consumed(ANY_R, TRUE).implies(sent(ANY_R) & wanted(writer(ANY_R))),
+            consumed(ANY_R, TRUE).implies(sent(ANY_R) & version.wanted(txn_of(ANY_R))),
         ),
         Formula::new(
             "S3",

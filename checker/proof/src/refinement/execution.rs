@@ -5,7 +5,7 @@ use super::values::text;
 use super::witness::Step;
 use crate::logic::{Fact, Formula, Kind, Rejected, Sort, Structure, Symbol, Value};
 use crate::protocol::state::*;
-use crate::protocol::{Protocol, Statement, loss_name};
+use crate::protocol::{Protocol, Statement, Version, loss_name};
 use serde::Serialize;
 
 /// Why the abstract protocol cannot follow a transition.
@@ -197,7 +197,7 @@ impl<'a> Execution<'a> {
             self.step("other_commit", &[offset])?;
         }
         for fact in self.missing(target, END_RESPONSE) {
-            self.retry_end_txn(fact.arguments[0], fact.arguments[1], fact.arguments[2]);
+            self.retry(fact.arguments[0], fact.arguments[1], fact.arguments[2]);
         }
         self.applications(target)?;
         for fact in self.surplus(target) {
@@ -205,11 +205,17 @@ impl<'a> Execution<'a> {
                 self.take(&Step::new(loss_name(symbol_of(&fact)), arguments_of(&fact)))?;
             }
         }
-        for fact in [self.surplus(target), self.missing(target, MIN_EPOCH)].concat() {
-            let [p, id, ..] = fact.arguments;
-            let epoch = value_in(target, MIN_EPOCH, &[p, id]);
-            if symbol_of(&fact) == MIN_EPOCH && self.state.get(MIN_EPOCH, &[p, id]) != epoch {
-                self.take(&Step::new("reset_producer_state", &[p, id, epoch]))?;
+        let surplus = self.surplus(target);
+        for (symbol, action) in [
+            (MIN_EPOCH, "reset_producer_state"),
+            (MIN_COORDINATOR_EPOCH, "reset_coordinator_epoch"),
+        ] {
+            for fact in of(&surplus, symbol).chain(of(target, symbol)) {
+                let [p, id, ..] = fact.arguments;
+                let epoch = value_in(target, symbol, &[p, id]);
+                if self.state.get(symbol, &[p, id]) != epoch {
+                    self.step(action, &[p, id, epoch])?;
+                }
             }
         }
         self.compare(target)
@@ -249,6 +255,15 @@ impl<'a> Execution<'a> {
                 [TXN_OF, PARTITION_OF].map(|it| value_in(target, it, arguments_of(&fact)));
             self.step("send", &[fact.arguments[0], txn, p])?;
         }
+        for (symbol, action) in [
+            (TXN_FLUSHED, "flush"),
+            (ENDING, "request_end"),
+            (TXN_COMMIT_REQUESTED, "request_commit"),
+        ] {
+            for fact in self.missing(target, symbol) {
+                self.step(action, arguments_of(&fact))?;
+            }
+        }
         for (symbol, action) in [(FLUSHED, "flush"), (COMMIT_REQUESTED, "request_commit")] {
             for fact in self.missing(target, symbol) {
                 let holder = of(target, HELD).find(|it| it.value == fact.arguments[0]);
@@ -259,13 +274,14 @@ impl<'a> Execution<'a> {
     }
 
     /// Produces the response from some cached record. If none allows it, the caller finds it missing.
-    fn retry_end_txn(&mut self, txn: Value, response: Value, commits: Value) {
-        let records = Vec::from_iter(of(self.state.facts(), CACHED_COMPLETE).copied());
-        for record in records {
-            let step = Step::new(
-                "retry_end_txn",
-                &[txn, response, record.arguments[1], commits],
-            );
+    fn retry(&mut self, txn: Value, response: Value, commits: Value) {
+        let records = of(self.state.facts(), CACHED_COMPLETE);
+        let retries = records
+            .map(|it| Step::new("retry_end_txn", &[txn, response, it.arguments[1], commits]));
+        // The model's TV2 client never bumps its epoch.
+        let bump = (self.protocol.version == Version::Tv1)
+            .then(|| Step::new("retry_bump", &[txn, self.state.get(PREV_PID, &[]), 0]));
+        for step in Vec::from_iter(retries.chain(bump)) {
             if self.state.get(END_RESPONSE, &[txn, response, commits]) != 0
                 || self.take(&step).is_ok()
             {
@@ -281,7 +297,7 @@ impl<'a> Execution<'a> {
         }
         // Some scenarios deliver a response in the step that sends it.
         let commits = value_in(target, ACKNOWLEDGED, &[txn - 1]);
-        self.retry_end_txn(txn - 1, held, commits);
+        self.retry(txn - 1, held, commits);
         let arguments = [txn - 1, txn, held, commits];
         // No OffsetFetch is handled in the step that begins its transaction, so a position was carried over.
         let position = |facts, txn| of(facts, POSITION).find(|it| it.arguments[0] == txn);

@@ -137,11 +137,10 @@ fn breadth_first(
                 continue;
             }
             is_terminal = false;
-            if assumptions::excludes(action) {
+            if assumptions::excludes(&state, action) {
                 counts.excluded += 1;
                 continue;
             }
-            counts.transitions += 1;
             let edge = Edge { parent, candidate };
             let failure = |mismatch| Failure {
                 trace: trace(world, &edges, edge),
@@ -150,6 +149,14 @@ fn breadth_first(
             let fingerprint = Fingerprint::of(&next);
             let known = images.get(&fingerprint).copied();
             let followed = simulation.follow((&state, image), (&next, known));
+            if followed
+                .as_ref()
+                .is_err_and(|it| simulation.is_out_of_order(it))
+            {
+                counts.excluded += 1;
+                continue;
+            }
+            counts.transitions += 1;
             let next_image = followed.map_err(failure)?;
             if known.is_none() {
                 agrees_with_the_theorems(properties::violated(world, &next)).map_err(failure)?;

@@ -6,6 +6,7 @@
 use super::execution::{self, Execution, Mismatch};
 use super::mapping::Mapping;
 use super::witness::{self, Step};
+use crate::assumptions;
 use crate::logic::{Fact, Structure};
 use crate::protocol::Protocol;
 use fencepost_search::Fingerprint;
@@ -58,6 +59,12 @@ impl<'a> Simulation<'a> {
         self.images.iter().map(|(_, state)| state)
     }
 
+    /// Whether the abstract protocol cannot follow only because a late request acts on a later transaction.
+    pub(super) fn is_out_of_order(&self, mismatch: &Mismatch) -> bool {
+        let ordering = assumptions::ordering(&self.mapping.world.rules);
+        matches!(mismatch, Mismatch::Guard { guard, .. } if self.protocol.assumes(ordering, guard))
+    }
+
     /// Follows a transition from a state with image `from`, and returns the image of `after`. The caller passes it as
     /// `known` if it has seen that state.
     pub(super) fn follow(
@@ -75,11 +82,11 @@ impl<'a> Simulation<'a> {
         });
         let to = known.unwrap_or(self.images.len() as ImageId);
         let stutters = to == from && self.steps.is_empty();
-        if stutters
-            || !self
-                .followed
-                .insert(Fingerprint::of(&(from, &self.steps, to)))
-        {
+        if stutters {
+            return Ok(to);
+        }
+        let transition = Fingerprint::of(&(from, &self.steps, to));
+        if self.followed.contains(&transition) {
             return Ok(to);
         }
         let mut execution = Execution {
@@ -89,6 +96,7 @@ impl<'a> Simulation<'a> {
         };
         let target = known.map_or(&self.facts, |it| &self.images[it as usize].0);
         execution.follow(&self.steps, target)?;
+        self.followed.insert(transition);
         self.taken.extend(&execution.taken);
         if known.is_none() {
             execution.check_theorems()?;

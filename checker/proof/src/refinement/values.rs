@@ -1,7 +1,7 @@
 //! The model's instances, transactions, records and producer IDs as values of the abstract sorts.
 
 use crate::logic::{PHASES, Sort, Value, pair};
-use fencepost_spec::client::{Item, Outcome, Producer};
+use fencepost_spec::client::{Item, Outcome, Phase, Producer};
 use fencepost_spec::partition::Record;
 use fencepost_spec::types::*;
 use fencepost_spec::world::{Seed, State, World};
@@ -20,7 +20,7 @@ pub(super) fn of_identity(identity: Identity) -> Value {
     pair(identity.producer_id.0, identity.producer_epoch.0)
 }
 
-/// The transaction that an instance begins with its `nth` producer ID and epoch.
+/// An instance's `nth` transaction. Under TV2, it has the instance's `nth` producer ID and epoch.
 pub(super) fn nth_txn(index: ProducerIndex, nth: usize) -> Value {
     of_instance(index) * TXNS + nth as Value
 }
@@ -81,7 +81,10 @@ pub(super) fn of_record(
     let is_offset = partition.0 == world.scenario.partitions;
     // The records of one input have equal payloads.
     let item = if is_offset || world.scenario.workloads[usize::from(index.0)].inputs > 0 {
-        items.nth(record.sequence.0 as usize)
+        // Under TV1 the sequence continues from the previous transaction.
+        let mut log = state.partitions[usize::from(partition.0)].log.iter();
+        let first = log.find(|it| it.ghost == record.ghost && is_tv1(world));
+        items.nth((record.sequence.0 - first.map_or(0, |it| it.sequence.0)) as usize)
     } else {
         items.find(|item| item + 1 == usize::from(record.payload.0))
     };
@@ -90,8 +93,15 @@ pub(super) fn of_record(
     })
 }
 
-/// Every producer ID and epoch that an instance has held, oldest first.
-pub(super) fn held_by(world: &World, producer: &Producer) -> impl Iterator<Item = Identity> {
+pub(super) fn is_tv1(world: &World) -> bool {
+    world.rules.transaction_version == TransactionVersion::Tv1
+}
+
+/// The producer ID and epoch of each transaction that an instance has begun, oldest first.
+pub(super) fn held_by(world: &World, state: &State, producer: &Producer) -> List<Identity, 6> {
+    if is_tv1(world) {
+        return held_under_tv1(world, state, producer);
+    }
     let seeded = match world.scenario.seed {
         Seed::TakenOver { ongoing, .. } if producer.index == ProducerIndex(0) => Some(ongoing),
         _ => None,
@@ -101,15 +111,40 @@ pub(super) fn held_by(world: &World, producer: &Producer) -> impl Iterator<Item 
         let epochs = range.first.0..=range.last.0;
         epochs.map(move |epoch| Identity::new(range.producer_id, ProducerEpoch(epoch)))
     });
-    seeded.into_iter().chain(held).take(TXNS as usize)
+    seeded.into_iter().chain(held).take(TXNS as usize).collect()
 }
 
-pub(super) fn current_txn(world: &World, producer: &Producer) -> Value {
-    let count = held_by(world, producer).count();
+/// The instance knows only its first and its latest. The logs show those in between.
+fn held_under_tv1(world: &World, state: &State, producer: &Producer) -> List<Identity, 6> {
+    let (Some(first), Some(latest)) = (producer.first_identity, producer.identity) else {
+        return List::new();
+    };
+    let last = producer.txn - u8::from(producer.phase == Phase::Bumping);
+    let scripted = world.scenario.workloads[usize::from(producer.index.0)].transactions;
+    let held = |nth: u8| {
+        if nth == 0 {
+            return first;
+        }
+        if nth == last || nth + 1 == scripted {
+            return latest;
+        }
+        let decisions = state.log.committed.iter().flatten();
+        let records = state.partitions.iter().flat_map(|it| &it.log);
+        let mut traces = records
+            .map(|it| (it.ghost, it.identity))
+            .chain(decisions.map(|it| (it.ghost, it.identity())));
+        let ghost = Ghost::of(producer.index, nth, world.scenario.ghost_key);
+        traces.find(|it| it.0 == ghost).map_or(latest, |it| it.1)
+    };
+    (0..=last).map(held).collect()
+}
+
+pub(super) fn current_txn(world: &World, state: &State, producer: &Producer) -> Value {
+    let count = held_by(world, state, producer).len();
     nth_txn(producer.index, count.saturating_sub(1))
 }
 
-/// A value as traces write it. `P#1` is the transaction that instance P begins with its second producer ID and epoch,
+/// A value as traces write it. `P#1` is the second transaction of instance P,
 /// and `P#1.0` is the record that the first item of its script sends.
 pub(crate) fn text(sort: Sort, value: Value) -> String {
     match sort {
@@ -123,7 +158,9 @@ pub(crate) fn text(sort: Sort, value: Value) -> String {
         Sort::IdAndEpoch => format!("{}/{}", value >> 16, value as i16),
         Sort::Bool => (value != 0).to_string(),
         Sort::Phase => PHASES[value as usize].to_owned(),
-        Sort::Offset | Sort::ProducerId | Sort::Epoch | Sort::Time => value.to_string(),
+        Sort::Offset | Sort::ProducerId | Sort::Coordinator | Sort::Epoch | Sort::Time => {
+            value.to_string()
+        }
     }
 }
 

@@ -3,12 +3,15 @@
 //! Every record that a partition appends and every marker that takes effect has an action here, even if the abstract state
 //! does not change, so that its assertions apply. Otherwise these are only guesses, which the evaluator verifies.
 
-use super::mapping::{Mapping, is_marker};
-use super::values::{current_txn, held_by, nth_txn, of_ghost, of_identity, of_instance, of_record};
+use super::mapping::{Mapping, is_marker, of_coordinator};
+use super::values::{
+    current_txn, held_by, is_tv1, nth_txn, of_ghost, of_identity, of_instance, of_record,
+};
 use crate::logic::Value;
+use fencepost_spec::client::{Outcome, Producer};
 use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
 use fencepost_spec::partition::{Partition, Record, RecordKind};
-use fencepost_spec::types::TransactionResult;
+use fencepost_spec::types::{Identity, TransactionResult};
 use fencepost_spec::world::State;
 use std::borrow::Cow;
 
@@ -31,6 +34,9 @@ impl Step {
 /// Replaces `steps` with those of the transition from `before` to `after`.
 pub(super) fn appends(of: &Mapping<'_>, before: &State, after: &State, steps: &mut Vec<Step>) {
     steps.clear();
+    if is_tv1(of.world) && after.log.epoch != before.log.epoch {
+        steps.push(Step::new("elect", &[after.log.epoch.0.into()]));
+    }
     let record = &after.log.committed[of.index()];
     if *record != before.log.committed[of.index()] {
         steps.extend(log_step(of, before, record.as_ref()));
@@ -68,8 +74,21 @@ fn log_step(of: &Mapping<'_>, before: &State, new: Option<&TransactionMetadata>)
     let Stage::Appending(then) = before.leader()?.slots[of.index()].pending?.stage else {
         return None;
     };
-    let (stored, next) = (of_identity(new.identity()), new.next.map_or(0, of_identity));
+    let (stored, next) = (of_identity(new.identity()), new.next.map(of_identity));
+    let next = next.unwrap_or(stored);
+    let commits = new.state == TransactionState::PrepareCommit;
+    let is_tv1 = is_tv1(of.world);
     Some(match then {
+        Then::AnswerInit { correlation, .. } if is_tv1 && new.last_producer_epoch.is_some() => {
+            let sender = &before.producers[usize::from(correlation.producer.0)];
+            let has_epoch =
+                |_, held: Identity| Some(held.producer_epoch) == new.last_producer_epoch;
+            let txn = last_txn(of, before, sender, has_epoch);
+            if old?.identity() != new.identity() {
+                return Some(Step::new("bump_epoch", &[txn, stored]));
+            }
+            Step::new("retry_bump", &[txn, new.prev_producer_id.0.into(), 1])
+        }
         Then::AnswerInit {
             correlation,
             ongoing,
@@ -85,20 +104,48 @@ fn log_step(of: &Mapping<'_>, before: &State, new: Option<&TransactionMetadata>)
             let txn = of_ghost(of.world, before, new.ghost);
             Step::new("add_partition", &[partition.0.into(), txn])
         }
+        Then::AnswerAdd { .. } => {
+            let known = old?.partitions;
+            let partition = new.partitions.iter().find(|it| !known.contains(*it))?;
+            let txn = of_ghost(of.world, before, new.ghost);
+            Step::new("add_partition", &[partition.0.into(), txn])
+        }
+        // A late request that the current transaction has sent too counts as that one's.
+        Then::AnswerEnd { correlation, .. } if is_tv1 => {
+            let sender = &before.producers[usize::from(correlation.producer.0)];
+            let has_sent = |nth: usize| match sender.outcome.get(nth) {
+                None | Some(Outcome::Open) => false,
+                Some(Outcome::AbortAsked | Outcome::AbortTold) => !commits,
+                Some(_) => true,
+            };
+            let fits = |nth, held| held == new.identity() && has_sent(nth);
+            let txn = last_txn(of, before, sender, fits);
+            Step::new("end_txn", &[txn, commits.into()])
+        }
         Then::AnswerEnd { correlation, .. } => {
             let sender = &before.producers[usize::from(correlation.producer.0)];
             let expected = old?.client_identity();
-            let nth = held_by(of.world, sender).position(|it| it == expected);
-            let txn = nth.map_or(current_txn(of.world, sender), |it| {
-                nth_txn(sender.index, it)
-            });
-            let commits = new.state == TransactionState::PrepareCommit;
+            let txn = last_txn(of, before, sender, |_, held| held == expected);
             Step::new("end_txn", &[txn, stored, next, commits.into()])
         }
         Then::Fence { .. } => Step::new("fence", &[stored, next]),
         Then::Timeout => Step::new("time_out", &[stored, next]),
         Then::Complete => Step::new("complete", &[]),
-        Then::AnswerAdd { .. } | Then::Expire | Then::Nothing => return None,
+        Then::Expire | Then::Nothing => return None,
+    })
+}
+
+/// The last transaction of `sender` whose number, producer ID and epoch fit, or else its current one.
+fn last_txn(
+    of: &Mapping<'_>,
+    state: &State,
+    sender: &Producer,
+    fits: impl Fn(usize, Identity) -> bool,
+) -> Value {
+    let held = held_by(of.world, state, sender);
+    let nth = (0..held.len()).rfind(|nth| fits(*nth, held[*nth]));
+    nth.map_or(current_txn(of.world, state, sender), |nth| {
+        nth_txn(sender.index, nth)
     })
 }
 
@@ -128,8 +175,7 @@ fn marker_step(
 ) -> Step {
     let (p, txn) = (partition.index.0, of_ghost(of.world, state, marker.ghost));
     let commits = marker.kind == RecordKind::Marker(TransactionResult::Commit);
-    Step::new(
-        action,
-        &[p.into(), of_identity(marker.identity), txn, commits.into()],
-    )
+    let mut arguments = vec![p.into(), of_identity(marker.identity), txn, commits.into()];
+    arguments.extend(is_tv1(of.world).then(|| of_coordinator(marker)));
+    Step::new(action, &arguments)
 }

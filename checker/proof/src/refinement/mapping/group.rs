@@ -79,7 +79,7 @@ impl Image<'_> {
             let will_continue = producer.phase == Phase::Ending(TransactionResult::Commit)
                 && world.scenario.workloads[usize::from(producer.index.0)].keeps_position();
             if let Some(generation) = producer.generation.filter(|_| has_fetched || will_continue) {
-                let txn = current_txn(world, producer);
+                let txn = current_txn(world, state, producer);
                 self.position((producer.index, generation), txn, producer.position.0);
             }
         }
@@ -94,7 +94,7 @@ impl Image<'_> {
                 } => {
                     let producer = &state.producers[usize::from(correlation.producer.0)];
                     if producer.awaits(message) {
-                        let txn = current_txn(world, producer);
+                        let txn = current_txn(world, state, producer);
                         self.position((producer.index, *generation), txn, offset.0);
                     }
                 }

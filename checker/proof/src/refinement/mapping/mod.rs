@@ -2,14 +2,21 @@
 
 mod group;
 mod records;
+mod tv1;
 
-use super::values::{current_txn, held_by, nth_txn, of_ghost, of_identity, of_instance, of_result};
+pub(super) use tv1::of_coordinator;
+
+use super::values::{
+    current_txn, held_by, is_tv1, nth_txn, of_ghost, of_identity, of_instance, of_result,
+};
 use crate::logic::{Fact, Symbol, Value};
 use crate::protocol::state::*;
 use fencepost_spec::client::{Phase, Producer};
-use fencepost_spec::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
+use fencepost_spec::coordinator::{
+    Coordinator, Role, Stage, Then, TransactionMetadata, TransactionState,
+};
 use fencepost_spec::error_code::ErrorCode;
-use fencepost_spec::message::{AppendTxnRecordAnswer, Message, RequestKind};
+use fencepost_spec::message::{AppendTxnRecordAnswer, CoordinatorAnswer, Message, RequestKind};
 use fencepost_spec::partition::{Partition, Record, RecordKind};
 use fencepost_spec::step::{Context, Out};
 use fencepost_spec::types::*;
@@ -48,14 +55,14 @@ impl<'a> Mapping<'a> {
         image.log();
         image.producer_ids();
         image.instances();
-        let slots = state.coordinators.iter().map(|it| &it.slots[self.index()]);
-        slots
-            .flat_map(|it| &it.metadata)
-            .for_each(|it| image.cached(it));
+        state.coordinators.iter().for_each(|it| image.cache(it));
         state.network.iter().for_each(|it| image.message(it));
         state.partitions.iter().for_each(|it| image.partition(it));
         image.applications();
         image.group();
+        if is_tv1(self.world) {
+            image.tv1();
+        }
         facts.sort_unstable();
         facts.dedup();
     }
@@ -84,7 +91,8 @@ impl<'a> Mapping<'a> {
             group.staged.iter().any(|staged| {
                 staged.decided
                     && staged.identity.producer_id == marker.identity.producer_id
-                    && staged.identity.producer_epoch < marker.identity.producer_epoch
+                    && (staged.identity.producer_epoch < marker.identity.producer_epoch
+                        || staged.ghost == marker.ghost)
             })
         };
         let markers = partition.log.iter().rev().filter(|it| is_marker(it));
@@ -151,15 +159,56 @@ impl<'a> Image<'a> {
         self.set(PREV_PID, &[], record.prev_producer_id.0.into());
         self.set(HAS_NEXT, &[], record.next.is_some().into());
         self.set(NEXT, &[], record.next.map_or(0, of_identity));
+        if let Some(last) = record.last_producer_epoch {
+            self.insert(HAS_LAST, &[]);
+            self.set(LAST_EPOCH, &[], last.0.into());
+        }
         self.set(TXN, &[], self.txn(record.ghost));
         for partition in record.partitions.iter() {
             self.insert(MEMBER, &[partition.0.into()]);
         }
-        self.cached(record);
+        self.cached(record, self.state.log.epoch);
+    }
+
+    /// Under TV1 a deposed coordinator only sends markers, and a record before the log's only serves verifications.
+    fn cache(&mut self, coordinator: &Coordinator) {
+        let Some(record) = &coordinator.slots[self.of.index()].metadata else {
+            return;
+        };
+        // A pending fence has raised the cached epoch.
+        let verifies = record.state == TransactionState::Ongoing
+            && coordinator.epoch == self.state.log.epoch
+            && self.is_held(record.identity());
+        let is_used = verifies || record.state.prepared().is_some();
+        if !is_tv1(self.of.world) || (is_used && coordinator.role == Role::Leader) {
+            self.cached(record, coordinator.epoch);
+        }
+    }
+
+    fn is_held(&self, identity: Identity) -> bool {
+        let mut producers = self.producers();
+        producers.any(|it| held_by(self.of.world, self.state, it).contains(&identity))
+    }
+
+    /// Under TV1, the marker of a completed transaction has no image. So the model refines the protocol only if no partition appends it.
+    fn marker(
+        &mut self,
+        p: Value,
+        (m, ghost, commits): (Value, Ghost, Value),
+        sender: CoordinatorEpoch,
+    ) {
+        let txn = self.txn(ghost);
+        if is_tv1(self.of.world) {
+            if self.logged().is_none_or(|it| it.ghost != ghost) {
+                return;
+            }
+            self.insert(SENT_BY, &[p, txn, sender.0.into()]);
+        }
+        self.insert(MARKER, &[p, m, txn, commits]);
     }
 
     /// What a coordinator that has this record can send.
-    fn cached(&mut self, record: &TransactionMetadata) {
+    fn cached(&mut self, record: &TransactionMetadata, sender: CoordinatorEpoch) {
         let stored = of_identity(record.identity());
         let partitions = record.partitions.iter().map(|it| Value::from(it.0));
         match record.state {
@@ -168,9 +217,8 @@ impl<'a> Image<'a> {
                 partitions.for_each(|p| self.insert(VERIFIED, &[p, stored]))
             }
             TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
-                let txn = self.txn(record.ghost);
                 let commits = (record.state == TransactionState::PrepareCommit).into();
-                partitions.for_each(|p| self.insert(MARKER, &[p, stored, txn, commits]));
+                partitions.for_each(|p| self.marker(p, (stored, record.ghost, commits), sender));
             }
             TransactionState::CompleteCommit | TransactionState::CompleteAbort => {
                 let commits = (record.state == TransactionState::CompleteCommit).into();
@@ -224,7 +272,7 @@ impl<'a> Image<'a> {
             self.set(KEEPS, &[instance], workload.takes_over.is_some().into());
             self.set(CONTINUES, &[instance], workload.keeps_position().into());
             let mut last = None;
-            for (nth, identity) in held_by(world, producer).enumerate() {
+            for (nth, identity) in held_by(world, self.state, producer).into_iter().enumerate() {
                 let txn = *last.insert(nth_txn(producer.index, nth));
                 self.insert(BEGUN, &[txn]);
                 self.set(INSTANCE, &[txn], instance);
@@ -245,34 +293,26 @@ impl<'a> Image<'a> {
                 let index = response.correlation.producer;
                 let recipient = self.producers().find(|it| it.index == index);
                 let recipient = recipient.filter(|it| it.awaits(message));
-                let (Some(recipient), Some(identity)) = (recipient, response.identity) else {
-                    return;
-                };
-                let identity = of_identity(identity);
-                if response.request == RequestKind::InitProducerId {
-                    self.insert(INIT_RESPONSE, &[of_instance(index), identity]);
-                } else if let Phase::Ending(result) = recipient.phase {
-                    self.insert(
-                        END_RESPONSE,
-                        &[current_txn(world, recipient), identity, of_result(result)],
-                    );
+                if let Some(recipient) = recipient.filter(|_| response.error == ErrorCode::None) {
+                    self.response(recipient, response);
                 }
             }
             Message::VerifyAnswer {
                 partition,
                 identity,
+                sequence,
                 error: ErrorCode::None,
                 ..
             } => {
-                let mut held = self.producers().flat_map(|it| held_by(world, it));
-                if held.any(|it| it == *identity) {
+                let is_valid = !is_tv1(world) || self.has_guard(*partition, (*identity, *sequence));
+                if is_valid && self.is_held(*identity) {
                     self.insert(VERIFIED, &[partition.0.into(), of_identity(*identity)]);
                 }
             }
             Message::WriteTxnMarkers(it) if it.transactional_id == self.of.id => {
                 let marker = of_identity(it.identity);
-                let (txn, commits) = (self.txn(it.ghost), of_result(it.result));
-                self.insert(MARKER, &[it.partition.0.into(), marker, txn, commits]);
+                let marker = (marker, it.ghost, of_result(it.result));
+                self.marker(it.partition.0.into(), marker, it.coordinator_epoch);
             }
             Message::AppendTxnRecordAnswer(it)
                 if it.transactional_id == self.of.id && it.error == ErrorCode::None =>
@@ -280,6 +320,26 @@ impl<'a> Image<'a> {
                 self.replicated_record(it);
             }
             _ => {}
+        }
+    }
+
+    fn response(&mut self, recipient: &Producer, response: &CoordinatorAnswer) {
+        let txn = current_txn(self.of.world, self.state, recipient);
+        let x = response
+            .identity
+            .or(recipient.identity)
+            .map_or(0, of_identity);
+        match (response.request, recipient.phase) {
+            (RequestKind::InitProducerId, Phase::Bumping) => {
+                self.insert(END_RESPONSE, &[txn, x, 0])
+            }
+            (RequestKind::InitProducerId, _) => {
+                self.insert(INIT_RESPONSE, &[of_instance(recipient.index), x]);
+            }
+            (RequestKind::EndTxn, Phase::Ending(result)) => {
+                self.insert(END_RESPONSE, &[txn, x, of_result(result)]);
+            }
+            _ => self.insert(ADDED, &[txn]),
         }
     }
 
@@ -293,9 +353,7 @@ impl<'a> Image<'a> {
         let mut coordinator = (*self.state.coordinators[usize::from(response.broker.0)]).clone();
         let mut out = Out::default();
         coordinator.append_finished(&context, response, &mut out);
-        if let Some(record) = &coordinator.slots[self.of.index()].metadata {
-            self.cached(record);
-        }
+        self.cache(&coordinator);
         out.messages.iter().for_each(|it| self.message(it));
     }
 
@@ -323,10 +381,20 @@ impl<'a> Image<'a> {
                         WRITTEN,
                         &[p, marker, self.txn(record.ghost), of_result(result)],
                     );
+                    let sender = [p, self.txn(record.ghost), of_coordinator(record)];
+                    self.set(WRITTEN_BY, &sender, is_tv1(of.world).into());
                 }
                 RecordKind::Marker(_) => {
-                    if prepared.is_some_and(|it| it.identity() == record.identity) {
+                    let is_awaited = |it: &TransactionMetadata| {
+                        let is_leaders = record.coordinator_epoch == Some(self.state.log.epoch);
+                        it.identity() == record.identity
+                            && (!is_tv1(of.world) || (it.ghost == record.ghost && is_leaders))
+                    };
+                    if prepared.is_some_and(is_awaited) {
                         self.insert(ACKED, &[p]);
+                    }
+                    if !is_superseded && is_tv1(of.world) {
+                        self.last_marker(partition, record);
                     }
                     if !is_superseded {
                         // The lowest epoch that the leader has now, or that a successor could recover.

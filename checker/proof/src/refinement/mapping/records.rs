@@ -49,7 +49,10 @@ impl Image<'_> {
         );
         if !has_ended {
             self.insert(OPEN, &[r]);
-            markers.for_each(|it| self.insert(FOLLOWED, &[r, of_identity(it.identity)]));
+            for marker in markers {
+                let txn = self.txn(marker.ghost);
+                self.insert(FOLLOWED, &[r, of_identity(marker.identity), txn]);
+            }
         }
     }
 
@@ -105,7 +108,10 @@ impl Image<'_> {
     /// Needs the image of the partitions.
     pub(super) fn applications(&mut self) {
         for producer in self.producers() {
-            for (nth, identity) in held_by(self.of.world, producer).enumerate() {
+            for (nth, identity) in held_by(self.of.world, self.state, producer)
+                .into_iter()
+                .enumerate()
+            {
                 self.transaction(producer, nth, of_identity(identity));
             }
         }
@@ -125,6 +131,11 @@ impl Image<'_> {
                 self.insert(SENT, &[r]);
                 self.set(TXN_OF, &[r], txn);
                 self.set(PARTITION_OF, &[r], p);
+                self.set(
+                    SENDS_OFFSET,
+                    &[txn],
+                    (Some(partition) == self.of.offsets).into(),
+                );
                 is_flushed &= self.has(DURABLE, r) || self.has(DELETED, p);
                 // Only a transaction that sends something reaches the coordinator.
                 outcome = producer.outcome[own];
@@ -134,9 +145,15 @@ impl Image<'_> {
             outcome,
             Outcome::Open | Outcome::AbortAsked | Outcome::AbortTold
         );
-        self.set(FLUSHED, &[held], is_flushed.into());
+        let (flushed, commit_requested, key) = if is_tv1(world) {
+            self.set(ENDING, &[txn], (outcome != Outcome::Open).into());
+            (TXN_FLUSHED, TXN_COMMIT_REQUESTED, txn)
+        } else {
+            (FLUSHED, COMMIT_REQUESTED, held)
+        };
+        self.set(flushed, &[key], is_flushed.into());
         // A commit that overtakes its records has no image, so the model refines the protocol only if it rejects that commit.
-        self.set(COMMIT_REQUESTED, &[held], (is_commit && is_flushed).into());
+        self.set(commit_requested, &[key], (is_commit && is_flushed).into());
         self.set(
             ACKNOWLEDGED,
             &[txn],

@@ -1,51 +1,50 @@
 //! The lemmas that make the theorems inductive.
 //!
+//! The argument under TV2 follows; `tv1` has what differs.
+//!
 //! The log issues each producer ID and epoch once, to one instance, which gives S8 and S14. A partition accepts records only
 //! of the transaction in the log, and only until its marker is replicated, which gives S4 and S5. Each producer ID and epoch
 //! gets one outcome, and a commit follows the replication of every record, which gives S1, S2 and S3. A transaction that can
 //! still commit reads from the committed offset, or from the one that a decided commit is about to store, which gives EO.
 
+mod tv1;
+mod tv2;
+
 use super::state::*;
+use super::version::Version;
 use crate::logic::{FALSE, Formula, TRUE, Term, all, any};
 
-pub(super) fn all_lemmas() -> Vec<Formula> {
+pub(super) fn all_lemmas(version: Version) -> Vec<Formula> {
+    let own = match version {
+        Version::Tv1 => tv1::lemmas(),
+        Version::Tv2 => tv2::lemmas(),
+    };
     [
         transaction(),
-        issuing(),
-        responses(),
+        issuing(version),
         instances(),
-        partitions(),
-        outcomes(),
-        records(),
-        input(),
+        own,
+        records(version),
+        input(version),
         // Last, because a failure is easier to read in a more specific lemma.
-        vec![log_record()],
+        vec![log_record(version)],
     ]
     .concat()
 }
 
 /// The only lemma that mentions nothing but the log's record. Production code is run from every record that satisfies it.
-pub(super) fn log_record() -> Formula {
-    let is_usable = |x: Term| FIRST_EPOCH.at_most(x.clone().epoch()) & x.epoch().at_most(EXHAUSTED);
+pub(super) fn log_record(version: Version) -> Formula {
     Formula::new(
         "log_record",
         "The record's epochs are in range, and only a transaction has partitions and a NextProducerId.",
-        all([
-            (has_next() | member(ANY_P)).implies(is_active()),
-            commits().implies(phase().is(PREPARE)),
-            (!phase().is(ABSENT)).implies(is_usable(latest())),
-            phase()
-                .is(ONGOING)
-                .implies(is_usable(stored()) & prev_pid().is(stored().pid())),
-            phase()
-                .is(PREPARE)
-                .implies(FIRST_EPOCH.below(stored().epoch())),
-        ]),
+        match version {
+            Version::Tv1 => tv1::log_record(),
+            Version::Tv2 => tv2::log_record(),
+        },
     )
 }
 
 fn transaction() -> Vec<Formula> {
-    let since = || origin(held(txn()));
     vec![
         Formula::new(
             "idle",
@@ -59,33 +58,20 @@ fn transaction() -> Vec<Formula> {
                 .is(ONGOING)
                 .implies(begun(txn()) & stored().is(held(txn()))),
         ),
-        Formula::new(
-            "prepared",
-            "A Prepare record has its transaction's epoch plus one, and its outcome.",
-            phase().is(PREPARE).implies(all([
-                begun(txn()),
-                is_bump(held(txn()), stored()),
-                decided(held(txn()), commits()),
-            ])),
-        ),
-        Formula::new(
-            "only_takeovers",
-            "During a transaction, only keepPreparedTxn admits a newer instance.",
-            is_active().implies(
-                (is_issued(ANY_X) & since().below(origin(ANY_X))).implies(keeps(owner(ANY_X)))
-                    & (started(ANY_I) & since().below(started_at(ANY_I))).implies(keeps(ANY_I)),
-            ),
-        ),
     ]
 }
 
-fn issuing() -> Vec<Formula> {
+fn issuing(version: Version) -> Vec<Formula> {
+    let highest = match version {
+        Version::Tv1 => MAX_EPOCH,
+        Version::Tv2 => EXHAUSTED,
+    };
     vec![
         Formula::new(
             "issued_range",
-            "Only epochs from 0 to 32766 are issued.",
+            "Only epochs from 0 to 32766 are issued, and 32767 by a TV1 abort.",
             is_issued(ANY_X)
-                .implies(FIRST_EPOCH.at_most(ANY_X.epoch()) & ANY_X.epoch().at_most(EXHAUSTED)),
+                .implies(FIRST_EPOCH.at_most(ANY_X.epoch()) & ANY_X.epoch().at_most(highest)),
         ),
         Formula::new(
             "issued_pid",
@@ -135,11 +121,8 @@ fn issuing() -> Vec<Formula> {
     ]
 }
 
-fn responses() -> Vec<Formula> {
-    let retries_lead_to = |x: Term, prev: Term, outcome: Term| {
-        (FIRST_EPOCH.at_most(ANY_Y.epoch()) & is_retry(ANY_Y, x.clone(), prev))
-            .implies(descends(ANY_Y, x) & decided(ANY_Y, outcome))
-    };
+fn instances() -> Vec<Formula> {
+    let is_taken_over = || phase().is(ONGOING) & has_next();
     vec![
         Formula::new(
             "init_response",
@@ -151,31 +134,33 @@ fn responses() -> Vec<Formula> {
             ])),
         ),
         Formula::new(
-            "end_response",
-            "EndTxn returns a later producer ID and epoch of the same instance, and succeeds only with the decided outcome.",
-            end_response(ANY_T, ANY_X, ANY_C).implies(all([
-                begun(ANY_T),
-                descends(held(ANY_T), ANY_X),
-                decided(held(ANY_T), ANY_C),
-            ])),
+            "last_epoch_is_reserved",
+            "No response carries epoch 32767.",
+            (init_response(ANY_I, ANY_X) | end_response(ANY_T, ANY_X, ANY_C))
+                .implies(!ANY_X.epoch().is(MAX_EPOCH)),
         ),
         Formula::new(
-            "retry_of_cached",
-            "Only the instance that owns a Complete record's producer ID and epoch passes for a retry, with its outcome.",
-            cached_complete(ANY_X, ANY_PID, ANY_C).implies(retries_lead_to(ANY_X, ANY_PID, ANY_C)),
+            "retry_of_bump",
+            "Only the instance that owns the record's producer ID and epoch passes for the retry of an epoch bump.",
+            has_last().implies(
+                !phase().is(ABSENT)
+                    & latest()
+                        .epoch()
+                        .is(MAX_EPOCH)
+                        .implies(last_epoch().is(EXHAUSTED)),
+            ) & all([is_issued(ANY_Y), is_bump_retry(ANY_Y), !is_taken_over()])
+                .implies(descends(ANY_Y, latest())),
         ),
         Formula::new(
-            "retry_of_prepared",
-            "The same will hold when the prepared transaction completes.",
-            phase()
-                .is(PREPARE)
-                .implies(retries_lead_to(latest(), prev_pid(), commits())),
+            "previous_id",
+            "PrevProducerId is another one only at the first epoch after a rotation.",
+            all([
+                !phase().is(ABSENT),
+                !is_taken_over(),
+                !prev_pid().is(latest().pid()),
+            ])
+            .implies(latest().epoch().is(FIRST_EPOCH)),
         ),
-    ]
-}
-
-fn instances() -> Vec<Formula> {
-    vec![
         Formula::new(
             "held_is_owned",
             "An instance holds only what descends from its own InitProducerId.",
@@ -186,51 +171,13 @@ fn instances() -> Vec<Formula> {
                 origin(held(ANY_T)).is(started_at(instance(ANY_T))),
             ])),
         ),
-        Formula::new(
-            "current_is_last",
-            "An instance's current transaction has its latest producer ID and epoch.",
-            current(ANY_T).implies(
-                begun(ANY_T)
-                    & all([
-                        begun(ANY_U),
-                        instance(ANY_U).is(instance(ANY_T)),
-                        !ANY_U.is(ANY_T),
-                    ])
-                    .implies(issued_at(held(ANY_U)).below(issued_at(held(ANY_T)))),
-            ),
-        ),
-        Formula::new(
-            "one_txn_per_epoch",
-            "A producer ID and epoch identify one transaction.",
-            all([begun(ANY_T), begun(ANY_U), held(ANY_T).is(held(ANY_U))]).implies(ANY_T.is(ANY_U)),
-        ),
     ]
 }
 
-fn partitions() -> Vec<Formula> {
+fn records(version: Version) -> Vec<Formula> {
+    let (p, t) = (|| partition_of(ANY_R), || txn_of(ANY_R));
+    let has_ended = || committed(ANY_R) | aborted(ANY_R);
     vec![
-        Formula::new(
-            "marker_epoch",
-            "A marker has its transaction's outcome and epoch plus one, and that transaction is not later than the log's.",
-            (marker(ANY_P, ANY_X, ANY_T, ANY_C) | written(ANY_P, ANY_X, ANY_T, ANY_C)).implies(
-                all([
-                    begun(ANY_T),
-                    is_bump(held(ANY_T), ANY_X),
-                    decided(held(ANY_T), ANY_C),
-                    (is_active() & same_pid(held(ANY_T), held(txn())))
-                        .implies(held(ANY_T).epoch().at_most(held(txn()).epoch())),
-                ]),
-            ),
-        ),
-        Formula::new(
-            "stale_verification",
-            "A verification is for the log's transaction, or a replicated marker has fenced it.",
-            verified(ANY_P, ANY_X).implies(any([
-                awaits_marker(ANY_P) & ANY_X.is(held(txn())),
-                is_fenced(ANY_P, ANY_X),
-                deleted(ANY_P),
-            ])),
-        ),
         Formula::new(
             "open_is_known",
             "Only the log's transaction is open on a partition, and the coordinator still owes it a marker.",
@@ -243,64 +190,23 @@ fn partitions() -> Vec<Formula> {
         Formula::new(
             "log_order",
             "A marker follows exactly the open records of its own transaction.",
-            followed(ANY_R, ANY_X).implies(open(ANY_R) & is_bump(writer(ANY_R), ANY_X))
-                & (open(ANY_R) & written(partition_of(ANY_R), ANY_X, txn_of(ANY_R), ANY_C))
-                    .implies(followed(ANY_R, ANY_X)),
-        ),
-    ]
-}
-
-fn outcomes() -> Vec<Formula> {
-    vec![
-        Formula::new(
-            "one_outcome",
-            "A producer ID and epoch get one outcome, and are never current afterwards.",
-            decided(ANY_X, ANY_C).implies(all([
-                is_issued(ANY_X),
-                !decided(ANY_X, !ANY_C),
-                !is_current(ANY_X),
-            ])),
+            followed(ANY_R, ANY_X, ANY_T).implies(open(ANY_R) & t().is(ANY_T))
+                & (open(ANY_R) & written(p(), ANY_X, t(), ANY_C)).implies(followed(
+                    ANY_R,
+                    ANY_X,
+                    t(),
+                )),
         ),
         Formula::new(
-            "takeover",
-            "A takeover shares its outcome with the transaction that it kept.",
-            is_takeover(next()).implies(kept(next(), txn()))
-                & kept(ANY_X, ANY_T).implies(all([
-                    is_issued(ANY_X) & begun(ANY_T),
-                    decided(ANY_X, ANY_C).implies(decided(held(ANY_T), ANY_C)),
-                    is_current(ANY_X).implies(all([
-                        is_takeover(ANY_X),
-                        ANY_T.is(txn()),
-                        !ANY_X.is(stored()),
-                    ])),
-                ])),
+            "ended_stays_ended",
+            "Once a marker has ended a record, its transaction has no open one on that partition.",
+            has_ended().implies(!(is_open_in(ANY_Q, p()) & txn_of(ANY_Q).is(t()))),
         ),
-        Formula::new(
-            "commit_is_wanted",
-            "An acknowledged commit was decided, a decided one was requested, and a requested one was flushed.",
-            all([
-                acknowledged(ANY_T).implies(begun(ANY_T) & decided(held(ANY_T), TRUE)),
-                decided(ANY_X, TRUE).implies(wanted(ANY_X)),
-                commit_requested(ANY_X).implies(all([
-                    is_issued(ANY_X),
-                    wanted(ANY_X),
-                    is_takeover(ANY_X).implies(wanted(stored())),
-                ])),
-                wanted(ANY_X).implies(flushed(ANY_X)),
-            ]),
-        ),
-    ]
-}
-
-fn records() -> Vec<Formula> {
-    let (p, x) = (|| partition_of(ANY_R), || writer(ANY_R));
-    let has_ended = || committed(ANY_R) | aborted(ANY_R);
-    vec![
         Formula::new(
             "flushed_is_durable",
             "Every record of a flushed transaction is replicated.",
             sent(ANY_R).implies(
-                begun(txn_of(ANY_R)) & flushed(x()).implies(durable(ANY_R) | deleted(p())),
+                begun(txn_of(ANY_R)) & version.flushed(t()).implies(durable(ANY_R) | deleted(p())),
             ),
         ),
         Formula::new(
@@ -308,22 +214,14 @@ fn records() -> Vec<Formula> {
             "A replicated record is open, or has ended with its transaction's outcome.",
             all([
                 durable(ANY_R).implies(open(ANY_R) | has_ended()),
-                committed(ANY_R).implies(sent(ANY_R) & decided(x(), TRUE)),
-                aborted(ANY_R).implies(sent(ANY_R) & decided(x(), FALSE)),
+                committed(ANY_R).implies(sent(ANY_R) & version.decided(t(), TRUE)),
+                aborted(ANY_R).implies(sent(ANY_R) & version.decided(t(), FALSE)),
             ]),
-        ),
-        Formula::new(
-            "ended_stays_ended",
-            "Once a marker has ended a record, its transaction cannot write to that partition again.",
-            has_ended().implies(
-                !(is_open_in(ANY_Q, p()) & txn_of(ANY_Q).is(txn_of(ANY_R)))
-                    & verified(p(), x()).implies(is_fenced(p(), x())),
-            ),
         ),
     ]
 }
 
-fn input() -> Vec<Formula> {
+fn input(version: Version) -> Vec<Formula> {
     let will_move = || is_committing() & is_pending_offset(ANY_R);
     let may_commit = phase().is(ONGOING) | is_committing();
     // Naming the record avoids an existential quantifier.
@@ -333,11 +231,16 @@ fn input() -> Vec<Formula> {
         ANY_O.is(input_end(txn())),
     ]);
     let is_in_step = ANY_O.is(group_offset()) & !will_move();
-    let may_continue = all([
+    let is_valid = any([is_in_step, is_ahead, deleted(offsets())]);
+    let is_newest = all([
         current(ANY_T) & continues(instance(ANY_T)) & position(ANY_T, ANY_O),
-        is_offset_of(ANY_R, ANY_T) & committed(ANY_R),
         !phase().is(ABSENT) & owner(latest()).is(instance(ANY_T)),
         origin(latest()).is(origin(held(ANY_T))),
+    ]);
+    let may_continue = is_newest.clone() & is_offset_of(ANY_R, ANY_T) & committed(ANY_R);
+    let may_keep = all([
+        is_newest & !version.with_takeover(keeps(instance(ANY_T))),
+        !(sends_offset(ANY_T) & version.commit_requested(ANY_T)),
     ]);
     vec![
         Formula::new(
@@ -345,7 +248,7 @@ fn input() -> Vec<Formula> {
             "A transaction that can still commit an offset reads from the committed one, or from the one that is about to replace it.",
             position(ANY_T, ANY_O).implies(all([
                 begun(ANY_T),
-                is_current(held(ANY_T)).implies(any([is_in_step, is_ahead, deleted(offsets())])),
+                version.can_be_decided(ANY_T).implies(is_valid.clone()),
                 (ANY_T.is(txn()) & will_move()).implies(ANY_O.is(group_offset())),
             ])),
         ),
@@ -355,6 +258,11 @@ fn input() -> Vec<Formula> {
             may_continue.implies(
                 group_offset().is(input_end(ANY_T)) & is_active().implies(txn().is(ANY_T)),
             ),
+        ),
+        Formula::new(
+            "unmoved_position",
+            "The newest instance's position stays valid through a transaction that cannot commit an offset.",
+            is_offset_of(ANY_R, ANY_T).implies(sends_offset(ANY_T)) & may_keep.implies(is_valid),
         ),
         Formula::new(
             "pending_is_current",
@@ -368,11 +276,6 @@ fn input() -> Vec<Formula> {
                 .implies(!position(ANY_T, ANY_O) & !is_pending_offset(ANY_R)),
         ),
     ]
-}
-
-/// The transaction that holds `x` can still be decided.
-fn is_current(x: Term) -> Term {
-    (!phase().is(ABSENT) & x.clone().is(latest())) | (phase().is(ONGOING) & x.is(stored()))
 }
 
 /// `new` was issued after `old`, for the same instance and without an InitProducerId between them.
