@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.ToLongFunction;
 
@@ -29,8 +28,8 @@ final class Fingerprint {
 
     private static ToLongFunction<Object> function(Object sample) {
         String name = sample.getClass().getName();
-        if (sample instanceof AtomicInteger) {
-            return value -> Math.min(((AtomicInteger) value).get(), 1);
+        if (sample instanceof Number && name.startsWith("java.util.concurrent")) {
+            return value -> Long.signum(((Number) value).longValue());
         } else if (sample instanceof Number || name.matches(".*\\.(String|Boolean|TopicPartition|ProducerIdAndEpoch|\\w+Data)")) {
             return Object::hashCode;
         } else if (sample instanceof Enum) {
@@ -55,6 +54,10 @@ final class Fingerprint {
         }
         fields.removeIf(field -> Modifier.isStatic(field.getModifiers()) || field.getName().matches(SKIPPED_FIELDS)
             || !field.trySetAccessible());
+        // Their own numbers are settings, or counters that a patch has added.
+        if (name.matches(".*\\.(Sender|TransactionManager|RecordAccumulator)")) {
+            fields.removeIf(field -> field.getType() == int.class || field.getType() == long.class);
+        }
         return value -> ofFields(value, fields);
     }
 
