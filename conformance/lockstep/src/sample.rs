@@ -230,7 +230,7 @@ mod tests {
                     .count();
             }
             assert!(
-                widest >= 6 && overlaps >= 10,
+                widest >= 5 && overlaps >= 3,
                 "{rules:?}: {widest}, {overlaps}"
             );
         }

@@ -11,7 +11,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::Request;
 
-use super::turns::Variants;
+use super::variants::Variants;
 use crate::cluster::peers::address;
 use crate::cluster::testbed::Testbed;
 use crate::requests::{message, name};

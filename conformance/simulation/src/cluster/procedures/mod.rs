@@ -17,6 +17,7 @@ mod outages;
 mod restores;
 mod rivals;
 mod turns;
+mod variants;
 
 use fencepost_storage::Random;
 

@@ -7,6 +7,7 @@ use fencepost_storage::Random;
 use super::backups::{self, Trouble, Troubles};
 use super::load::Load;
 use super::operator::Operator;
+use super::variants::Variants;
 use super::{PROCEDURES, Procedure, run};
 use crate::cluster::outcome::Violation;
 use crate::cluster::plan::Plan;
@@ -15,36 +16,6 @@ use crate::plan::{Batch, End, PARTITIONS, Producer, Transaction};
 
 /// Any this many consecutive seeds run every procedure. `.ci/run` has no more seeds for shards with followers.
 const CYCLE: u64 = 20;
-
-/// Visits the leaves of a tree of choices, one in each run of the code that makes them.
-#[derive(Default)]
-pub(super) struct Variants {
-    /// The index of each choice, and its number of alternatives.
-    path: Vec<(usize, usize)>,
-    depth: usize,
-}
-
-impl Variants {
-    pub(super) fn choose(&mut self, count: usize) -> usize {
-        if self.depth == self.path.len() {
-            self.path.push((0, count));
-        }
-        self.depth += 1;
-        self.path[self.depth - 1].0 % count
-    }
-
-    /// Returns whether a variant is left.
-    fn advance(&mut self) -> bool {
-        self.path.truncate(std::mem::take(&mut self.depth));
-        while let Some((index, count)) = self.path.pop() {
-            if index + 1 < count {
-                self.path.push((index + 1, count));
-                return true;
-            }
-        }
-        false
-    }
-}
 
 pub(super) fn check(plan: &Plan, coverage: &mut Coverage) -> Result<(), Violation> {
     let seed = plan.workload.seed;
@@ -155,16 +126,6 @@ mod tests {
             }
             number += 1;
         }
-    }
-
-    #[test]
-    fn every_leaf_is_visited_once() {
-        let (mut variants, mut leaves) = (Variants::default(), Vec::new());
-        while leaves.is_empty() || variants.advance() {
-            let first = variants.choose(3);
-            leaves.push((first, (first == 1).then(|| variants.choose(2))));
-        }
-        assert_eq!(leaves, [(0, None), (1, Some(0)), (1, Some(1)), (2, None)]);
     }
 
     #[test]
