@@ -6,10 +6,14 @@ use std::process::{Command, Stdio};
 
 use fencepost::batch::scan;
 use fencepost_broker::test_support::requests;
+use fencepost_conformance::suite::wire::{ClientConfig, Connection, Endpoint};
+use fencepost_tests::cluster::TIMEOUT;
+use fencepost_tests::port::free_address;
 use fencepost_tests::program::program;
 use fencepost_tests::serve::restartable;
 
 use super::durability::has_strace;
+use crate::cluster::security::store;
 use crate::txn::fixture::{Fixture, eventually};
 
 /// The largest value of each partition.
@@ -17,7 +21,7 @@ const VALUE_BYTES: [usize; 3] = [20_000, 150_000, 900_000];
 const BACKLOG_BYTES: usize = 4 << 20;
 
 #[test]
-fn a_backlog_arrives_unchanged_through_sendfile() {
+fn a_backlog_arrives_unchanged_through_sendfile_and_through_tls() {
     if !has_strace() {
         return;
     }
@@ -36,17 +40,17 @@ fn a_backlog_arrives_unchanged_through_sendfile() {
     // After a restart, the batches are only in segments.
     broker.stop().unwrap();
     let trace = tempfile::NamedTempFile::new().unwrap();
+    let secured = free_address();
+    let settings = [
+        format!("listeners=PLAINTEXT://{},SSL://{secured}", client.0),
+        format!("ssl.keystore.location={}", store("server-keystore.pem")),
+    ];
     let mut traced = Command::new("strace")
         .args(["-D", "-f", "-qq", "-z", "-e", "trace=sendfile", "-o"])
         .args([trace.path(), program()])
-        .args([
-            "serve",
-            "--orders",
-            "--listen",
-            &client.0.to_string(),
-            "--data-dir",
-        ])
+        .args(["serve", "--orders", "--data-dir"])
         .arg(broker.data())
+        .args(settings.iter().flat_map(|setting| ["--set", setting]))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
@@ -54,23 +58,37 @@ fn a_backlog_arrives_unchanged_through_sendfile() {
         .unwrap();
     let mut output = BufReader::new(traced.stdout.take().unwrap()).lines();
     assert!(output.next().unwrap().unwrap().starts_with("ready"));
+    let calls = || {
+        fs::read_to_string(trace.path())
+            .unwrap()
+            .matches("sendfile(")
+            .count()
+    };
+    let properties = format!("security.protocol=SSL\nssl.ca.location={}", store("ca.pem"));
+    let config = ClientConfig::parse(properties.as_bytes()).unwrap();
+    let endpoint = Endpoint::new("127.0.0.1", secured.port(), &config);
+    for limit in [300_000, 50 << 20] {
+        let connection = Connection::connect(&endpoint, TIMEOUT).unwrap();
+        consume(connection, &written, limit, &mut random);
+    }
+    assert_eq!(calls(), 0, "records bypass TLS");
     // A broker that is short of CPU time sends from memory instead.
     eventually(|| {
         for limit in [100_000, 300_000, 1 << 20, 50 << 20] {
-            consume(client, &written, limit, &mut random);
+            consume(client.connect(), &written, limit, &mut random);
         }
-        let calls = fs::read_to_string(trace.path())
-            .unwrap()
-            .matches("sendfile(")
-            .count();
-        (calls >= 20).then_some(())
+        (calls() >= 20).then_some(())
     });
     traced.kill().unwrap();
     traced.wait().unwrap();
 }
 
-fn consume(client: Fixture, written: &[Vec<String>; 3], limit: i32, random: &mut fastrand::Rng) {
-    let mut connection = client.connect();
+fn consume(
+    mut connection: Connection,
+    written: &[Vec<String>; 3],
+    limit: i32,
+    random: &mut fastrand::Rng,
+) {
     let mut next = [(); 3].map(|()| random.usize(..3));
     while next != written.each_ref().map(Vec::len) {
         let mut request =
