@@ -56,6 +56,7 @@ pub fn list(globs: &[String]) -> Listing {
     let cases = super::all()
         .into_iter()
         .filter(|case| globs.is_empty() || globs.iter().any(|it| glob::matches(it, case.id)))
+        .chain(globs.iter().filter_map(|id| super::workload::named(id)))
         .map(|case| CaseRow {
             id: case.id.to_owned(),
             name: case.name.to_owned(),

@@ -51,7 +51,12 @@ impl Batch {
 impl fmt::Display for Batch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let codec = ["plain", "gzip", "snappy", "lz4", "zstd"][self.codec as usize];
-        write!(f, "({codec} batch of {})", self.values.clone().count())
+        write!(
+            f,
+            "of {codec} {}-{}",
+            self.values.start,
+            self.values.end - 1
+        )
     }
 }
 

@@ -115,7 +115,7 @@ impl Consumer {
                 let Position { offset, bounds, .. } = self.positions[partition];
                 let (stable, end) = bounds;
                 let text = format!(
-                    "Fetch {subject} at {offset} -> last stable offset {stable}, high watermark {end}"
+                    "Fetch {subject} from {offset} -> last stable offset {stable}, high watermark {end}"
                 );
                 client.record(subject, Fact::Blocked, text.clone());
                 return Err(Stop::Wrong(text));
@@ -165,12 +165,19 @@ impl Consumer {
                 (_, _) => return Ok(NETWORK_EXCEPTION),
             };
             let mut errors = vec![response.error_code];
+            let count: usize = response
+                .responses
+                .iter()
+                .map(|it| it.partitions.len())
+                .sum();
             for topic in response.responses {
                 for data in topic.partitions {
+                    let nth = errors.len();
                     errors.push(data.error_code);
                     let index = client.run.index(&topic.topic, data.partition_index);
                     if let (Some(index), 0) = (index, data.error_code) {
-                        self.receive(client, api, index, data, is_small)?;
+                        let part = format!("{api} {} ({nth} of {count})", Subject::Records(index));
+                        self.receive(client, &part, index, data, is_small)?;
                     }
                 }
             }
@@ -189,7 +196,7 @@ impl Consumer {
     fn receive(
         &mut self,
         client: &mut Client<'_>,
-        api: &str,
+        part: &str,
         partition: usize,
         data: PartitionData,
         is_small: bool,
@@ -220,12 +227,12 @@ impl Consumer {
         for (offset, value) in records {
             let offset = offset.min(i64::MAX - 1);
             let Ok(value) = u64::try_from(value) else {
-                let text = format!("{api} {subject} at {from} -> an unknown record at {offset}");
+                let text = format!("{part} from {from} -> an unknown record at {offset}");
                 client.record(subject, Fact::Unwritten, text);
                 continue;
             };
             position.awaited.take_if(|sentinel| *sentinel == value);
-            let text = format!("{api} {subject} at {from} -> record {value} at {offset}");
+            let text = format!("{part} from {from} -> record {value} at {offset}");
             client.record(subject, Fact::Delivered { offset, value }, text);
         }
         Ok(())

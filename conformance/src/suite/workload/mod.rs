@@ -28,7 +28,7 @@ pub(super) const AREA: &str = "workload";
 /// The workload that an ID names, as in `workload/7`.
 pub(super) fn named(id: &str) -> Option<Case> {
     let seed = match id.strip_prefix(AREA)? {
-        "" => 1,
+        "" | "/*" => 1,
         rest => rest.strip_prefix('/')?.parse().ok()?,
     };
     Some(Case {
@@ -51,17 +51,18 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
     for (guarantee, reason, lines) in &findings {
         s.history.add_violation(*guarantee, reason, lines);
     }
-    if let Some((_, reason, _)) = findings.first() {
-        return Err(Stop::Wrong(reason.clone()));
+    if outcome.is_ok() {
+        // Every producer has committed, two transactions were abandoned, and all of that has been read.
+        let mut tested = vec![NoLostCommit, NoAbortedRead, Atomicity, NoHangingTransaction];
+        if !run.groups.is_empty() {
+            tested.push(Offsets);
+        }
+        s.history.add_tested(tested);
     }
-    outcome?;
-    // Every producer has committed, two transactions were abandoned, and all of that has been read.
-    let mut tested = vec![NoLostCommit, NoAbortedRead, Atomicity, NoHangingTransaction];
-    if !run.groups.is_empty() {
-        tested.push(Offsets);
+    match findings.first() {
+        Some((_, reason, _)) => Err(Stop::Wrong(reason.clone())),
+        None => outcome,
     }
-    s.history.add_tested(tested);
-    Ok(())
 }
 
 /// Runs the clients. On success, every consumer has read every partition to its end.

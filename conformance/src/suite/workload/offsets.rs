@@ -33,12 +33,14 @@ pub(super) fn commit(
         request.transactional_id.0 = id.to_owned().into();
         request.group_id.0 = name.clone().into();
         (request.producer_id.0, request.producer_epoch) = (producer.id, producer.epoch);
+        let (mut nth, count) = (0, partitions.len());
         for (name, partitions) in run.by_topic(partitions) {
             let mut topic = TxnOffsetCommitRequestTopic::default().with_name(name);
             for (index, number) in partitions {
                 let (subject, offset) =
                     (Subject::Offset(group, index), run.numbers(1).start as i64);
-                let text = format!("TxnOffsetCommit {subject}, offset {offset}");
+                nth += 1;
+                let text = format!("TxnOffsetCommit {subject} ({nth} of {count}), offset {offset}");
                 client.record(subject, Fact::Committing { offset }, text);
                 let mut partition = TxnOffsetCommitRequestPartition::default();
                 (partition.partition_index, partition.committed_offset) = (number, offset);
@@ -149,6 +151,11 @@ fn offset_fetch(client: &mut Client<'_>, group: usize) -> Result<Vec<Fetched>, W
             let partition = run.index(&topic.name, it.partition_index);
             results.push((partition, it.error_code, it.committed_offset));
         }
+    }
+    // For a new group, kfake returns this error where Kafka returns no offsets.
+    let unknown = ErrorCode::GROUP_ID_NOT_FOUND.0;
+    if results.iter().any(|(_, error, _)| *error == unknown) {
+        return Ok((0..PARTITIONS).map(|it| (Some(it), 0, -1)).collect());
     }
     Ok(results)
 }

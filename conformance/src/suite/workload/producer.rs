@@ -169,7 +169,7 @@ impl<'a> Producer<'a> {
         if self.client.random.chance(50) {
             self.client.router.reset();
             for request in in_flight {
-                self.send(request, "Retry of Produce")?;
+                self.send(request, "Produce again")?;
             }
         }
         let Some(id) = self.id.as_deref().filter(|_| !self.inputs.is_empty()) else {
@@ -212,16 +212,17 @@ impl<'a> Producer<'a> {
             let mut errors = Vec::new();
             for partitions in client.by_leader(pending.keys().copied())? {
                 let responses = produce(client, id, is_tv2, &partitions, &pending);
-                for partition in partitions {
+                for (nth, &partition) in (1..).zip(&partitions) {
                     let response = responses.as_ref().ok().and_then(|it| it.get(&partition));
                     let (error, base) = response.copied().unwrap_or((NETWORK_EXCEPTION, 0));
                     let mut batch = pending[&partition].clone();
                     let is_acknowledged =
                         [ErrorCode::NONE, DUPLICATE_SEQUENCE_NUMBER].contains(&error);
                     let subject = Subject::Records(partition);
+                    let part = format!("{api} {subject} ({nth} of {})", partitions.len());
                     for (value, offset) in batch.values.clone().zip(base..) {
+                        let text = format!("{part}, record {value} {batch} -> {error} at {offset}");
                         let offset = is_acknowledged.then_some(offset);
-                        let text = format!("{api} {subject}, record {value} {batch} -> {error}");
                         client.record(subject, Fact::Sent { value, offset }, text);
                     }
                     let may_lack_codec = !is_retriable(error) || responses.is_err();
