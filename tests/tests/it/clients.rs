@@ -89,7 +89,7 @@ fn our_own_broker_serves_unmodified_clients() {
     every_step_is_as_known(Broker::Ours, KNOWN_GAPS);
 }
 
-/// The proof covers only TV2, which shows in the epoch: the step's two commits each bump it.
+/// The version decides which theorems apply. TV2 shows in the epoch: the step's two commits each bump it.
 #[test]
 fn the_manual_lists_each_clients_transaction_version() {
     let _cores = cpu::reserve(1);
@@ -106,8 +106,8 @@ fn the_manual_lists_each_clients_transaction_version() {
             .describe_transaction(&listed[0].transactional_id)
             .unwrap();
         let version = match transaction.producer.epoch {
-            0 => "| TV1 | No |",
-            2 => "| TV2 | Yes",
+            0 => "| TV1 |",
+            2 => "| TV2 |",
             epoch => panic!("{} ends at epoch {epoch}", client.name),
         };
         let row = page.lines().find(|line| line.contains(client.name));
