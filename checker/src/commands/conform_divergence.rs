@@ -17,7 +17,7 @@ pub(super) fn text(run: &Run, divergence: &Divergence, saved: Option<&Path>) -> 
     let mut text = format!("{} in step {}\n", bold(&title), divergence.steps);
     // The remarks would point at differences from Kafka, which both sides share.
     text += &steps::all_steps(&replayed.execution.without_remarks(), None);
-    text += "  In that step, the model and the implementation (\"production\") differ:\n";
+    text += "  In the last step, the model and the implementation (\"production\") differ:\n";
     if let Some(request) = &divergence.waiting {
         text += &wrap::after("  - ", &format!("the model defers this request: {request}"));
     }
