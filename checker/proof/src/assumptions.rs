@@ -70,7 +70,7 @@ pub const GROUNDS: [&str; ASSUMPTIONS.len()] = [
     "The scenarios `group-plain-commit` and `group.offset-expiry` lift this.",
     "The scenario `inputs-read-on` lifts this.",
     "One call of `KafkaProducer.sendOffsetsToTransaction` per transaction ensures that, as does the connection fence under TV1.",
-    "The setting turns on `repair.bump_needs_mapping`. Without it, only fencing is lost: the bump acts as a new instance would.",
+    "The setting turns on `repair.bump_needs_mapping`. Without it, only fencing is lost: the bump (KIP-360) acts as a new instance would.",
     "Fencepost's connection fence ensures that, as `check connections-retry` shows. The scenario `retry` lifts this.",
     "The Java client and librdkafka bump it (KIP-360). The scenario `connections-unprotected` lifts this.",
     "Fencepost delivers markers and verifications in order. The scenario `markers` lifts this.",

@@ -110,7 +110,7 @@ fn every_saved_counterexample_has_its_faults_and_its_harm_within_80_columns() {
 
 #[test]
 fn a_violation_inside_a_broker_is_followed_until_an_application_notices() {
-    let trace = Trace::read("S9_m57_re_election_tv1.trace".as_ref()).expect("a built-in trace");
+    let trace = Trace::read("S9_m35a_storage_tv1.trace".as_ref()).expect("a built-in trace");
     let run = replay(&trace).expect("it replays").execution;
     let harm = run.harm(Id::S9).expect("a harm");
     let consequence = harm.consequence.as_deref().expect("a consequence");
