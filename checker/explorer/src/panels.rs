@@ -53,7 +53,7 @@ fn state(run: &Execution) -> Markup {
     let before = &run.displayed[run.steps.len().saturating_sub(1)];
     let removed = before.iter().filter(|fact| value(now, fact).is_none());
     let mut facts = Vec::from_iter(now.iter().chain(removed));
-    facts.sort_by_key(|fact| {
+    facts.sort_by_cached_key(|fact| {
         now.iter()
             .chain(before)
             .position(|first| first.actor == fact.actor)
