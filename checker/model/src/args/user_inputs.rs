@@ -1,9 +1,7 @@
 //! User-supplied inputs: scenario files and rule overrides.
 
 use crate::exit::Failure;
-use crate::file_kind::is_scenario;
-use crate::model::{self, Target};
-use crate::{input, program, select};
+use crate::{input, program};
 use clap::Args;
 use fencepost_spec::rules::Setting;
 use fencepost_spec::scenario::{self, Entry, RuleSet};
@@ -48,12 +46,6 @@ impl UserInputs {
         self.files.iter().map(|path| entry(path)).collect()
     }
 
-    /// Moves the positional arguments that are scenario files to `files`.
-    pub(crate) fn take_files(&mut self, names: &mut Vec<String>) {
-        let files = names.extract_if(.., |name| is_scenario_file(name));
-        self.files.extend(files.map(PathBuf::from));
-    }
-
     /// The same run with the rule overrides applied.
     pub fn changed(
         (entry, rules): (&'static Entry, RuleSet),
@@ -62,43 +54,10 @@ impl UserInputs {
         (entry.with_settings(settings), rules)
     }
 
-    /// The arguments that select a target in another command. They name its file if it has one, instead of quoting its text.
-    pub(crate) fn arguments(&self, target: Target) -> String {
-        let settings = self.settings().unwrap_or_default();
-        // A pipe cannot be read again, and /dev/stdin means something else to the next command.
-        let is_source = |path: &&PathBuf| {
-            path.is_file()
-                && !path.starts_with("/dev")
-                && entry(path).is_ok_and(|entry| {
-                    Some(entry.with_settings(&settings).word())
-                        == target.scenario.entry().map(Entry::word)
-                })
-        };
-        let path = self.files.iter().find(is_source).and_then(|it| it.to_str());
-        let Some(path) = path.and_then(|path| shlex::try_quote(path).ok()) else {
-            return target.arguments();
-        };
-        let rules = settings.iter().map(|setting| format!(" --rule {setting}"));
-        format!(
-            "--scenario {path}{} {}",
-            String::from_iter(rules),
-            target.options()
-        )
-    }
-
     /// The overrides, formatted for a title; `None` if there are none.
     pub fn title(&self) -> Option<String> {
         (!self.changes.is_empty()).then(|| self.changes.join(", "))
     }
-}
-
-/// Whether a positional argument is a scenario file. A built-in name takes precedence.
-pub fn is_scenario_file(name: &str) -> bool {
-    let path = Path::new(name);
-    if model::built_in(name).is_some() || select::is_known(name) || !path.is_file() {
-        return false;
-    }
-    input::small_text(path).is_ok_and(|text| is_scenario(&text))
 }
 
 /// Rejects conflicting rule overrides.

@@ -12,6 +12,7 @@ mod offsets;
 mod protocol;
 mod registry;
 mod replicas;
+pub mod scenario_files;
 mod shards;
 mod target;
 mod world;

@@ -11,6 +11,7 @@ mod thread_allocation;
 
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::exit::{Exit, Failure};
+use crate::model::scenario_files::is_scenario_file;
 use crate::model::{self, SCENARIOS, Scenario, Source, Target};
 use crate::modes::Method;
 use crate::output::{print_json, print_text};
@@ -20,13 +21,15 @@ use crate::{run, traces};
 use fencepost_junit as junit;
 use fencepost_spec::scenario::{Profile, overflow, pairs};
 use report::{Report, RunReport};
+use std::path::PathBuf;
 use std::time::Instant;
 use thread_allocation::ThreadAllocation;
 
 pub(super) fn run(args: &Check, json: bool, progress: bool) -> Result<Exit, Failure> {
     let started = Instant::now();
     let mut args = args.clone();
-    args.inputs.take_files(&mut args.scenarios);
+    let files = args.scenarios.extract_if(.., |name| is_scenario_file(name));
+    args.inputs.files.extend(files.map(PathBuf::from));
     let args = &args;
     let mut selected = select(args)?;
     if let Some(shard) = args.shard {

@@ -5,7 +5,7 @@ use super::fault_sampling::{self, CombinationCoverage};
 use crate::args::{Check, CheckProfile, Engine, Mode};
 use crate::bounds::Bounds;
 use crate::exit::Failure;
-use crate::model::{Model, Target, with_model};
+use crate::model::{Model, Target, scenario_files, with_model};
 use crate::modes::{How, Method, Observations, Observed, Symmetry, Uncovered};
 use crate::plan::properties::Checked;
 use crate::program;
@@ -201,7 +201,7 @@ impl RunReport {
         } = checked;
         let mut known = target.known_violations();
         let (stats, mut observed) = (searched.stats, searched.observed);
-        let arguments = args.inputs.arguments(target);
+        let arguments = scenario_files::arguments(&args.inputs, target);
         let mut check = format!("{} check {arguments}", program::name());
         let mut bounds = with_model!(target, |model| model.bounds());
         let (mut engine, mut disabled_reductions) = (None, Vec::new());
@@ -369,7 +369,7 @@ impl Violation {
                 target.known_violations().contains(&id),
                 format!(
                     "{program} explore {} --at {} --ui stateright",
-                    args.inputs.arguments(target),
+                    scenario_files::arguments(&args.inputs, target),
                     id.name()
                 ),
                 address::end_of(trace.target, &replay(trace)?.choices),
@@ -378,7 +378,7 @@ impl Violation {
                 target.known_violations().contains(&id),
                 format!(
                     "{program} explore {} --at {}",
-                    args.inputs.arguments(target),
+                    scenario_files::arguments(&args.inputs, target),
                     id.name()
                 ),
                 address::counterexample(target, id),
