@@ -226,7 +226,7 @@ fn the_manual_has_the_commands_and_counts_of_the_table() {
         );
     }
     let mut violated = BTreeSet::from_iter(DEFECTS.iter().filter_map(|defect| defect.assumption));
-    // It limits the proof to TV2 clients, and claims nothing about Kafka.
+    // It excludes mixed transaction versions, and claims nothing about Kafka.
     violated.remove("clients");
     for claim in [
         format!("[{} defects]", numbers.len()),
