@@ -86,7 +86,10 @@ fn script(guides: &[&str]) -> (String, Vec<(String, String)>) {
 fn masked(output: &str) -> String {
     let lines = output.lines().filter(|line| !line.starts_with("SLF4J"));
     let text = Vec::from_iter(lines).join("\n").replace("voter", "leader");
-    text.replace(|letter: char| letter.is_ascii_digit(), "")
+    // On a busy machine, "230 ms" becomes "1.2 s", and "6.4 s" becomes "12 s".
+    let text = text.replace(" ms", " s");
+    let parts = text.split(|letter: char| letter.is_ascii_digit());
+    String::from_iter(parts.filter(|part| *part != "."))
 }
 
 #[test]
