@@ -83,7 +83,7 @@ fn all_configuration_errors_are_reported_together() {
     assert_eq!(output.status.code(), Some(2));
     let stderr = String::from_utf8_lossy(&output.stderr);
     let expected = format!(
-        "error: {file}, line 2: no setting `num.partitons`; did you mean `num.partitions`?\n\
+        "error: {file}, line 2: no setting `num.partitons`; did you mean `num.partitions` or `max.partitions` or `num.io.threads`?\n\
          {file}, line 3: `listeners` cannot be `SSL://a`: a has no port\n\
          --set: `fsync` cannot be `often`: expected group or never\n"
     );

@@ -142,7 +142,7 @@ fn a_misspelt_name_is_a_usage_error_with_a_suggestion() {
     refused(&["scenarios", "smok"], "smoke");
     refused(
         &["answers", "TxnOffsetComit"],
-        "did you mean `TxnOffsetCommit`?",
+        "did you mean `TxnOffsetCommit` or ",
     );
     refused(
         &["explore", "retry", "--at", "S2", "--rules", "tv2"],
