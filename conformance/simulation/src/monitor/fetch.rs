@@ -15,6 +15,8 @@ use super::view::{SLACK, Verdict, View, WRONG_RESPONSE, ensure, same_parts};
 use crate::reference::{Batch, Bounds, TopicRef};
 
 const WRONG_WAIT: &str = "wrong-wait";
+/// The longest that a simulated worker takes to read one partition's segments, in milliseconds.
+const SEGMENT_READ: i64 = 4;
 
 /// What a client has requested in its session, and the last result for each partition.
 #[derive(Debug, Default)]
@@ -134,11 +136,14 @@ impl FetchSession {
         }
         let waited = view.now - request.arrived;
         let is_calm = view.conditions.is_fast && view.conditions.stable_since < request.arrived;
+        // If the response's limit may not fit two partitions' reads, each of hundreds of partitions is read by a job of its own.
+        let reading = SEGMENT_READ * self.0.len() as i64;
+        let delay = view.now - ready_at.max(request.arrived);
         ensure!(
-            !is_calm || view.now <= ready_at.max(request.arrived) + SLACK,
+            !is_calm || delay <= SLACK + reading,
             WRONG_WAIT,
-            "a fetch waits {waited} ms, until {} ms after it could complete",
-            view.now - ready_at
+            "a fetch of {} partitions waits {waited} ms, until {delay} ms after it could complete",
+            self.0.len()
         );
         let may_wait = total == 0
             && fetch.min_bytes > 0
