@@ -31,7 +31,7 @@ pub(crate) enum ConformProfile {
 ]))]
 pub(crate) struct Conform {
     /// Scenarios: names, files, or lines joined by `;`. With a broker or --list: case IDs, areas or glob patterns, such as 'end/1?' or 'tour/*'.
-    /// `overflow` selects those that reach the last epochs.
+    /// `overflow` selects those that reach the last epochs, and 'workload/N' runs concurrent clients with seed N.
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
     /// Read a scenario from a file.

@@ -99,7 +99,7 @@ pub(super) fn run_case(case: Case, setting: &RunConfig, time: Duration) -> CaseR
                         Vec::new()
                     });
                 // No other case tests what the workload does, so the guarantees are open unless it has finished.
-                if is_workload && stop.is_some() && !s.history.has_violation() {
+                if is_workload && stop.is_some() && !s.history.has_verdict() {
                     verdicts.could_not_read(case.id);
                 }
                 s.history.report(case.id, overdue, verdicts);

@@ -25,6 +25,7 @@ pub(crate) fn response_shape(api_key: i16, version: i16) -> Option<&'static Shap
         8 => &OFFSET_COMMIT,
         9 if version <= 7 => &OFFSET_FETCH,
         10 if version <= 3 => &FIND_COORDINATOR,
+        10 => &FIND_COORDINATOR_BATCHED,
         11 => &JOIN_GROUP,
         12 => &HEARTBEAT,
         13 => &LEAVE_GROUP,
@@ -195,6 +196,14 @@ static FIND_COORDINATOR: Shape = Shape {
         INT32,
         TEXT,
         INT32,
+    ],
+};
+
+static FIND_COORDINATOR_BATCHED: Shape = Shape {
+    flexible_from: 3,
+    fields: &[
+        INT32,
+        Field::always(Array(&[TEXT, INT32, TEXT, INT32, INT16, TEXT])),
     ],
 };
 

@@ -259,8 +259,9 @@ impl History {
         self.tested.extend(guarantees);
     }
 
-    pub(crate) fn has_violation(&self) -> bool {
-        !self.violations.is_empty()
+    /// Whether any guarantee was violated, or could have been.
+    pub(crate) fn has_verdict(&self) -> bool {
+        !self.violations.is_empty() || !self.tested.is_empty()
     }
 
     /// Adds the case's results to the run's. `overdue` is what was [outstanding](Self::outstanding) for too long.

@@ -111,9 +111,14 @@ impl Report {
     /// The totals in one line.
     #[must_use]
     pub fn summary(&self) -> String {
+        // The workload takes no steps of the model.
+        let steps = match self.steps {
+            0 => String::new(),
+            steps => format!("{steps} steps in "),
+        };
         format!(
             "{}, transaction.version {}: {} passed, {} failed, {} skipped, {} known, {} \
-             inconclusive; {} steps in {:.1} s",
+             inconclusive; {steps}{:.1} s",
             self.broker,
             self.transaction_version,
             self.passed,
@@ -121,7 +126,6 @@ impl Report {
             self.skipped,
             self.known,
             self.inconclusive,
-            self.steps,
             self.seconds
         )
     }

@@ -7,6 +7,7 @@ use std::time::SystemTime;
 
 use bytes::{Buf, Bytes};
 use fencepost::batch::{Codecs, Compression};
+use fencepost_storage::Random;
 use fencepost_storage::compression::KafkaCodecs;
 use fencepost_wire::{self as wire, BatchView, ControlRecord, WireError};
 
@@ -15,6 +16,9 @@ pub(super) const CODECS: [Compression; 5] = {
     use Compression::{Gzip, Lz4, None, Snappy, Zstd};
     [None, Gzip, Snappy, Lz4, Zstd]
 };
+/// One record in this many is large.
+const LARGE_EVERY: u64 = 64;
+const LARGE_BYTES: usize = 40 << 10;
 const HEADER: usize = 61;
 /// The position of the attributes' low byte, and two of its fields.
 const ATTRIBUTES: usize = 22;
@@ -60,9 +64,15 @@ impl fmt::Display for Batch {
     }
 }
 
-/// A record's key repeats its partition and value, so that a misplaced or altered record is recognized.
+/// A record's key repeats its partition and value, so that a misplaced or altered record is recognized. Some have padding that does
+/// not compress, because brokers often treat large batches and responses differently.
 pub(super) fn key(partition: usize, value: u64) -> Option<Bytes> {
-    Some(format!("{partition}/{value}").into())
+    let mut key = format!("{partition}/{value}").into_bytes();
+    if value % LARGE_EVERY == LARGE_EVERY - 1 {
+        let mut random = Random::new(value);
+        key.resize_with(LARGE_BYTES, || random.number() as u8);
+    }
+    Some(key.into())
 }
 
 /// The complete batches of a Fetch response.

@@ -8,18 +8,20 @@ use std::time::{Duration, Instant};
 use fencepost::batch::Compression;
 use fencepost_storage::Random;
 use fencepost_wire::{ErrorCode, Router, TopicPartition, WireError};
-use kafka_protocol::messages::TopicName;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::{MetadataRequest, TopicName};
+use uuid::Uuid;
 
 use super::batches::CODECS;
-use super::history::{Fact, History, Subject};
+use super::history::{Fact, History, PARTITIONS, Subject, sentinel};
 use crate::suite::context::{RETRIABLE, Stop, TRANSIENT, TestContext};
 use crate::suite::steps::setup;
 
-/// Two of each of three topics. Clients refer to a partition by its index.
-pub(super) const PARTITIONS: usize = 6;
 pub(super) const NETWORK_EXCEPTION: ErrorCode = ErrorCode(13);
 /// REQUEST_TIMED_OUT, both NOT_ENOUGH_REPLICAS errors and CONCURRENT_TRANSACTIONS: the request went to the right broker.
 const BUSY: [i16; 4] = [7, 19, 20, 51];
+/// UNKNOWN_TOPIC_ID and INCONSISTENT_TOPIC_ID, after which clients refresh their metadata.
+const STALE_TOPIC_ID: [i16; 2] = [100, 103];
 pub(super) const BACKOFF: Duration = Duration::from_millis(20);
 
 /// The resources and limits of one run.
@@ -90,13 +92,10 @@ impl Run {
     }
 }
 
-/// The value of the last record that a partition receives in phase 0 or 1.
-pub(super) const fn sentinel(phase: usize, partition: usize) -> u64 {
-    (phase * PARTITIONS + partition) as u64
-}
-
 pub(super) fn is_retriable(error: ErrorCode) -> bool {
-    TRANSIENT.contains(&error.0) || RETRIABLE.contains(&error.0)
+    TRANSIENT.contains(&error.0)
+        || RETRIABLE.contains(&error.0)
+        || STALE_TOPIC_ID.contains(&error.0)
 }
 
 /// The first of a response's error codes that is not NONE. OPERATION_NOT_ATTEMPTED only accompanies another.
@@ -115,6 +114,8 @@ pub(super) struct Client<'a> {
     pub router: Router,
     /// The broker ID of each partition's leader, once it has been looked up.
     leaders: BTreeMap<usize, i32>,
+    /// The topics' IDs, as far as the broker has reported them.
+    pub topic_ids: BTreeMap<TopicName, Uuid>,
 }
 
 impl<'a> Client<'a> {
@@ -126,6 +127,7 @@ impl<'a> Client<'a> {
             random: Random::new(Random::new(run.seed).number() ^ u64::from(number)),
             router: s.router.fork(s.router.timeout()),
             leaders: BTreeMap::new(),
+            topic_ids: BTreeMap::new(),
         }
     }
 
@@ -139,17 +141,38 @@ impl<'a> Client<'a> {
         &mut self,
         partitions: impl Iterator<Item = usize>,
     ) -> Result<Vec<Vec<usize>>, WireError> {
+        if self.leaders.len() < PARTITIONS {
+            self.refresh_metadata()?;
+        }
         let mut lists = BTreeMap::<_, Vec<_>>::new();
         for index in partitions {
-            if !self.leaders.contains_key(&index) {
-                let TopicPartition { topic, partition } = &self.run.partitions[index];
-                let (_, leaders) = self.router.any()?.leaders(topic)?;
-                let found = leaders.iter().find(|it| it.partition == *partition);
-                self.leaders.insert(index, found.map_or(-1, |it| it.leader));
-            }
-            lists.entry(self.leaders[&index]).or_default().push(index);
+            lists
+                .entry(self.leaders.get(&index))
+                .or_default()
+                .push(index);
         }
         Ok(lists.into_values().collect())
+    }
+
+    /// Looks up all topics in one request.
+    fn refresh_metadata(&mut self) -> Result<(), WireError> {
+        let names = self.run.by_topic(&Vec::from_iter(0..PARTITIONS));
+        let topic = |name| MetadataRequestTopic::default().with_name(Some(name));
+        let request = MetadataRequest::default()
+            .with_topics(Some(names.into_keys().map(topic).collect()))
+            .with_allow_auto_topic_creation(false);
+        for topic in self.router.any()?.call_within(4..=12, &request)?.topics {
+            let name = topic.name.unwrap_or_default();
+            for partition in &topic.partitions {
+                if let Some(index) = self.run.index(&name, partition.partition_index) {
+                    self.leaders.insert(index, partition.leader_id.0);
+                }
+            }
+            if !topic.topic_id.is_nil() {
+                self.topic_ids.insert(name, topic.topic_id);
+            }
+        }
+        Ok(())
     }
 
     /// Repeats `send` after retriable errors and closed connections. Any other error is [`Stop::Wrong`].

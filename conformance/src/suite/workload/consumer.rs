@@ -10,12 +10,14 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, Forgot
 use kafka_protocol::messages::fetch_response::PartitionData;
 
 use super::batches;
-use super::client::{BACKOFF, Client, NETWORK_EXCEPTION, PARTITIONS, Run, first_error, sentinel};
-use super::history::{Fact, Subject};
+use super::client::{BACKOFF, Client, NETWORK_EXCEPTION, first_error};
+use super::history::{Fact, PARTITIONS, Subject, sentinel};
 use crate::suite::context::{Outcome, Stop};
 use crate::suite::steps::observe::delivered;
 
 const MAX_WAIT_MS: i32 = 200;
+/// The first version of Fetch that identifies topics by ID (KIP-516).
+const TOPIC_ID_VERSION: i16 = 13;
 /// Limits per partition. The small one holds a few batches.
 const SMALL_BYTES: i32 = 1024;
 const LARGE_BYTES: i32 = 1 << 20;
@@ -33,16 +35,22 @@ struct Session {
 
 impl Session {
     /// A Fetch that names only what has changed since the previous one.
-    fn request(&mut self, run: &Run, wanted: BTreeMap<usize, (i64, i32)>) -> FetchRequest {
+    fn request(
+        &mut self,
+        client: &Client<'_>,
+        wanted: BTreeMap<usize, (i64, i32)>,
+    ) -> FetchRequest {
         let mut request = FetchRequest::default().with_max_wait_ms(MAX_WAIT_MS);
         (request.min_bytes, request.max_bytes) = (1, 8 * LARGE_BYTES);
         (request.session_id, request.session_epoch) = (self.id, self.epoch);
         request.isolation_level = IsolationLevel::ReadCommitted.code();
         let old = std::mem::replace(&mut self.partitions, wanted);
         let changed = (0..PARTITIONS).filter(|it| old.get(it) != self.partitions.get(it));
-        for (name, partitions) in run.by_topic(&Vec::from_iter(changed)) {
+        for (name, partitions) in client.run.by_topic(&Vec::from_iter(changed)) {
+            let id = client.topic_ids.get(&name).copied().unwrap_or_default();
             let mut topic = FetchTopic::default().with_topic(name.clone());
             let mut forgotten = ForgottenTopic::default().with_topic(name);
+            (topic.topic_id, forgotten.topic_id) = (id, id);
             for (index, number) in partitions {
                 let Some(&limits) = self.partitions.get(&index) else {
                     forgotten.partitions.push(number);
@@ -77,6 +85,7 @@ pub(super) struct Consumer {
     uses_sessions: bool,
     /// It receives a few batches at a time, and often resumes in the middle of one, as after a restart.
     has_small_fetches: bool,
+    prefers_topic_ids: bool,
     positions: [Position; PARTITIONS],
     /// By the first partition of their leader.
     sessions: BTreeMap<usize, Session>,
@@ -88,6 +97,7 @@ impl Consumer {
         Self {
             uses_sessions: variant.is_multiple_of(2),
             has_small_fetches: matches!(variant, 1 | 2),
+            prefers_topic_ids: variant >= 2,
             ..Self::default()
         }
     }
@@ -150,14 +160,21 @@ impl Consumer {
             let wanted = BTreeMap::from_iter(partitions.iter().map(wanted));
             // After any failure, the session is gone and the next Fetch is a full one.
             let mut session = self.sessions.remove(&partitions[0]).unwrap_or_default();
-            let mut request = session.request(client.run, wanted);
+            let mut request = session.request(client, wanted);
             if !self.uses_sessions {
                 request.session_epoch = -1;
             }
             let leader = client
                 .router
                 .leader(&client.run.partitions[partitions[0]])?;
-            let response = leader.call_within(4..=12, &request)?;
+            let has_ids = client.topic_ids.len() == PARTITIONS / 2;
+            let newest = if self.prefers_topic_ids && has_ids {
+                17
+            } else {
+                12
+            };
+            let version = leader.version::<FetchRequest>(4..=newest)?;
+            let response = leader.call(version, &request)?;
             let api = match (session.id, response.error_code) {
                 (0, _) => "Fetch",
                 (_, 0) => "Incremental Fetch",
@@ -170,7 +187,11 @@ impl Consumer {
                 .iter()
                 .map(|it| it.partitions.len())
                 .sum();
-            for topic in response.responses {
+            for mut topic in response.responses {
+                if version >= TOPIC_ID_VERSION {
+                    let known = client.topic_ids.iter().find(|it| *it.1 == topic.topic_id);
+                    topic.topic = known.map(|it| it.0.clone()).unwrap_or_default();
+                }
                 for data in topic.partitions {
                     let nth = errors.len();
                     errors.push(data.error_code);
@@ -224,6 +245,8 @@ impl Consumer {
             position.offset = records[records.len() - 1].0.saturating_add(1);
         }
         let subject = Subject::Records(partition);
+        let first_offsets = Vec::from_iter(aborted.iter().map(|(_, first)| first));
+        let isolation = format!("LSO {}, aborted {first_offsets:?}", data.last_stable_offset);
         for (offset, value) in records {
             let offset = offset.min(i64::MAX - 1);
             let Ok(value) = u64::try_from(value) else {
@@ -232,7 +255,7 @@ impl Consumer {
                 continue;
             };
             position.awaited.take_if(|sentinel| *sentinel == value);
-            let text = format!("{part} from {from} -> record {value} at {offset}");
+            let text = format!("{part} from {from} -> record {value} at {offset}; {isolation}");
             client.record(subject, Fact::Delivered { offset, value }, text);
         }
         Ok(())

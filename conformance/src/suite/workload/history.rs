@@ -14,7 +14,14 @@ use crate::suite::guarantees::Guarantee::{self, *};
 
 /// The most checks spent on minimising one violation.
 const TRIES: usize = 2000;
+/// Two of each of three topics. Clients refer to a partition by its index.
+pub(super) const PARTITIONS: usize = 6;
 pub(super) const ABANDONS: &str = "abandons its transaction, whose timeout is 3 s";
+
+/// The value of the last record that a partition receives in phase 0 or 1.
+pub(super) const fn sentinel(phase: usize, partition: usize) -> u64 {
+    (phase * PARTITIONS + partition) as u64
+}
 
 /// What an entry is about.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,6 +115,29 @@ impl History {
 
     pub(super) fn has_delivered(&self, txn: u64) -> bool {
         self.log().record_of(txn, true).is_some()
+    }
+
+    /// The first record that a consumer found elsewhere than its Produce response said. This breaks no guarantee.
+    ///
+    /// Only a record's first attempt counts, because a duplicate may be acknowledged without an offset. `None` if even a sentinel
+    /// is misplaced: the broker then returns no true offsets at all, which the other cases report.
+    pub(super) fn wrong_offset(&self) -> Option<String> {
+        let log = self.log();
+        let (mut attempted, mut first) = (BTreeSet::new(), None);
+        for entry in &log.entries {
+            if let Fact::Sent { value, offset } = entry.fact
+                && attempted.insert(value)
+                && let Some(acknowledged) = offset
+                && let Some(&(_, found)) = log.delivered.get(&value)
+                && found != acknowledged
+            {
+                if value < sentinel(2, 0) {
+                    return None;
+                }
+                first.get_or_insert_with(|| format!("{}, but it is at {found}", entry.text));
+            }
+        }
+        first
     }
 
     /// The first violation of each guarantee, with its reason and minimal history. `is_complete` says whether the consumers have

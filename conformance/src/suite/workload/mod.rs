@@ -47,6 +47,7 @@ pub(super) fn named(id: &str) -> Option<Case> {
 fn execute(s: &mut TestContext, seed: u64) -> Outcome {
     let run = Run::create(s, seed)?;
     let outcome = drive(s, &run);
+    let wrong_offset = run.history.wrong_offset();
     let findings = run.history.judge(outcome.is_ok());
     for (guarantee, reason, lines) in &findings {
         s.history.add_violation(*guarantee, reason, lines);
@@ -59,16 +60,18 @@ fn execute(s: &mut TestContext, seed: u64) -> Outcome {
         }
         s.history.add_tested(tested);
     }
-    match findings.first() {
-        Some((_, reason, _)) => Err(Stop::Wrong(reason.clone())),
-        None => outcome,
+    if let Some((_, reason, _)) = findings.first() {
+        return Err(Stop::Wrong(reason.clone()));
     }
+    outcome?;
+    wrong_offset.map_or(Ok(()), |reason| Err(Stop::Wrong(reason)))
 }
 
 /// Runs the clients. On success, every consumer has read every partition to its end.
 fn drive(s: &mut TestContext, run: &Run) -> Outcome {
     let supports = |key, version| s.features.require(key, "", version).is_ok();
     let is_tv2 = s.features.is_tv2() && supports(0, 12) && supports(26, 5) && supports(28, 5);
+    let has_batched_lookups = supports(10, 4);
     let [a, b, c, d, e] = [1, 2, 3, 4, 5].map(|it| Producer::idempotent(Client::new(s, run, it)));
     // Clients such as librdkafka use TV1 on any cluster. Two producers commit offsets, each for its own half of the partitions.
     let mut producers = [
@@ -96,7 +99,11 @@ fn drive(s: &mut TestContext, run: &Run) -> Outcome {
         }
         Ok(())
     })?;
-    offsets::await_stable(&mut Client::new(s, run, 11))
+    let mut admin = Client::new(s, run, 11);
+    if has_batched_lookups && !run.groups.is_empty() {
+        offsets::find_coordinators(&mut admin)?;
+    }
+    offsets::await_stable(&mut admin)
 }
 
 /// Runs two consumers during `traffic`, and then up to a sentinel record at the end of each partition.

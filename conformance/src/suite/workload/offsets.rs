@@ -9,8 +9,8 @@ use offset_fetch_request::{
 };
 use txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic};
 
-use super::client::{BACKOFF, Client, PARTITIONS, first_error};
-use super::history::{Fact, Subject};
+use super::client::{BACKOFF, Client, first_error};
+use super::history::{Fact, PARTITIONS, Subject};
 use crate::suite::context::{Outcome, Stop};
 
 /// Adds a new offset for each of the partitions to the transaction, for every group.
@@ -67,6 +67,23 @@ pub(super) fn fetch_after_transaction(client: &mut Client<'_>, own: &[usize]) ->
         std::thread::sleep(BACKOFF * attempt);
     }
     Ok(())
+}
+
+/// Looks up the groups' coordinators in one request, as an admin client does (KIP-699).
+pub(super) fn find_coordinators(client: &mut Client<'_>) -> Outcome {
+    let keys = Vec::from_iter(client.run.groups.iter().map(|it| it.clone().into()));
+    let request = messages::FindCoordinatorRequest::default().with_coordinator_keys(keys);
+    client.retry("FindCoordinator", |client| {
+        let response = client.router.any()?.call_within(4..=6, &request)?;
+        let mut errors = Vec::new();
+        for key in &request.coordinator_keys {
+            let Some(found) = response.coordinators.iter().find(|it| it.key == *key) else {
+                return Err(WireError::Malformed(format!("no coordinator for {key}")));
+            };
+            errors.push(found.error_code);
+        }
+        Ok(first_error(errors))
+    })
 }
 
 /// Fetches until every offset is stable, after all transactions have ended.

@@ -12,17 +12,19 @@ use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};
 
 use super::batches::Batch;
-use super::client::{Client, NETWORK_EXCEPTION, PARTITIONS, first_error, is_retriable, sentinel};
-use super::history::{ABANDONS, Fact, Subject};
+use super::client::{Client, NETWORK_EXCEPTION, first_error, is_retriable};
+use super::history::{ABANDONS, Fact, PARTITIONS, Subject, sentinel};
 use super::offsets;
 use crate::suite::context::{Outcome, Stop, TestContext};
 use crate::suite::steps::coordinator::DEFAULT_TIMEOUT_MS;
 
-/// Each producer goes once around this cycle. `None` is a crash, after which the successor's InitProducerId aborts.
+/// Each producer takes these in turn. `None` is a crash, after which the successor's InitProducerId aborts.
 const ENDINGS: [Option<TransactionResult>; 8] = {
     let (commit, abort) = (Some(Commit), Some(Abort));
     [commit, abort, commit, None, commit, abort, commit, abort]
 };
+/// A producer gives up if none of this many transactions commits.
+const MAX_TRANSACTIONS: usize = 40;
 const ABANDONED_TIMEOUT_MS: i32 = 3000;
 /// Clients have up to five requests in flight, and a broker must recognize a retry of each.
 const MAX_IN_FLIGHT: u64 = 5;
@@ -68,13 +70,14 @@ impl<'a> Producer<'a> {
         self
     }
 
-    /// Runs a transaction for each ending, or fewer if the broker is slow. It is inconclusive unless one of them commits.
+    /// Runs a transaction for each ending: fewer if the broker is slow, and more until one commits. Otherwise it is inconclusive.
     pub(super) fn produce(&mut self) -> Outcome {
         self.init(DEFAULT_TIMEOUT_MS)?;
         let deadline = Instant::now() + self.client.run.retry_limit / 3;
         let first = self.client.random.below(ENDINGS.len() as u64) as usize;
         let (mut has_committed, mut rejection) = (false, String::new());
-        for &ending in ENDINGS[first..].iter().chain(&ENDINGS[..first]) {
+        for count in 1..=MAX_TRANSACTIONS {
+            let ending = ENDINGS[(first + count) % ENDINGS.len()];
             match self.transact(ending) {
                 Ok(()) => has_committed |= ending == Some(Commit),
                 // A broker may reject any request. The application then starts a new producer.
@@ -85,7 +88,8 @@ impl<'a> Producer<'a> {
                 Err(stop) => return Err(stop),
             }
             offsets::fetch_after_transaction(&mut self.client, &self.inputs)?;
-            if has_committed && Instant::now() > deadline {
+            let (is_late, has_had_all) = (Instant::now() > deadline, count >= ENDINGS.len());
+            if has_committed && (is_late || has_had_all) || is_late && has_had_all {
                 break;
             }
         }
@@ -172,10 +176,10 @@ impl<'a> Producer<'a> {
                 self.send(request, "Produce again")?;
             }
         }
-        let Some(id) = self.id.as_deref().filter(|_| !self.inputs.is_empty()) else {
+        if self.inputs.is_empty() {
             return Ok(());
-        };
-        let producer = (id, self.identity);
+        }
+        let producer = (self.id.as_deref().unwrap_or_default(), self.identity);
         offsets::commit(&mut self.client, producer, self.is_tv2, &self.inputs)
     }
 

@@ -114,7 +114,7 @@ const HARMLESS: [(&str, Layer); 16] = [
 ];
 
 /// Bugs that need the workload's traffic.
-const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 11] = [
+const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 13] = [
     ("nothing times out", NoHangingTransaction, |hop| {
         hop.before::<InitProducerIdRequest>(|it| it.transaction_timeout_ms = 900_000);
     }),
@@ -150,6 +150,22 @@ const WORKLOAD_BUGS: [(&str, Guarantee, Layer); 11] = [
         hop.after::<FetchRequest>(|request, it| {
             if request.session_id != 0 {
                 fetched(it).for_each(|it| it.aborted_transactions = None);
+            }
+        });
+    }),
+    ("topics with IDs list no aborts", NoAbortedRead, |hop| {
+        hop.after::<FetchRequest>(|request, it| {
+            if request.topics.iter().any(|it| !it.topic_id.is_nil()) {
+                fetched(it).for_each(|it| it.aborted_transactions = None);
+            }
+        });
+    }),
+    ("large responses list no aborts", NoAbortedRead, |hop| {
+        hop.after::<FetchRequest>(|_, it| {
+            for data in fetched(it) {
+                if data.records.as_ref().is_some_and(|it| it.len() > 64 << 10) {
+                    data.aborted_transactions = None;
+                }
             }
         });
     }),
@@ -450,6 +466,33 @@ fn the_workload_passes_beside_harmless_variations() {
             });
         }
     });
+}
+
+#[test]
+fn wrong_offsets_in_produce_responses_fail_the_workload_but_break_no_guarantee() {
+    let copies_the_first: Layer = |hop| {
+        hop.after::<ProduceRequest>(|_, it| {
+            for topic in &mut it.responses {
+                if let [first, second] = &mut topic.partition_responses[..] {
+                    second.base_offset = first.base_offset;
+                }
+            }
+        });
+    };
+    let found = assessed(V2, vec![copies_the_first], &["workload"], 30);
+    let (held, text) = (found.with(Status::Held).count(), found.text(true));
+    assert!(held == 5 && found.unread.is_empty(), "{text}");
+    assert!(!found.report.ok && text.contains("but it is at"), "{text}");
+}
+
+#[test]
+fn the_workload_is_inconclusive_if_a_lookup_omits_a_group() {
+    let omits: Layer =
+        |hop| hop.after::<FindCoordinatorRequest>(|_, it| it.coordinators.truncate(1));
+    assert_eq!(
+        assessed(V2, vec![omits], &["workload"], 30).unread,
+        ["workload/1"]
+    );
 }
 
 #[test]
