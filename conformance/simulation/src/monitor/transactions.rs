@@ -314,7 +314,7 @@ impl Transactions {
                     },
                 );
             } else if let Some(last) = self.logged.remove(&id)
-                && !view.conditions.is_recovering()
+                && !view.conditions.may_remove_id(last.since, time)
             {
                 let idle = time - last.since;
                 ensure!(

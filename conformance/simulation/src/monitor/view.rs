@@ -78,6 +78,15 @@ impl Conditions {
         !matches!(self.recovery, Recovery::Ended(_))
     }
 
+    /// Whether a recovery may remove a transactional ID that has been idle since then. A recovery counts as ended once the partitions
+    /// have its abort markers, but the coordinator removes the IDs only when it has their acknowledgements.
+    pub(super) fn may_remove_id(&self, idle_since: i64, time: i64) -> bool {
+        match self.recovery {
+            Recovery::Ended(end) => idle_since <= end && time <= end + SLACK,
+            Recovery::Consistent | Recovery::Lossy => true,
+        }
+    }
+
     pub(super) fn is_overdue(&self, deadline: i64, time: i64) -> bool {
         !self.has_clock_stepped
             && !self.is_recovering()
