@@ -102,8 +102,11 @@ fn move_to_restored_cluster(operator: &mut Operator, troubles: Troubles) -> Trou
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
     use crate::cluster::testbed::LateMessage;
+    use crate::requests::metadata;
 
     /// Repeats `steps` with 0, 1, ... until it returns `false`. Returns how often it has not.
     fn count_runs(
@@ -144,11 +147,27 @@ mod tests {
         assert_eq!(coverage.missed().behaviours, [""; 0]);
     }
 
+    /// A shard whose metadata is late appends to the deleted topic if Produce names it, so the guide has the operator compare IDs.
+    fn recreate_topic_and_wait(operator: &mut Operator) -> Option<()> {
+        operator.recreate_topic()?;
+        for topic in operator.clients.topics() {
+            let request = metadata(&topic).with_allow_auto_topic_creation(false);
+            operator.cluster.retry("agreeing on a topic ID", |cluster| {
+                let mut ids = BTreeSet::new();
+                for host in cluster.all_hosts() {
+                    ids.insert(cluster.succeed(host, 12, &request)?.topics[0].topic_id);
+                }
+                (ids.len() == 1).then_some(())
+            });
+        }
+        Some(())
+    }
+
     #[test]
     #[ignore = "nightly"]
     fn a_procedure_completes_whichever_message_is_late() {
         let procedures: [(&str, Procedure); 4] = [
-            ("topic recreation", Operator::recreate_topic),
+            ("topic recreation", recreate_topic_and_wait),
             ("new peer address", Operator::move_member),
             ("new shard", Operator::add_shard),
             ("restore", Operator::restore),
