@@ -40,6 +40,10 @@ struct Node {
 }
 
 pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
+    if let Ok(false) = args.from.try_exists() {
+        let from = args.from.display();
+        return Err(Failure::Usage(format!("{from} does not exist")));
+    }
     let from: Arc<dyn Disk> = Arc::new(RealDisk::read_only(&args.from));
     if args.list {
         return list(&from, json);
@@ -52,7 +56,7 @@ pub(super) fn run(args: &Restore, json: bool) -> Result<Exit, Failure> {
                     "This generation cannot be restored:\n{error}\n{}",
                     wrap::after(
                         "",
-                        "If the cluster still runs, move these files away and take another backup. Otherwise choose an older generation with --list and --generation, or give up the unreadable records with --drop-corrupt-records."
+                        "Replace these files from another copy of the backup. If there is none and the cluster still runs, move them away and take another backup. Otherwise choose an older generation with --list and --generation, or give up the unreadable records with --drop-corrupt-records."
                     )
                 ))?,
             }

@@ -1,6 +1,7 @@
 //! Separate hosts and mounted file systems. `.ci/nightly hosts` runs these tests, which need Linux namespaces.
 
 mod network;
+mod offsite;
 mod targets;
 
 use std::process::Command;
