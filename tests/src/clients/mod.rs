@@ -17,7 +17,7 @@ pub use crate::setup::Missing;
 pub use broker::{Broker, Running};
 pub use early_commit::early_commit;
 pub use gaps::{Gap, KNOWN_GAPS, unexpected};
-pub use program::{CLIENTS, Client};
+pub use program::{CLIENTS, Client, SARAMA};
 pub use table::markdown;
 
 /// The steps that every client runs, in order.

@@ -36,6 +36,9 @@ pub const CLIENTS: [Client; 8] = [
     client("krafka 0.28.1", Runtime::Rust),
 ];
 
+/// Its program has only the steps `commit`, `abort`, `transform` and `recover`, and runs one at a time.
+pub const SARAMA: Client = client("sarama 1.62.0", Runtime::Sarama);
+
 const fn client(name: &'static str, runtime: Runtime) -> Client {
     Client { name, runtime }
 }

@@ -12,6 +12,8 @@ pub(crate) enum Runtime {
     Java(&'static str),
     /// franz-go.
     Go,
+    /// sarama.
+    Sarama,
     /// One of the Python clients, by the file of its program.
     Python(&'static str),
     /// kafkajs.
@@ -28,6 +30,10 @@ impl Runtime {
             Self::Go => {
                 install("go")?;
                 Ok(Command::new(folder().join("franz-go")))
+            }
+            Self::Sarama => {
+                install("sarama")?;
+                Ok(Command::new(folder().join("sarama")))
             }
             Self::Python(file) => {
                 install("python")?;

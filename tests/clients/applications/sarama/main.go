@@ -1,5 +1,5 @@
 // Command sarama copies records in transactions, with one producer for each input partition.
-// Arguments: HOST:PORT default|newest (the protocol version).
+// Arguments: HOST:PORT default|newest (the protocol version), or HOST:PORT STEP for one of the steps in steps.go.
 //
 // It exits on any error. After a restart, InitProducerId aborts the transaction that was left open.
 package main
@@ -25,8 +25,13 @@ type copier struct {
 func main() {
 	sarama.Logger = log.Default()
 	c := &copier{brokers: os.Args[1:2], version: sarama.DefaultVersion}
-	if os.Args[2] == "newest" {
+	switch os.Args[2] {
+	case "default":
+	case "newest":
 		c.version = sarama.MaxVersion
+	default:
+		fmt.Println(c.runStep(os.Args[2]))
+		return
 	}
 	log.Fatal(c.run())
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-use fencepost_tests::clients::{Broker, CLIENTS, Client, Missing, Outcome, concurrently};
+use fencepost_tests::clients::{Broker, CLIENTS, Client, Missing, Outcome, SARAMA, concurrently};
 use fencepost_tests::cpu;
 use fencepost_tests::program::{program, root};
 use fencepost_tests::serve::Serve;
@@ -155,7 +155,8 @@ fn the_manual_has_the_result_of_each_late_request_on_both_brokers() {
     };
     let fencepost = serve(&[]);
     let brokers = [kafka.address, fencepost.address()];
-    let rows = concurrently(&CLIENTS.each_ref(), 3, |client| {
+    let clients = Vec::from_iter(CLIENTS.iter().chain([&SARAMA]));
+    let rows = concurrently(&clients, 3, |client| {
         let cells = COLUMNS.map(|column| {
             let mut results = Vec::from(brokers.map(|broker| run(client, broker, column).unwrap()));
             results.dedup();

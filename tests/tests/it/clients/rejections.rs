@@ -9,7 +9,7 @@ use std::time::Duration;
 use fencepost_conformance::suite::wire::{
     Connection, ErrorCode, InitProducerId, TransactionResult,
 };
-use fencepost_tests::clients::{CLIENTS, Client, Missing, Outcome, concurrently};
+use fencepost_tests::clients::{CLIENTS, Client, Missing, Outcome, SARAMA, concurrently};
 use fencepost_tests::cluster::{eventually, expect};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
@@ -157,10 +157,11 @@ fn with_errors(
 fn every_client_that_retries_end_txn_outlasts_a_pending_completion() {
     const ERRORS: [i16; 3] = [51, 51, 16];
     let _cores = cpu::reserve(1);
-    concurrently(&CLIENTS.each_ref(), 3, |client| {
-        let error = |request: &Request, count| {
-            let error = ERRORS.get(count).copied();
-            error.filter(|_| request.api == ApiKey::EndTxn)
+    let clients = Vec::from_iter(CLIENTS.iter().chain([&SARAMA]));
+    concurrently(&clients, 3, |client| {
+        let error = |request: &Request, count| match request.api {
+            ApiKey::EndTxn => ERRORS.get(count).copied(),
+            _ => None,
         };
         match with_errors(client, "commit", error) {
             Ok((Outcome::Failed(error), 1)) if client.name.starts_with("kafkajs") => {
@@ -213,7 +214,9 @@ fn every_client_stops_when_its_transactional_id_has_expired() {
 #[ignore = "nightly"]
 fn no_client_hangs_on_another_error_that_differs_from_kafkas() {
     let _cores = cpu::reserve(1);
-    concurrently(&CLIENTS.each_ref(), 3, |client| {
+    ends_after(Cause::IdExpires, &SARAMA);
+    let clients = Vec::from_iter(CLIENTS.iter().chain([&SARAMA]));
+    concurrently(&clients, 3, |client| {
         for cause in [
             Cause::CoordinatorAborts,
             Cause::SuccessorBegins,
