@@ -129,7 +129,7 @@ fn schedule(violation: &Violation) -> String {
 
 fn producer_summary(report: &Report) -> String {
     let producer = &report.producer;
-    let mut text = format!("Producer: TransactionManager from {}\n\n", producer.classes);
+    let mut text = format!("Producer: classes from {}\n\n", producer.classes);
     text += "search                     states\n";
     for search in &producer.searches {
         text += &format!("{:<22} {:>10}\n", search.name, count(search.states));

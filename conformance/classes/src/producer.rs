@@ -32,7 +32,7 @@ const KNOWN: [(&str, &str); 4] = [
 
 #[derive(Default, Serialize)]
 pub struct Producer {
-    /// The jar or directory that `TransactionManager` came from.
+    /// The jars or directories that the searched classes came from.
     pub classes: String,
     pub searches: Vec<Search>,
     pub violations: Vec<Violation>,

@@ -136,7 +136,9 @@ final class Application {
     }
 
     private void checkCommit() {
-        if (!current.stream().allMatch(schedule::hasSucceeded)) {
+        var unsuccessful = current.stream().filter(value -> !schedule.hasSucceeded(value)).toList();
+        if (!unsuccessful.isEmpty()) {
+            schedule.trace.add("commitTransaction returns; failed or unfinished sends: " + unsuccessful);
             throw new Stop("a commit succeeds although one of its sends has not");
         }
         acknowledged.addAll(current);

@@ -10,6 +10,8 @@ import java.util.Scanner;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.internals.RecordAccumulator;
 import org.apache.kafka.clients.producer.internals.Sender;
 import org.apache.kafka.clients.producer.internals.TransactionManager;
 import org.apache.kafka.common.utils.internals.KafkaThread;
@@ -43,7 +45,7 @@ public final class ProducerSearch implements Runnable {
     private final Map<Long, Path> seen = new HashMap<>();
     /** The steps of the current run. */
     private Path path;
-    /** Another way to go on from the state before the sender's last step. */
+    /** Another way to continue from the state before the sender's last step. */
     private Path spare;
 
     @Override
@@ -56,7 +58,9 @@ public final class ProducerSearch implements Runnable {
     }
 
     private void searchAll() {
-        out.println("classes\t" + TransactionManager.class.getProtectionDomain().getCodeSource().getLocation().getPath());
+        var locations = Stream.of(KafkaProducer.class, TransactionManager.class, Sender.class, RecordAccumulator.class)
+            .map(type -> type.getProtectionDomain().getCodeSource().getLocation().getPath());
+        out.println("classes\t" + String.join(" and ", locations.distinct().toList()));
         var rules = List.of(new Scanner(System.in).nextLine().split(","));
         for (Scope scope : SCOPES) {
             if (rules.contains("tv1") || rules.contains("upgrade")) {
@@ -92,7 +96,7 @@ public final class ProducerSearch implements Runnable {
         queue.clear();
     }
 
-    /** A state can only be restored by replaying its path, so a run goes on for as long as it finds new ones. */
+    /** A state can only be restored by replaying its path, so a run continues for as long as it finds new ones. */
     private String visit(long fingerprint, Supplier<List<String>> choices, boolean isBlocked, int maxFaults) {
         Path known = seen.putIfAbsent(fingerprint, path);
         if (known != null && known == path.parent && spare != null) {
