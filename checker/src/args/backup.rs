@@ -74,7 +74,8 @@ fn history_length(text: &str) -> Result<Duration, &'static str> {
         Some(days) => time(&format!("{days}h"))
             .ok()
             .map(|hours| hours.saturating_mul(24)),
-        None => time(text).ok().filter(|_| text.ends_with(['h', 's'])),
+        None if text.ends_with(['h', 's']) => time(text).ok(),
+        None => None,
     };
     duration.ok_or("expected days, hours or seconds, as in 30d, 12h or 90s")
 }

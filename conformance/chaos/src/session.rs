@@ -526,7 +526,7 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// The run goes on, because an application may also exit until a lock or a lease expires.
+    /// The run continues, because an application may also exit until a lock or a lease expires.
     fn report_crash_loop(&self, instance: usize, status: ExitStatus) {
         let error = self.trace.conduct.surfaced_errors.get(&instance);
         if let Some(fault) = &self.fault

@@ -70,7 +70,7 @@ pub(super) fn wrong_error(run: &Evidence<'_>) -> Option<Harm> {
         run.after.budgets.left(Fault::GiveUp) < run.before.budgets.left(Fault::GiveUp);
     let mut producers = run.before.producers.iter().zip(&run.after.producers);
     let stopped = producers.find(|(old, new)| old.phase != new.phase && new.phase == Phase::Fatal);
-    if let Some((producer, _)) = stopped.filter(|_| has_expired) {
+    if has_expired && let Some((producer, _)) = stopped {
         return Some(Harm::new(format!(
             "{}'s abort succeeds, but the producer then waits for an epoch bump that it never \
              requests. beginTransaction() throws, so the application must close it.",

@@ -26,7 +26,9 @@ impl Cause {
         }
         let mut cause = Self::of_modification(target)?;
         // One mutant can lead to different harms.
-        if let Some(mutant) = target.mutant.filter(|_| cause.mechanism.is_some()) {
+        if cause.mechanism.is_some()
+            && let Some(mutant) = target.mutant
+        {
             let key = format!("{} {}", mutant.id, property.name());
             cause.mechanism = mechanism(&key).or(cause.mechanism);
         }

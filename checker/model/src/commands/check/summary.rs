@@ -75,8 +75,9 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
         out += &format!("\n{counterexample}{}", list(others));
     }
     out += &wrap::for_stream(&io::stdout(), &conclusion(args, mutant, report, &shown));
-    let example = known.iter().find(|it| it.target().rules != RuleSet::Tv1);
-    if let Some(example) = example.filter(|_| shown.is_empty()) {
+    if shown.is_empty()
+        && let Some(example) = known.iter().find(|it| it.target().rules != RuleSet::Tv1)
+    {
         out += &format!("See one:  {}\n", example.explore);
     }
     Ok(out)
