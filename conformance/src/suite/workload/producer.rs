@@ -88,8 +88,7 @@ impl<'a> Producer<'a> {
                 Err(stop) => return Err(stop),
             }
             offsets::fetch_after_transaction(&mut self.client, &self.inputs)?;
-            let (is_late, has_had_all) = (Instant::now() > deadline, count >= ENDINGS.len());
-            if has_committed && (is_late || has_had_all) || is_late && has_had_all {
+            if has_committed && (count >= ENDINGS.len() || Instant::now() > deadline) {
                 break;
             }
         }
