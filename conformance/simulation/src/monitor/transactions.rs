@@ -314,7 +314,7 @@ impl Transactions {
                     },
                 );
             } else if let Some(last) = self.logged.remove(&id)
-                && !view.conditions.may_remove_id(last.since, time)
+                && !view.conditions.may_remove_ids(time)
             {
                 let idle = time - last.since;
                 ensure!(

@@ -78,11 +78,11 @@ impl Conditions {
         !matches!(self.recovery, Recovery::Ended(_))
     }
 
-    /// Whether a recovery may remove a transactional ID that has been idle since then. A recovery counts as ended once the partitions
-    /// have its abort markers, but the coordinator removes the IDs only when it has their acknowledgements.
-    pub(super) fn may_remove_id(&self, idle_since: i64, time: i64) -> bool {
+    /// Whether a recovery may remove transactional IDs. The operator can see it end a few ticks before a coordinator has aborted its
+    /// transactions and removed their IDs. That coordinator rejects requests meanwhile.
+    pub(super) fn may_remove_ids(&self, time: i64) -> bool {
         match self.recovery {
-            Recovery::Ended(end) => idle_since <= end && time <= end + SLACK,
+            Recovery::Ended(end) => time <= end + SLACK,
             Recovery::Consistent | Recovery::Lossy => true,
         }
     }
