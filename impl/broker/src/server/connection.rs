@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
-use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{
     UnboundedReceiver, UnboundedSender, WeakUnboundedSender, unbounded_channel,
@@ -23,6 +22,8 @@ use super::exchange::Exchange;
 use super::incoming::{Frame, FrameLimits, Incoming};
 use super::login::{ListenerContext, Login, Verdict};
 use super::message::{Inbox, Message};
+use super::outbox::Dispatcher;
+use super::runtime::Runtimes;
 use super::sending::Sender;
 use super::transport::{self, WriteHalf};
 use super::unsent::{Response, Unsent};
@@ -39,6 +40,7 @@ pub(super) struct Limits {
     frames: FrameLimits,
     /// `queued.max.requests`.
     queue: Arc<Semaphore>,
+    dispatcher: Dispatcher,
     sender: Sender,
     checking: Checking,
     pub(super) metrics: Option<Arc<Metrics>>,
@@ -48,14 +50,15 @@ impl Limits {
     pub(super) fn new(
         config: &ServerConfig,
         checking: Checking,
-        bulk: Handle,
+        runtimes: &Runtimes,
         metrics: Option<Arc<Metrics>>,
     ) -> Self {
         Self {
             frames: FrameLimits::new(config),
             queue: Arc::new(Semaphore::new(config.max_queued_requests)),
+            dispatcher: Dispatcher::start(runtimes.network.handle()),
             sender: Sender {
-                bulk,
+                bulk: runtimes.bulk.handle().clone(),
                 max_stall: config.max_stall,
             },
             checking,
@@ -84,7 +87,7 @@ pub(super) async fn serve(
     let opened = Message::Opened {
         connection,
         host: peer.ip(),
-        responses,
+        responses: limits.dispatcher.sender_for(responses),
     };
     if inbox.send(opened).is_err() {
         return CloseReason::Stopping;

@@ -213,18 +213,20 @@ mod tests {
 
     use bytes::Bytes;
     use fencepost::types::TransactionVersion;
+    use tokio::runtime::Handle;
     use tokio::sync::{Semaphore, mpsc::unbounded_channel};
 
     use super::*;
     use crate::node::{NodeConfig, Unwatched};
+    use crate::server::outbox::Dispatcher;
 
     /// FindCoordinator 0 for the group "g", and JoinGroup 0 of it, which waits for more members.
     const FIND: &[u8] = b"\0\x0a\0\0\0\0\0\x01\xff\xff\0\x01g";
     const JOIN: &[u8] =
         b"\0\x0b\0\0\0\0\0\x02\xff\xff\0\x01g\0\0\x27\x10\0\0\0\x01c\0\0\0\x01\0\x01r\0\0\0\0";
 
-    #[test]
-    fn a_request_keeps_its_memory_until_it_has_a_response() {
+    #[tokio::test]
+    async fn a_request_keeps_its_memory_until_it_has_a_response() {
         let began = Instant::now();
         let config = NodeConfig::new(("localhost".to_owned(), 9092), TransactionVersion::V2);
         let node = Node::new(config, Clock::system(began), Box::new(Unwatched));
@@ -232,6 +234,7 @@ mod tests {
         let (workers, _threads) = Workers::start(false, &inbox).expect("a thread");
         let mut driver = Driver::new(node, began, None, workers, Stages::default());
         let (responses, _received) = unbounded_channel();
+        let responses = Dispatcher::start(&Handle::current()).sender_for(responses);
         let connection = ConnectionId(1);
         let host = IpAddr::from(Ipv4Addr::LOCALHOST);
         let _ = driver.handle(Message::Opened {

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
+use super::outbox::ResponseSender;
 use super::placement::{Load, Placement};
 use super::timer::Timer;
-use super::unsent::Response;
 use crate::cluster::NodeTag;
 use crate::faults::Fault;
 use crate::maintenance::Report;
@@ -84,7 +84,7 @@ pub(super) enum Message {
     Opened {
         connection: ConnectionId,
         host: IpAddr,
-        responses: UnboundedSender<Response>,
+        responses: ResponseSender,
     },
     /// A request, with its share of `queued.max.request.bytes`.
     Request {

@@ -181,7 +181,7 @@ impl Server {
             };
             runtime.spawn(metrics::serve(endpoint, text)?);
         }
-        let limits = Limits::new(&config, checking, runtimes.bulk.handle().clone(), metrics);
+        let limits = Limits::new(&config, checking, &runtimes, metrics);
         let stop_accepting = Arc::new(Notify::new());
         let accepted = listeners.serve(limits, Arc::clone(&permits), inbox.clone())?;
         let stopped = Arc::clone(&stop_accepting);
