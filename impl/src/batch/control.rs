@@ -63,13 +63,10 @@ impl EndTxnMarker {
     /// The key: the version, then 0 for abort or 1 for commit.
     #[must_use]
     pub fn key(self) -> Bytes {
-        let mut out = Vec::with_capacity(4);
-        out.put_i16(VERSION);
-        out.put_i16(match self.result {
-            TransactionResult::Abort => ABORT,
-            TransactionResult::Commit => COMMIT,
-        });
-        out.into()
+        Bytes::from_static(match self.result {
+            TransactionResult::Abort => &[0, VERSION as u8, 0, ABORT as u8],
+            TransactionResult::Commit => &[0, VERSION as u8, 0, COMMIT as u8],
+        })
     }
 
     /// The value: version, then the coordinator epoch.

@@ -132,12 +132,13 @@ impl NewBatch {
         out.put_i16(ProducerEpoch::to_wire(producer.map(|it| it.producer_epoch)));
         out.put_i32(Sequence::to_wire(producer.and_then(|it| it.base_sequence)));
         out.put_i32(count);
-        let mut body = Vec::with_capacity(first.estimated_size());
         for (delta, record) in (0..count).zip(&self.records) {
-            body.clear();
-            put_record(&mut body, record, base_timestamp, delta)?;
-            put_i32(&mut out, checked_length(body.len())?);
-            out.extend_from_slice(&body);
+            let start = out.len();
+            put_record(&mut out, record, base_timestamp, delta)?;
+            // The length precedes the record, but its own size is known only now.
+            let length = out.len() - start;
+            put_i32(&mut out, checked_length(length)?);
+            out[start..].rotate_left(length);
         }
         let length = checked_length(out.len())? - LOG_OVERHEAD as i32;
         out[8..LOG_OVERHEAD].copy_from_slice(&length.to_be_bytes());

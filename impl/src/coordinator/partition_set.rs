@@ -32,6 +32,9 @@ impl PartitionSet {
     /// The set with these partitions added.
     #[must_use]
     pub fn with(&self, added: &[TopicPartition]) -> Self {
+        if added.is_empty() {
+            return self.clone();
+        }
         // A leader adds a single partition, which needs no sort.
         let [one] = added else {
             return self.sorted.iter().chain(added).cloned().collect();
@@ -51,6 +54,10 @@ impl PartitionSet {
     /// The set without these partitions.
     #[must_use]
     pub fn without(&self, removed: &Self) -> Self {
+        // Usually all markers are acknowledged at once, and the empty set needs no allocation.
+        if self.is_empty() || self == removed {
+            return Self::default();
+        }
         let left = self
             .sorted
             .iter()

@@ -4,10 +4,10 @@ use super::verification::VerificationRequest;
 use super::{
     Partition, Produced, ProducerState, TransactionSupport, VerificationEntry, VerificationGuard,
 };
-use crate::batch::{BatchError, BatchProducer, NewBatch, RecordBatch};
+use crate::batch::{BatchError, BatchProducer, NewBatch, NewRecord, RecordBatch};
 use crate::error_code::ErrorCode;
 use crate::protocol_fixes::ProtocolFixes;
-use crate::types::{ProducerEpoch, ProducerId, Sequence, Timestamp};
+use crate::types::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 /// Transactional offsets that a local group coordinator appends for a producer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -182,6 +182,23 @@ impl Partition {
 
     pub(crate) fn release_verification(&mut self, guard: VerificationGuard) {
         self.verifications.release(guard);
+    }
+
+    /// Appends the transaction coordinator's records as one batch. They have no producer, so no guard applies.
+    #[doc(hidden)]
+    pub fn append_coordinator_records(
+        &mut self,
+        records: Vec<NewRecord>,
+    ) -> Result<RecordBatch, ErrorCode> {
+        let batch = NewBatch {
+            base_offset: Offset::ZERO,
+            leader_epoch: None,
+            producer: None,
+            is_transactional: false,
+            is_control: false,
+            records,
+        };
+        self.append_records(CoordinatorAppend { batch, guard: None })
     }
 
     /// Checks and appends records of a coordinator of this broker: verification, epoch and open transaction, no

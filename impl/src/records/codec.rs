@@ -161,9 +161,14 @@ pub(super) struct Writer {
 impl Writer {
     /// A writer whose first bytes are the version that begins every coordinator record.
     pub(super) fn versioned(version: i16) -> Self {
-        // Most records fit: one allocation each.
+        // Most records fit.
+        Self::with_capacity(version, 128)
+    }
+
+    /// As [`Self::versioned`]. If the capacity is exact, [`Self::finish`] does not allocate.
+    pub(super) fn with_capacity(version: i16, capacity: usize) -> Self {
         let mut writer = Self {
-            bytes: Vec::with_capacity(128),
+            bytes: Vec::with_capacity(capacity),
         };
         writer.i16(version);
         writer
@@ -247,12 +252,20 @@ impl Writer {
 
     /// The tagged fields that end a structure, in rising order of their tags; nothing in the classic form.
     pub(super) fn tagged_fields(&mut self, form: Form, fields: &[(u32, &[u8])]) {
+        self.tagged_fields_from(form, fields.iter().copied());
+    }
+
+    pub(super) fn tagged_fields_from<'a>(
+        &mut self,
+        form: Form,
+        fields: impl Iterator<Item = (u32, &'a [u8])> + Clone,
+    ) {
         if form == Form::Classic {
             return;
         }
-        self.unsigned_varint(fields.len() as u32);
+        self.unsigned_varint(fields.clone().count() as u32);
         for (tag, value) in fields {
-            self.unsigned_varint(*tag);
+            self.unsigned_varint(tag);
             self.unsigned_varint(value.len() as u32);
             self.raw(value);
         }

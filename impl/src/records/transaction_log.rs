@@ -31,8 +31,9 @@ impl TransactionLogKey {
     /// # Errors
     /// [`RecordError::TooLong`] when the ID has more than 32767 bytes.
     pub fn encode(&self) -> Result<Bytes, RecordError> {
-        let mut key = Writer::versioned(KEY);
-        key.text(Form::Classic, self.transactional_id.as_str())?;
+        let id = self.transactional_id.as_str();
+        let mut key = Writer::with_capacity(KEY, 2 * size_of::<i16>() + id.len());
+        key.text(Form::Classic, id)?;
         Ok(key.finish())
     }
 
@@ -178,11 +179,10 @@ impl<P: AsRef<[TopicPartition]>> TransactionLogValue<P> {
                 last_epoch.as_ref().map(|bytes| &bytes[..]),
             ),
         ];
-        let present: Vec<(u32, &[u8])> = tags
+        let present = tags
             .into_iter()
-            .filter_map(|(tag, bytes)| bytes.map(|bytes| (tag, bytes)))
-            .collect();
-        value.tagged_fields(form, &present);
+            .filter_map(|(tag, bytes)| bytes.map(|bytes| (tag, bytes)));
+        value.tagged_fields_from(form, present);
     }
 }
 

@@ -149,7 +149,8 @@ impl<'a> Incoming<'a> {
         } = self;
         let mut memory = memory.begin(length.min(STEP)).await;
         let mut frame = BytesMut::with_capacity(length.min(STEP));
-        frame.extend_from_slice(&ahead.split_to(length.min(ahead.len())));
+        frame.extend_from_slice(&ahead[..length.min(ahead.len())]);
+        ahead.advance(frame.len());
         while frame.len() < length {
             let missing = length - frame.len();
             if frame.len() == frame.capacity() {

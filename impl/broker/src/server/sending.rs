@@ -61,8 +61,11 @@ async fn send(
     files: &[FileRange],
     max_stall: Duration,
 ) -> Result<(), CloseReason> {
-    let mut slices: Vec<_> = parts.iter().map(|it| IoSlice::new(it)).collect();
-    let mut rest = &mut slices[..];
+    let mut rest: &mut [IoSlice<'_>] = match parts {
+        // Every response but a Fetch's has one part, and so needs no allocation.
+        [whole] => &mut [IoSlice::new(whole)],
+        _ => &mut Vec::from_iter(parts.iter().map(|part| IoSlice::new(part))),
+    };
     let mut in_turn = 0;
     while !rest.is_empty() {
         if in_turn >= TURN_BYTES {

@@ -1,5 +1,7 @@
 //! Runs the state machines. Each effect becomes a journal entry, an input of another state machine, or part of a response.
 
+use std::sync::LazyLock;
+
 use fencepost::batch::RecordBatch;
 use fencepost::coordinator::{
     self, AppendOutcome, AppendTicket, Correlation, Input, LogRecord, MarkerOutcome, MarkerTicket,
@@ -8,7 +10,9 @@ use fencepost::coordinator::{
 use fencepost::error_code::ErrorCode;
 use fencepost::group;
 use fencepost::partition::{self, Log, Partition, WriteTxnMarker};
-use fencepost::types::{Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicPartition};
+use fencepost::types::{
+    Offset, ProducerIdAndEpoch, RequestId, Timestamp, TopicName, TopicPartition,
+};
 use fencepost_storage::Position;
 use kafka_protocol::ResponseError;
 
@@ -228,7 +232,12 @@ impl<'a> Router<'a> {
             .txn_log
             .append(partition, timestamp, records, max_bytes)?
         {
-            let at = TopicPartition::new(TRANSACTIONS_TOPIC, partition);
+            static TOPIC: LazyLock<TopicName> =
+                LazyLock::new(|| TopicName::new(TRANSACTIONS_TOPIC));
+            let at = TopicPartition {
+                topic: TOPIC.clone(),
+                partition,
+            };
             state.store.append(&state.replicas.topics, &at, batch);
         }
         Ok(())

@@ -1,18 +1,14 @@
 //! The partitions of `__transaction_state`, which hold the transaction coordinator's records in Kafka's format.
 
 use bytes::Bytes;
-use fencepost::batch::{NewBatch, NewRecord, RecordBatch, no_codecs};
+use fencepost::batch::{NewRecord, RecordBatch};
 use fencepost::coordinator::LogRecord;
 use fencepost::error_code::ErrorCode;
-use fencepost::partition::{
-    Acks, CheckedRecords, Effect, Event, Partition, ProduceBatch, RecordRules, TransactionSupport,
-};
-use fencepost::types::{LeaderEpoch, Offset, RequestId, Timestamp};
+use fencepost::partition::{Event, Partition};
+use fencepost::types::{LeaderEpoch, Timestamp};
 
 /// An upper bound on the size of a tombstone record, excluding its key.
 const TOMBSTONE_OVERHEAD: usize = 28;
-/// Any version would do: these batches are neither compressed nor transactional.
-const PRODUCE_VERSION: i16 = 3;
 
 /// The transaction log.
 #[derive(Debug)]
@@ -70,34 +66,13 @@ impl TxnLog {
         let replica = self
             .get_mut(partition)
             .ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let batch = NewBatch {
-            base_offset: Offset::ZERO,
-            leader_epoch: None,
-            producer: None,
-            is_transactional: false,
-            is_control: false,
-            records: records
-                .into_iter()
-                .map(|it| NewRecord::new(timestamp, Some(it.key), it.value))
-                .collect(),
-        };
-        let records = batch.write().map_err(|error| error.code())?.bytes().clone();
-        let rules = RecordRules {
-            max_message_bytes: usize::MAX,
-            ..RecordRules::default()
-        };
-        let records =
-            CheckedRecords::check(records, PRODUCE_VERSION, &rules, &no_codecs, timestamp)
-                .or(Err(ErrorCode::UnknownServerError))?;
-        let support = TransactionSupport::of_produce(PRODUCE_VERSION);
-        // Nobody reads the replica's response: the commit gate holds the client's until the entry is durable.
-        let produce = ProduceBatch::new(RequestId(0), None, support, Acks::None, records);
-        let effects = replica.handle(Event::Produce(produce), timestamp);
-        let appended = effects.into_iter().find_map(|effect| match effect {
-            Effect::Append(batch) => Some(batch),
-            Effect::Truncate { .. } | Effect::AskCoordinator { .. } | Effect::Reply { .. } => None,
-        });
-        let batch = appended.ok_or(ErrorCode::UnknownServerError)?;
+        let records = records
+            .into_iter()
+            .map(|it| NewRecord::new(timestamp, Some(it.key), it.value));
+        let batch = replica
+            .append_coordinator_records(records.collect())
+            .or(Err(ErrorCode::UnknownServerError))?;
+        // The commit gate holds the client's response until the entry is durable.
         let up_to = batch.next_offset();
         replica.handle(Event::Replicated { up_to }, timestamp);
         Ok(Some(batch))
