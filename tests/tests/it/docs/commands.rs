@@ -164,6 +164,26 @@ fn examples_exit_as_documented() {
     });
 }
 
+#[test]
+#[ignore = "nightly"]
+fn slow_examples_print_what_the_pages_show() {
+    check_pages(|page| {
+        let mut problems = Vec::new();
+        for block in page.blocks.iter().filter(|it| it.info == "console slow") {
+            let directory = tempfile::tempdir().expect("a temporary directory");
+            let broker = TestBroker::start().expect("a broker");
+            let address = broker.address().to_string();
+            problems.extend(check_transcript(
+                page,
+                &block.text,
+                &address,
+                directory.path(),
+            ));
+        }
+        problems
+    });
+}
+
 fn check_transcript(page: &Page, block: &str, broker: &str, directory: &Path) -> Vec<String> {
     let mut problems = Vec::new();
     for (command, shown) in transcript::commands(block) {

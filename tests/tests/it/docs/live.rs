@@ -86,15 +86,16 @@ fn script(guides: &[&str]) -> (String, Vec<(String, String)>) {
 fn masked(output: &str) -> String {
     let lines = output.lines().filter(|line| !line.starts_with("SLF4J"));
     let text = Vec::from_iter(lines).join("\n").replace("voter", "leader");
-    // On a busy machine, "230 ms" becomes "1.2 s", and "6.4 s" becomes "12 s".
+    // On a busy machine, "230 ms" becomes "1.2 s", and "6.4 s" becomes "12 s". Small sizes vary too.
     let text = text.replace(" ms", " s");
+    let text = text.replace(" KiB", " B");
     let parts = text.split(|letter: char| letter.is_ascii_digit());
     String::from_iter(parts.filter(|part| *part != "."))
 }
 
 #[test]
 fn a_single_broker() {
-    follow(&["run-the-broker.md", "back-up-and-recover.md"]);
+    follow(&["run-the-broker.md"]);
 }
 
 #[test]
@@ -104,7 +105,13 @@ fn an_incident() {
 
 #[test]
 fn clusters() {
-    follow(&["run-a-cluster.md"]);
+    match install("kafka-tools") {
+        Ok(()) => follow(&["run-a-cluster.md", "back-up-and-recover.md"]),
+        Err(missing) => {
+            skip("the backup guide", &missing.0);
+            follow(&["run-a-cluster.md"]);
+        }
+    }
     follow(&["shard-a-cluster.md"]);
 }
 
