@@ -136,6 +136,10 @@ impl Partition {
         epoch: ProducerEpoch,
         support: TransactionSupport,
     ) -> Result<bool, ErrorCode> {
+        // The append still checks the epoch. As in the model, a TxnOffsetCommit's member is then checked first.
+        if !self.config.verification && !support.supports_epoch_bump() {
+            return Ok(false);
+        }
         let is_old = self
             .producers()
             .get(id)
@@ -143,8 +147,7 @@ impl Partition {
         if is_old {
             return Err(ErrorCode::InvalidProducerEpoch);
         }
-        let verifies = self.config.verification || support.supports_epoch_bump();
-        Ok(verifies && !self.producers().has_ongoing(id, epoch))
+        Ok(!self.producers().has_ongoing(id, epoch))
     }
 
     /// Starts or joins the producer's verification, or returns `None` if none is needed. The guard must be returned through

@@ -77,6 +77,15 @@ fn our_rules_have_a_defect_of_kafka_only_if_the_manual_says_so() {
 
 /// `check --rules fencepost` fails for any other violation.
 #[test]
+fn without_verification_both_sides_check_a_commits_member_before_its_epoch() {
+    let scenario = "like: zombie-unverified;faults: stranger 1";
+    let output = crate::support::fencepost(&["conform", scenario, "--rules", "tv1"]);
+    let report = String::from_utf8_lossy(&output.stdout);
+    // It exits with 1 all the same, because the arbitrary client causes violations that the scenario does not list.
+    assert!(report.contains("under tv1: agrees."), "{report}");
+}
+
+#[test]
 fn the_limits_are_the_known_violations_of_our_rules() {
     let ours = SCENARIOS.iter().filter(|scenario| {
         let mut targets = Target::all(**scenario, RulesArg::Fencepost);
