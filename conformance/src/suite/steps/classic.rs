@@ -28,7 +28,7 @@ pub(crate) fn join_as(s: &mut TestContext, instance: Option<&str>) -> Result<Gro
     let group = s.group.id();
     let coordinator = s.router.coordinator(CoordinatorKey::Group(&group))?;
     let mut response = coordinator.join_group(&group, "", instance)?;
-    if response.error == ErrorCode(79) {
+    if response.error == ErrorCode::MEMBER_ID_REQUIRED {
         response = coordinator.join_group(&group, &response.member.member_id, instance)?;
     }
     let error = response.error.to_string();

@@ -17,7 +17,6 @@ use super::history::{Fact, History, PARTITIONS, Subject, sentinel};
 use crate::suite::context::{RETRIABLE, Stop, TRANSIENT, TestContext};
 use crate::suite::steps::setup;
 
-pub(super) const NETWORK_EXCEPTION: ErrorCode = ErrorCode(13);
 /// REQUEST_TIMED_OUT, both NOT_ENOUGH_REPLICAS errors and CONCURRENT_TRANSACTIONS: the request went to the right broker.
 const BUSY: [i16; 4] = [7, 19, 20, 51];
 /// UNKNOWN_TOPIC_ID and INCONSISTENT_TOPIC_ID, after which clients refresh their metadata.
@@ -196,7 +195,7 @@ impl<'a> Client<'a> {
                     if failure.is_malformed() && disconnects < 5 =>
                 {
                     disconnects += 1;
-                    NETWORK_EXCEPTION
+                    ErrorCode::NETWORK_EXCEPTION
                 }
                 Err(stop) => return Err(Stop::Unclear(format!("{api}: {}", stop.reason()))),
             };

@@ -10,7 +10,7 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, Forgot
 use kafka_protocol::messages::fetch_response::PartitionData;
 
 use super::batches;
-use super::client::{BACKOFF, Client, NETWORK_EXCEPTION, first_error};
+use super::client::{BACKOFF, Client, first_error};
 use super::history::{Fact, PARTITIONS, Subject, sentinel};
 use crate::suite::context::{Outcome, Stop};
 use crate::suite::steps::observe::delivered;
@@ -179,7 +179,7 @@ impl Consumer {
                 (0, _) => "Fetch",
                 (_, 0) => "Incremental Fetch",
                 // A broker may evict a session at any time.
-                (_, _) => return Ok(NETWORK_EXCEPTION),
+                (_, _) => return Ok(ErrorCode::NETWORK_EXCEPTION),
             };
             let mut errors = vec![response.error_code];
             let count: usize = response

@@ -12,7 +12,7 @@ use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use kafka_protocol::messages::{self, ProduceRequest, TransactionalId};
 
 use super::batches::Batch;
-use super::client::{Client, NETWORK_EXCEPTION, first_error, is_retriable};
+use super::client::{Client, first_error, is_retriable};
 use super::history::{ABANDONS, Fact, PARTITIONS, Subject, sentinel};
 use super::offsets;
 use crate::suite::context::{Outcome, Stop, TestContext};
@@ -29,8 +29,6 @@ const ABANDONED_TIMEOUT_MS: i32 = 3000;
 /// Clients have up to five requests in flight, and a broker must recognize a retry of each.
 const MAX_IN_FLIGHT: u64 = 5;
 const MAX_RECORDS: u64 = 16;
-const OUT_OF_ORDER_SEQUENCE_NUMBER: ErrorCode = ErrorCode(45);
-const DUPLICATE_SEQUENCE_NUMBER: ErrorCode = ErrorCode(46);
 
 /// The batches of one Produce request, by partition.
 type Request = BTreeMap<usize, Batch>;
@@ -217,10 +215,12 @@ impl<'a> Producer<'a> {
                 let responses = produce(client, id, is_tv2, &partitions, &pending);
                 for (nth, &partition) in (1..).zip(&partitions) {
                     let response = responses.as_ref().ok().and_then(|it| it.get(&partition));
-                    let (error, base) = response.copied().unwrap_or((NETWORK_EXCEPTION, 0));
+                    let (error, base) = response
+                        .copied()
+                        .unwrap_or((ErrorCode::NETWORK_EXCEPTION, 0));
                     let mut batch = pending[&partition].clone();
                     let is_acknowledged =
-                        [ErrorCode::NONE, DUPLICATE_SEQUENCE_NUMBER].contains(&error);
+                        [ErrorCode::NONE, ErrorCode::DUPLICATE_SEQUENCE_NUMBER].contains(&error);
                     let subject = Subject::Records(partition);
                     let part = format!("{api} {subject} ({nth} of {})", partitions.len());
                     for (value, offset) in batch.values.clone().zip(base..) {
@@ -232,7 +232,7 @@ impl<'a> Producer<'a> {
                     if is_acknowledged {
                         pending.remove(&partition);
                         continue;
-                    } else if error == OUT_OF_ORDER_SEQUENCE_NUMBER
+                    } else if error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
                         && id.is_none()
                         && outcome.is_ok()
                     {
@@ -240,10 +240,10 @@ impl<'a> Producer<'a> {
                         batch.producer.epoch = batch.producer.epoch.saturating_add(1);
                         batch.sequence = 0;
                         outcome = Err(Stop::Wrong(format!("{api}: {error}")));
-                        errors.push(NETWORK_EXCEPTION.0);
+                        errors.push(ErrorCode::NETWORK_EXCEPTION.0);
                     } else if batch.codec != Compression::None && may_lack_codec {
                         batch.codec = Compression::None;
-                        errors.push(NETWORK_EXCEPTION.0);
+                        errors.push(ErrorCode::NETWORK_EXCEPTION.0);
                     } else {
                         errors.push(error.0);
                     }

@@ -17,12 +17,18 @@ impl ErrorCode {
     pub const NONE: Self = Self(0);
     /// The broker does not know the topic or partition.
     pub const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
+    /// The connection ended before a response.
+    pub const NETWORK_EXCEPTION: Self = Self(13);
     /// The coordinator is still loading its log.
     pub const COORDINATOR_LOAD_IN_PROGRESS: Self = Self(14);
     /// The group has no such member.
     pub const UNKNOWN_MEMBER_ID: Self = Self(25);
     /// The broker does not support this version of the request.
     pub const UNSUPPORTED_VERSION: Self = Self(35);
+    /// The batch does not follow its producer's last one.
+    pub const OUT_OF_ORDER_SEQUENCE_NUMBER: Self = Self(45);
+    /// The partition already has the batch.
+    pub const DUPLICATE_SEQUENCE_NUMBER: Self = Self(46);
     /// An earlier operation on the transactional ID has not finished.
     pub const CONCURRENT_TRANSACTIONS: Self = Self(51);
     /// The partition has seen a newer coordinator epoch.
