@@ -1,7 +1,7 @@
 //! Writing results to stdout.
 
 use crate::exit::{Exit, Failure};
-use crate::progress;
+use crate::{progress, wrap};
 use fencepost_spec::extended::Id;
 use serde::Serialize;
 use std::io::{self, ErrorKind, IsTerminal, Write};
@@ -22,8 +22,13 @@ pub fn property_names(ids: impl IntoIterator<Item = impl AsRef<str>>) -> String 
     Vec::from_iter(ids.into_iter().map(|it| name(it.as_ref()))).join(", ")
 }
 
-/// Writes text to stdout. A broken pipe is not an error: the exit code still reports the result.
+/// Writes text for a person to stdout. In a terminal, it wraps long lines.
 pub fn print_text(text: &str) -> Result<(), Failure> {
+    print_verbatim(&wrap::for_stream(&io::stdout(), text))
+}
+
+/// Writes text that a program may read. A broken pipe is not an error: the exit code still reports the result.
+pub fn print_verbatim(text: &str) -> Result<(), Failure> {
     progress::clear();
     let mut stdout = io::stdout().lock();
     match stdout
@@ -51,7 +56,7 @@ pub fn print_json(ok: bool, report: &impl Serialize) -> Result<(), Failure> {
     };
     let text = serde_json::to_string_pretty(&envelope)
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    print_text(&format!("{text}\n"))
+    print_verbatim(&format!("{text}\n"))
 }
 
 /// Prints a command's result as JSON or as text, and returns its exit status.

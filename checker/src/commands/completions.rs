@@ -3,7 +3,7 @@
 use crate::args::{Arguments, Completions};
 use clap::CommandFactory;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::print_text;
+use fencepost_model::output::print_verbatim;
 
 /// Prints the script of a shell.
 pub(super) fn run(args: &Completions) -> Result<Exit, Failure> {
@@ -14,6 +14,6 @@ pub(super) fn run(args: &Completions) -> Result<Exit, Failure> {
         "fencepost",
         &mut script,
     );
-    print_text(&String::from_utf8_lossy(&script))?;
+    print_verbatim(&String::from_utf8_lossy(&script))?;
     Ok(Exit::AsExpected)
 }

@@ -17,12 +17,10 @@ use fencepost_model::parallel::in_order;
 use fencepost_model::reports;
 use fencepost_model::select;
 use fencepost_model::traces;
-use fencepost_model::wrap;
 use fencepost_spec::scenario::{overflow, pairs};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
-use std::io::stdout;
 use std::path::{Path, PathBuf};
 use std::thread::available_parallelism;
 
@@ -183,7 +181,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
         if json || passed && (is_profile || !args.verbose) {
             Ok(())
         } else {
-            print_text(&wrap::for_stream(&stdout(), &text))
+            print_text(&text)
         }
     };
     let threads = available_parallelism().map_or(1, usize::from);
@@ -261,7 +259,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
         )?;
     } else {
         if ok || is_profile {
-            print_text(&wrap::for_stream(&stdout(), &summary))?;
+            print_text(&summary)?;
         }
         if let Some(walks) = &walks {
             let (seed, steps) = (walks.seed, walks.steps);
@@ -277,7 +275,7 @@ fn run_in_process(args: &Conform, json: bool) -> Result<Exit, Failure> {
                 cases.passed, cases.skipped, cases.exchanges
             ))?;
         }
-        let warnings = wrap::for_stream(&stdout(), &fencepost_model::warnings::text(warnings));
+        let warnings = fencepost_model::warnings::text(warnings);
         let verdict = if ok {
             format!("{established}\nOK: the implementation agrees with the model.")
         } else {

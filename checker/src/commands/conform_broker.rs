@@ -12,7 +12,7 @@ use fencepost_conformance::suite::{
 use fencepost_model::args::RulesArg;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::input;
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::{print_json, print_text, print_verbatim};
 use fencepost_model::progress::Pace;
 use fencepost_model::traces;
 use fencepost_model::wrap;
@@ -56,10 +56,10 @@ pub(crate) fn list(args: &Conform, json: bool) -> Result<Exit, Failure> {
             row.reason
         );
     }
-    print_text(&fencepost_model::wrap::for_stream(
-        &std::io::stdout(),
-        &text,
-    ))?;
+    if let ([name, ..], []) = (&args.names[..], &listing.cases[..]) {
+        text = format!("no case matches {name}; {}\n", nearest_cases(name));
+    }
+    print_text(&text)?;
     Ok(Exit::AsExpected)
 }
 
@@ -217,7 +217,7 @@ fn print_suite_report(
         traces::write(path, &assessment.render(Format::Junit))?;
     }
     if json {
-        print_text(&assessment.render(Format::Json))?;
+        print_verbatim(&assessment.render(Format::Json))?;
     } else {
         let notes = notes.into_iter().map(|note| format!("{note}\n"));
         print_text(&(assessment.text(!args.names.is_empty()) + &notes.collect::<String>()))?;
@@ -349,15 +349,30 @@ fn api_versions(bootstrap: &Endpoint) -> Result<ApiVersionsAnswer, Failure> {
 fn failure(error: SuiteError) -> Failure {
     match error {
         SuiteError::NoBroker(_) => Failure::Unreachable(error.to_string()),
-        SuiteError::NoCase(_) => Failure::Usage(error.to_string()),
+        SuiteError::NoCase(ref patterns) => {
+            let first = patterns.split(' ').next().unwrap_or_default();
+            if cases::list(&[first.to_owned()]).cases.is_empty() {
+                return Failure::Usage(format!("{error}; {}", nearest_cases(first)));
+            }
+            // The name is right, but --level excludes its cases.
+            Failure::Usage(error.to_string())
+        }
     }
+}
+
+/// Offers three case IDs or areas.
+fn nearest_cases(name: &str) -> String {
+    let all = cases::list(&[]).cases;
+    let ids = all.iter().map(|case| &case.id[..]);
+    let areas = ids.clone().filter_map(|id| id.split('/').next());
+    fencepost_spec::spelling::did_you_mean(name, ids.chain(areas).chain(["overflow"]))
 }
 
 /// Writes a report that has `schema_version` and `ok` of its own.
 fn print_raw_json(report: &impl serde::Serialize) -> Result<(), Failure> {
     let text = serde_json::to_string_pretty(report)
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    print_text(&format!("{text}\n"))
+    print_verbatim(&format!("{text}\n"))
 }
 
 #[cfg(test)]

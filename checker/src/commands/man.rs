@@ -4,12 +4,12 @@ use crate::args::Arguments;
 use clap::CommandFactory;
 use clap_mangen::Man;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::print_text;
+use fencepost_model::output::print_verbatim;
 use std::io;
 
 /// Prints the page, as `man` reads it.
 pub(super) fn run() -> Result<Exit, Failure> {
-    print_text(&page().map_err(|error| Failure::Internal(error.to_string()))?)?;
+    print_verbatim(&page().map_err(|error| Failure::Internal(error.to_string()))?)?;
     Ok(Exit::AsExpected)
 }
 

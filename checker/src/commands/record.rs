@@ -4,7 +4,7 @@ use crate::args::Record;
 use crate::bootstrap::{CONNECT_TIMEOUT, first_reachable, resolved};
 use fencepost_conformance::recording::Proxy;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::print_text;
+use fencepost_model::output::print_verbatim;
 use fencepost_wire::Connection;
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -61,7 +61,7 @@ pub(super) fn run(args: &Record) -> Result<Exit, Failure> {
         true => "Point clients at this address. Stop with Ctrl-C or by closing stdin (Ctrl-D).",
         false => "Point clients at this address. Stdin is closed: stop the process with a signal.",
     };
-    print_text(&format!(
+    print_verbatim(&format!(
         "recording {} into {shown}\n{end}\n",
         proxy.address()
     ))?;

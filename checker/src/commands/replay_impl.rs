@@ -2,10 +2,9 @@
 
 use fencepost_lockstep::{self as lockstep, Divergence, GroupCase, ReplayError};
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::model::{Model, Source};
+use fencepost_model::model::Source;
 use fencepost_model::output::{bold, print_json, print_text};
 use fencepost_model::traces::{self, Trace};
-use fencepost_spec::extended::ExtendedWorld;
 use fencepost_spec::mutants;
 use fencepost_spec::trace::{Expect, Line, TraceFile};
 use serde::Serialize;
@@ -82,24 +81,21 @@ pub(super) fn trace_file(trace: &Trace) -> Option<TraceFile> {
 
 /// Runs the command.
 pub(super) fn run(path: &Path, trace: &Trace, json: bool) -> Result<Exit, Failure> {
-    let (happened, steps) = match trace_file(trace) {
-        Some(file) => (
-            outcome(lockstep::replay(&file), Some(&file)),
-            sentences(&file),
-        ),
+    let happened = match trace_file(trace) {
+        Some(file) => outcome(lockstep::replay(&file), Some(&file)),
         None => of_another_model(trace)?,
     };
     let ok = is_expected(trace, &happened);
     if json {
         print_json(ok, &report(path, trace, happened))?;
     } else {
-        print_text(&text(trace, &steps, &happened, ok))?;
+        print_text(&text(trace, &happened, ok))?;
     }
     Ok(Exit::of_report(ok))
 }
 
-/// The outcome for the replicas model or a group's model, with a sentence for each step.
-fn of_another_model(trace: &Trace) -> Result<(Outcome, Vec<String>), Failure> {
+/// The outcome for the replicas model or a group's model.
+fn of_another_model(trace: &Trace) -> Result<Outcome, Failure> {
     let (scenario, rules) = (trace.target.scenario, trace.target.rules);
     let run = traces::replay(trace)
         .map_err(|error| Failure::Usage(format!("the model rejects the trace: {error}")))?;
@@ -119,12 +115,7 @@ fn of_another_model(trace: &Trace) -> Result<(Outcome, Vec<String>), Failure> {
             )));
         }
     };
-    let steps = run
-        .execution
-        .steps
-        .into_iter()
-        .map(|step| step.event.headline.to_string());
-    Ok((outcome(result, None), steps.collect()))
+    Ok(outcome(result, None))
 }
 
 fn outcome(result: Result<usize, ReplayError>, file: Option<&TraceFile>) -> Outcome {
@@ -198,23 +189,6 @@ fn sentence(file: &Trace, happened: &Outcome) -> String {
     }
 }
 
-/// A sentence for each step, up to one that the model does not enable.
-fn sentences(file: &TraceFile) -> Vec<String> {
-    match lockstep::trace_actions(file) {
-        Ok(actions) => {
-            let model = ExtendedWorld::new(file.scenario, file.rules);
-            actions
-                .iter()
-                .map(|action| model.headline(action).to_string())
-                .collect()
-        }
-        Err(disabled) => sentences(&TraceFile {
-            lines: file.lines[..disabled.step - 1].to_vec(),
-            ..file.clone()
-        }),
-    }
-}
-
 fn report(trace: &Path, file: &Trace, happened: Outcome) -> Report {
     Report {
         trace: trace.display().to_string(),
@@ -237,7 +211,7 @@ fn report(trace: &Path, file: &Trace, happened: Outcome) -> Report {
     }
 }
 
-fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String {
+fn text(file: &Trace, happened: &Outcome, ok: bool) -> String {
     let mutant = file
         .target
         .mutant
@@ -249,8 +223,14 @@ fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String 
         file.target.rules_name(),
     );
     let agreed = agreed(file, happened);
-    for (number, step) in (1..).zip(steps).take(agreed) {
-        text.push_str(&format!("  {number:>3}. {step}\n"));
+    let mut next_step = None;
+    if let Ok(run) = traces::replay(file) {
+        let mut execution = run.execution.without_remarks();
+        next_step = execution
+            .steps
+            .drain(agreed.min(execution.steps.len())..)
+            .next();
+        text += &traces::text::all_steps(&execution, None);
     }
     text.push_str(&format!(
         "  {agreed} of {} steps agree. {}\n",
@@ -284,7 +264,8 @@ fn text(file: &Trace, steps: &[String], happened: &Outcome, ok: bool) -> String 
         let comments = comments.lines().filter_map(|line| line.strip_prefix("# "));
         text.extend(comments.map(|line| format!("  {line}\n")));
     }
-    if let Some(step) = steps.get(agreed) {
+    if let Some(step) = next_step {
+        let step = step.event.headline;
         text.push_str(&format!("  That is step {}: {step}\n", agreed + 1));
     }
     text.push_str(if ok {

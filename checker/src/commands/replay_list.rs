@@ -6,9 +6,7 @@ use fencepost_model::builtin_traces;
 use fencepost_model::exit::{Exit, Failure};
 use fencepost_model::output::print_report;
 use fencepost_model::traces::Trace;
-use fencepost_model::wrap;
 use serde::Serialize;
-use std::io::stdout;
 use std::path::Path;
 
 #[derive(Serialize)]
@@ -48,6 +46,5 @@ fn text(report: &Report) -> String {
         format!("{mark} {}  {}\n", row.trace, row.story)
     });
     let lines: String = lines.collect();
-    let text = format!("{lines}* also runs against a broker: --bootstrap HOST:PORT\n");
-    wrap::for_stream(&stdout(), &text)
+    format!("{lines}* also runs against a broker: --bootstrap HOST:PORT\n")
 }

@@ -17,7 +17,7 @@ use tracing::{info, warn};
 use crate::args::{LogFormat, Serve};
 use crate::open_files;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::print_text;
+use fencepost_model::output::print_verbatim;
 use fencepost_model::wrap;
 
 /// Runs the broker until it receives a signal or the disk fails.
@@ -80,7 +80,7 @@ fn serve(args: &Serve, json: bool) -> Result<Exit, Failure> {
     broker
         .stop_on_signals()
         .map_err(|error| Failure::Internal(error.to_string()))?;
-    print_text(&format!("ready {}\n", broker.address()))?;
+    print_verbatim(&format!("ready {}\n", broker.address()))?;
     if args.orders {
         let (control, stop) = (
             fencepost_broker::testing::Control::of(&broker),
@@ -191,7 +191,7 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
         });
         let all: Vec<_> = all.collect();
         let overrides: serde_json::Value = settings.listener_overrides().collect();
-        return print_text(&format!(
+        return print_verbatim(&format!(
             "{}\n",
             json!({ "schema_version": 1, "ok": true, "settings": all, "listener_overrides": overrides })
         ));
@@ -199,10 +199,10 @@ fn list(settings: &Settings, json: bool) -> Result<(), Failure> {
     for key in keys {
         let value = (key.get)(settings);
         let comment = wrap::comment(&format!("{} ({})", key.says, key.expected));
-        print_text(&format!("{comment}{}={value}\n", key.name))?;
+        print_verbatim(&format!("{comment}{}={value}\n", key.name))?;
     }
     for (key, value) in settings.listener_overrides() {
-        print_text(&format!("{key}={value}\n"))?;
+        print_verbatim(&format!("{key}={value}\n"))?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! The results of the state machine and lockstep benchmarks.
 
 use fencepost_model::exit::Failure;
-use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_model::output::{bold, print_json, print_verbatim};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -83,7 +83,7 @@ pub(crate) fn print(rows: &[Row], json: bool) -> Result<(), Failure> {
             row.name, row.threads, row.distinct, row.generated, row.seconds, row.per_second
         ));
     }
-    print_text(&text)
+    print_verbatim(&text)
 }
 
 /// The fastest of several measurements.

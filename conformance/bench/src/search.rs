@@ -3,7 +3,7 @@
 use super::default_set;
 use crate::args::Bench;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{bold, print_json, print_text};
+use fencepost_model::output::{bold, print_json, print_verbatim};
 use fencepost_model::run;
 use fencepost_runs::combined::{self, Combined};
 use fencepost_search::{BenchReport, BenchRow, Checks, Effort, bench_known_models};
@@ -68,7 +68,7 @@ pub(crate) fn run(args: &Bench, json: bool) -> Result<Exit, Failure> {
     if json {
         print_json(true, &report)?;
     } else {
-        print_text(&text(&report))?;
+        print_verbatim(&text(&report))?;
     }
     Ok(Exit::AsExpected)
 }

@@ -166,6 +166,7 @@ fn levels_are_probed_and_chosen() {
     for (arguments, says) in [
         (&["--level", "corer"][..], "core, full"),
         (&["no-such-area"][..], "no case matches"),
+        (&["edn/21"][..], "did you mean `end/21` or"),
     ] {
         let output = conform(&broker, arguments);
         assert_eq!(code(&output), 2);

@@ -77,11 +77,20 @@ fn in_terminal(arguments: &str) -> Option<String> {
 }
 
 #[test]
-fn wide_listings_and_a_divergence_fit_in_a_terminal() {
+fn listings_and_reports_fit_in_a_terminal() {
     for (arguments, expected) in [
         ("conform --list", "epoch/02"),
         ("serve --settings", "num.partitions=1"),
         ("replay --list", "overflow_retry.trace"),
+        ("mutants M10", "M10"),
+        ("find 'S3 is violated' smoke", "smoke"),
+        ("prove --without replicated-loads", "VIOLATES S3"),
+        (
+            "replay overflow_retry.trace --on impl",
+            "P: commitTransaction() returns",
+        ),
+        ("simulate --seed 1", "seed"),
+        ("conform --list overflw", "did you mean `overflow` or"),
         ("table end_txn", "-> CONCURRENT_TRANSACTIONS"),
         (
             "conform 'like: rotation;rule: overflow.retry_by_prev_producer_id=off' --rules tv2",

@@ -5,7 +5,7 @@ use super::form::Form;
 use super::verdict;
 use crate::child::exit_with_parent;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::print_text;
+use fencepost_model::output::print_verbatim;
 use fencepost_model::plan::condition::{Plan, Scope};
 use fencepost_model::plan::properties::check;
 use fencepost_model::reachability::find;
@@ -22,7 +22,7 @@ pub(crate) fn run() -> Result<Exit, Failure> {
         .map_err(|error| Failure::Usage(format!("invalid form: {error}")))?;
     exit_with_parent();
     let verdict = evaluate(&form).unwrap_or_else(|failure| verdict::error(&failure));
-    print_text(&format!("{}\n", Value::from(verdict.into_string())))?;
+    print_verbatim(&format!("{}\n", Value::from(verdict.into_string())))?;
     Ok(Exit::AsExpected)
 }
 

@@ -3,7 +3,7 @@
 use crate::args::{Export, Format};
 use crate::exit::{Exit, Failure};
 use crate::export::{Chart, dot, html, itf, json, mermaid, svg};
-use crate::output::print_text;
+use crate::output::print_verbatim;
 use crate::traces::{Trace, replay};
 
 /// Runs the command. A step that is not enabled is a finding, reported on stderr.
@@ -25,7 +25,7 @@ pub(super) fn run(args: &Export) -> Result<Exit, Failure> {
         Format::Itf => pretty(&itf(&trace, run))?,
         Format::Json => pretty(&json(&trace, run))?,
     };
-    print_text(&text)?;
+    print_verbatim(&text)?;
     Ok(Exit::AsExpected)
 }
 

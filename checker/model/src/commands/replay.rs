@@ -8,7 +8,6 @@ use crate::traces::{Cause, NotEnabled, Replay, Trace, replay, text};
 use crate::wrap;
 use fencepost_spec::extended::Expect;
 use serde::Serialize;
-use std::io;
 use std::path::Path;
 
 #[derive(Serialize)]
@@ -100,10 +99,7 @@ fn conclusion(trace: &Trace, replay: &Replay) -> String {
     };
     let mut text = text::ending(trace, false).map_or_else(String::new, |it| format!("  {it}\n"));
     text += &wrap::after("  Violated at the end: ", &format!("{violated}."));
-    text += &wrap::for_stream(
-        &io::stdout(),
-        &format!("  Expected: {}: {verdict}.\n", expectation(&trace.expect)),
-    );
+    text += &format!("  Expected: {}: {verdict}.\n", expectation(&trace.expect));
     if let Some(omitted) = omitted(trace.target, None) {
         text += &wrap::after("  Not checked: ", &format!("{omitted}."));
     }
@@ -136,6 +132,6 @@ pub fn list(json: bool) -> Result<Exit, Failure> {
     let traces = traces.collect::<Result<_, Failure>>()?;
     print_report(json, true, &List { traces }, |List { traces }| {
         let line = |it: &Listed| format!("{}  {}\n", it.trace, it.story);
-        wrap::for_stream(&io::stdout(), &String::from_iter(traces.iter().map(line)))
+        String::from_iter(traces.iter().map(line))
     })
 }

@@ -4,7 +4,7 @@ use crate::args::Scenarios;
 use crate::bounds::Bounds;
 use crate::exit::{Exit, Failure};
 use crate::model::{self, Model, SCENARIOS, Source, Target, with_model};
-use crate::output::{bold, print_json, print_text};
+use crate::output::{bold, print_json, print_text, print_verbatim};
 use crate::wrap;
 use fencepost_spec::scenario::{Profile, overflow};
 use serde::Serialize;
@@ -78,7 +78,7 @@ fn files(names: &[String], json: bool) -> Result<Exit, Failure> {
             Named::File { file, .. } => file,
             Named::Listed(scenario) => text(&scenario),
         });
-        print_text(&texts.collect::<Vec<_>>().join("\n"))?;
+        print_verbatim(&texts.collect::<Vec<_>>().join("\n"))?;
     }
     Ok(Exit::AsExpected)
 }

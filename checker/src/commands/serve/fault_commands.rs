@@ -4,7 +4,7 @@ use std::io::{self, BufRead};
 
 use fencepost_broker::testing::{Control, Orders};
 
-use fencepost_model::output::print_text;
+use fencepost_model::output::print_verbatim;
 
 /// Executes commands until stdin closes. A cluster member has no `control` and rejects them.
 pub(super) fn execute(control: Option<Control>) {
@@ -14,7 +14,7 @@ pub(super) fn execute(control: Option<Control>) {
             Some(orders) => orders.execute(&String::from_utf8_lossy(&line)),
             None => "refused: faults can be injected into a single node only".to_owned(),
         };
-        if print_text(&format!("{response}\n")).is_err() {
+        if print_verbatim(&format!("{response}\n")).is_err() {
             return;
         }
     }

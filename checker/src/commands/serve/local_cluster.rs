@@ -12,7 +12,7 @@ use fencepost_broker::{Broker, Settings};
 use crate::args::ClusterInit;
 use crate::commands::cluster;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::print_text;
+use fencepost_model::output::print_verbatim;
 
 /// Peer addresses are stored, so they avoid the range from which the system assigns ports.
 const PEER_PORTS: std::ops::Range<u16> = 20_000..32_000;
@@ -56,7 +56,7 @@ pub(super) fn run(
         .try_for_each(Broker::stop_on_signals)
         .map_err(internal)?;
     let addresses: Vec<_> = brokers.iter().map(|it| it.address().to_string()).collect();
-    print_text(&format!("ready {}\n", addresses.join(",")))?;
+    print_verbatim(&format!("ready {}\n", addresses.join(",")))?;
     if reads_orders {
         let stoppers: Vec<_> = brokers.iter().map(Broker::stopper).collect();
         thread::spawn(move || {

@@ -34,7 +34,7 @@ use serde::Serialize;
 use crate::args::{BrokerLoad, FsyncArg, LoadArg, Rival};
 use client::Program;
 use fencepost_model::exit::{Exit, Failure};
-use fencepost_model::output::{print_json, print_text};
+use fencepost_model::output::{print_json, print_verbatim};
 use figure::Figure;
 use layout::Layout;
 use measured::{Binary, Broker, KAFKA_TUNED};
@@ -324,6 +324,10 @@ impl Bench<'_> {
     }
 
     fn print(&self, text: &str) -> Result<(), Failure> {
-        if self.json { Ok(()) } else { print_text(text) }
+        if self.json {
+            Ok(())
+        } else {
+            print_verbatim(text)
+        }
     }
 }

@@ -58,7 +58,7 @@ const FIRST: [&str; 4] = [
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SettingError {
     /// Neither this broker nor Kafka has the key.
-    #[error("{origin}: no setting `{key}`{}", nearest(.key))]
+    #[error("{origin}: no setting `{key}`{}", nearest("", .key))]
     Unknown {
         /// The file and line, variable or flag.
         origin: String,
@@ -87,8 +87,12 @@ pub enum SettingError {
     },
 }
 
-fn nearest(key: &str) -> String {
-    let names = Vec::from_iter(by_distance(key).into_iter().take(3).map(|(_, name)| name));
+fn nearest(prefix: &str, key: &str) -> String {
+    // A setting may exist, but not with this listener prefix.
+    let others = by_distance(key)
+        .into_iter()
+        .filter(|(_, name)| *name != key);
+    let names = Vec::from_iter(others.take(3).map(|(_, name)| format!("{prefix}{name}")));
     format!("; did you mean `{}`?", names.join("` or `"))
 }
 

@@ -14,7 +14,6 @@ use crate::{idle, warnings, wrap};
 use fencepost_spec::extended::Id;
 use fencepost_spec::scenario::{RuleSet, overflow};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 
 /// How many further violations are listed after the one that is shown.
 const LISTED: usize = 6;
@@ -62,8 +61,6 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
     });
     let mut seen = BTreeSet::new();
     shown.retain(|it| seen.insert((it.property, it.target().title())));
-    // Counterexamples and hints contain commands to copy, which must stay on one line.
-    let mut out = wrap::for_stream(&io::stdout(), &out);
     if let Some((first, others)) = shown.split_first() {
         let has_it = |run: &&RunReport| run.violations.iter().any(|it| std::ptr::eq(it, *first));
         let run = report
@@ -74,7 +71,7 @@ pub(super) fn of(args: &Check, report: &Report) -> Result<String, Failure> {
         let counterexample = text::counterexample(first, &run.comparison, false)?;
         out += &format!("\n{counterexample}{}", list(others));
     }
-    out += &wrap::for_stream(&io::stdout(), &conclusion(args, mutant, report, &shown));
+    out += &conclusion(args, mutant, report, &shown);
     if shown.is_empty()
         && let Some(example) = known.iter().find(|it| it.target().rules != RuleSet::Tv1)
     {
@@ -359,7 +356,7 @@ fn list(others: &[&Violation]) -> String {
             properties(&others[LISTED..])
         );
     }
-    wrap::for_stream(&io::stdout(), &out)
+    out
 }
 
 fn verdict(modification: Option<String>, report: &Report, shown: &[&Violation]) -> String {

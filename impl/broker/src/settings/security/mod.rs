@@ -182,9 +182,8 @@ fn classify(key: &str, listeners: &[&str]) -> Result<Class, String> {
     let prefix = &key[..key.len() - name.len()];
     let limit = keys::find(name).filter(|_| LIMITS.contains(&name));
     let Some(definition) = limit.or(keys::find_authentication(name)) else {
-        let suggestion = super::suggestion(name).filter(|it| *it != name);
-        let hint = suggestion.map(|it| format!("; did you mean `{prefix}{it}`?"));
-        return Err(format!("no setting `{key}`{}", hint.unwrap_or_default()));
+        let hint = super::nearest(prefix, name);
+        return Err(format!("no setting `{key}`{hint}"));
     };
     let allows_prefix = match name {
         INITIAL_CREDENTIALS => prefix.is_empty(),

@@ -23,7 +23,7 @@ fn a_mistake_is_an_error_exactly_if_security_is_enabled() {
     for (line, cause) in [
         (
             "ssl.client.auht=required",
-            "did you mean `ssl.client.auth`?",
+            "did you mean `ssl.client.auth` or",
         ),
         (
             "ssl.client.auth=true",
