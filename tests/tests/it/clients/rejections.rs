@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use fencepost_tests::clients::{CLIENTS, Client, Missing, Outcome, SARAMA, concur
 use fencepost_tests::cluster::{eventually, expect};
 use fencepost_tests::cpu;
 use fencepost_tests::program::program;
-use fencepost_tests::serve::Serve;
+use fencepost_tests::serve::{Serve, restartable};
 use fencepost_tests::setup::skip;
 use kafka_protocol::messages::ApiKey;
 
@@ -171,6 +171,54 @@ fn every_client_that_retries_end_txn_outlasts_a_pending_completion() {
             Err(Missing(what)) => skip(client.name, &what),
         }
     });
+}
+
+/// Kafka forgets an epoch bump in a restart, and fences its retry. Our coordinator returns the bumped epoch.
+#[test]
+#[ignore = "nightly"]
+fn a_client_that_retries_its_epoch_bump_after_a_restart_continues() {
+    const UNKNOWN_PRODUCER_ID: i16 = 59;
+    let _cores = cpu::reserve(1);
+    let clients = Vec::from_iter(CLIENTS.iter().chain([&SARAMA]));
+    let continued = AtomicUsize::new(0);
+    concurrently(&clients, 3, |client| {
+        let broker = restartable(&["--set=transaction.version=1"]);
+        let address = broker.address();
+        let broker = Arc::new(Mutex::new(broker));
+        let has_rejected = AtomicBool::new(false);
+        let bumps = Arc::new(AtomicUsize::new(0));
+        let proxy = proxy::start(address, {
+            // The proxy outlives the test, and must not keep the broker running.
+            let (broker, bumps) = (Arc::downgrade(&broker), Arc::clone(&bumps));
+            move |request| {
+                if request.api == ApiKey::EndTxn && !has_rejected.swap(true, Ordering::Relaxed) {
+                    return reject(request, UNKNOWN_PRODUCER_ID);
+                }
+                let response = request.forward();
+                let is_bump =
+                    request.api == ApiKey::InitProducerId && has_rejected.load(Ordering::Relaxed);
+                if is_bump && bumps.fetch_add(1, Ordering::Relaxed) == 0 {
+                    let broker = broker.upgrade().unwrap();
+                    let mut broker = broker.lock().unwrap();
+                    broker.kill().unwrap();
+                    broker.restart().unwrap();
+                    return Err(io::ErrorKind::ConnectionReset.into());
+                }
+                response
+            }
+        });
+        let outcome = match client.run(proxy, &["recover"]) {
+            Ok(mut outcomes) => outcomes.remove(0),
+            Err(Missing(what)) => return skip(client.name, &what),
+        };
+        let bumps = bumps.load(Ordering::Relaxed);
+        println!("{}, {bumps} bumps: {outcome:?}", client.name);
+        if bumps > 1 {
+            assert_eq!(outcome, Outcome::Passed, "{}", client.name);
+            continued.fetch_add(1, Ordering::Relaxed);
+        }
+    });
+    assert!(continued.into_inner() >= 3);
 }
 
 /// F8: a KIP-848 member cannot commit the offset of a partition that it has given up, however often it retries.
