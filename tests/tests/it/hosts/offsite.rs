@@ -54,4 +54,20 @@ fn damage_to_the_local_backup_does_not_reach_the_generations_off_site() {
         }
     }
     assert_eq!(sh_in(directory, "ls -d offsite-* | wc -l"), "2");
+
+    // Without its manifests, the directory starts at generation 1 again. The off-site copy may or may not have that number.
+    back_up(broker.address(), &directory.join("backup"));
+    sh_in(directory, &script);
+    for accident in [
+        "rm offsite-*/generations/00000001.json",
+        "rm offsite-*/generations/00000002.json",
+    ] {
+        sh_in(directory, &format!("{accident}; rm backup/generations/*"));
+        back_up(broker.address(), &directory.join("backup"));
+        let output = sh_in(directory, &format!("({script}) || echo failed"));
+        assert!(
+            output.ends_with("offsite-name\nfailed"),
+            "{accident}: {output}"
+        );
+    }
 }
