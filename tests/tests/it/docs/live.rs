@@ -23,8 +23,12 @@ kafka-console-consumer.sh() { tool consumer.ConsoleConsumer "$@"; }
 
 /// Each guide continues with the files and servers of the one before.
 fn follow(guides: &[&str]) {
+    follow_blocks(guides, "console live");
+}
+
+fn follow_blocks(guides: &[&str], console: &str) {
     let _cores = cpu::reserve(1);
-    let (mut script, expected) = script(guides);
+    let (mut script, expected) = script(guides, console);
     assert!(!expected.is_empty(), "{guides:?} show no output");
     // A loop may append the last digit of a port, so each decade of ports moves as a whole.
     let first = port::free_addresses(39).port().div_ceil(10);
@@ -55,7 +59,7 @@ fn follow(guides: &[&str]) {
 }
 
 /// The script, and each command whose output it saves, with the output that the guide shows.
-fn script(guides: &[&str]) -> (String, Vec<(String, String)>) {
+fn script(guides: &[&str], console: &str) -> (String, Vec<(String, String)>) {
     let (mut script, mut expected) = (PRELUDE.to_owned(), Vec::new());
     for guide in guides {
         let page = PAGES.iter().find(|page| page.path.ends_with(guide));
@@ -64,7 +68,7 @@ fn script(guides: &[&str]) -> (String, Vec<(String, String)>) {
                 script += &format!("cat >{name} <<'END'\n{}END\n", block.text);
             } else if block.info == "sh live" {
                 script += &block.text;
-            } else if block.info == "console live" {
+            } else if block.info == console {
                 for (command, shown) in transcript::commands(&block.text) {
                     let file = format!("output{}", expected.len());
                     script += &if command.starts_with("fencepost serve") {
@@ -130,4 +134,11 @@ fn an_application() {
         Ok(()) => follow(&["test-an-application.md"]),
         Err(missing) => skip("the chaos guide", &missing.0),
     }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_failing_application() {
+    install("python").expect("Python");
+    follow_blocks(&["test-an-application.md"], "console live slow");
 }
