@@ -20,8 +20,12 @@ public final class StaleOffset {
         var producer = kafka.producer(Map.of());
         producer.beginTransaction();
         List.of("a", "b").forEach(value -> producer.send(kafka.record(0, value)));
+        // The producer thus remembers broker 1 as the group's coordinator. If it looked that up later, broker 2 might name itself.
+        try (var unsubscribed = kafka.consumer(Map.of("group.id", kafka.name()))) {
+            producer.sendOffsetsToTransaction(Map.of(input, new OffsetAndMetadata(0)), unsubscribed.groupMetadata());
+        }
         producer.commitTransaction();
-        kafka.admin().alterConsumerGroupOffsets(kafka.name(), Map.of(input, new OffsetAndMetadata(0))).all().get();
+        kafka.awaitMarkers();
 
         kafka.assign(OFFSETS, 2, 1);
         Harness.await("broker 2 to coordinate", () -> coordinator(kafka) == 2);
@@ -33,6 +37,10 @@ public final class StaleOffset {
         // Without its metadata thread, broker 2 does not learn of the election.
         Harness.Call resume = fault ? Pause.thread("kafka-2-metadata-loader") : () -> { };
         kafka.assign(OFFSETS, 1);
+        if (!fault) {
+            // Broker 2's usual delay can be enough for the defect.
+            Harness.await("broker 2 to learn of the election", () -> !hasReplica(kafka, 2));
+        }
 
         long committed = 0;
         // The application commits, aborts and commits. At its start and after an abort, it rewinds to the committed offset.
@@ -54,6 +62,11 @@ public final class StaleOffset {
         }
         resume.run();
         return "rewinds to " + committed + ", " + kafka.read();
+    }
+
+    private static boolean hasReplica(Harness kafka, int broker) throws Exception {
+        var directories = kafka.admin().describeLogDirs(List.of(broker)).allDescriptions().get().get(broker).values();
+        return directories.stream().anyMatch(directory -> directory.replicaInfos().containsKey(new TopicPartition(OFFSETS, 0)));
     }
 
     private static int coordinator(Harness kafka) throws Exception {
