@@ -32,7 +32,7 @@ fn a_mistake_is_an_error_exactly_if_security_is_enabled() {
         ("sasl.login.calss=x", "no setting `sasl.login.calss`"),
         (
             "listener.name.sasl_ssl.ssl.clientauth=required",
-            "`listener.name.sasl_ssl.ssl.client.auth`?",
+            "`listener.name.sasl_ssl.ssl.client.auth` or",
         ),
         (
             "listener.name.SASL_SSL.ssl.client.auth=required",
