@@ -20,7 +20,7 @@ public final class StaleOffset {
         var producer = kafka.producer(Map.of());
         producer.beginTransaction();
         List.of("a", "b").forEach(value -> producer.send(kafka.record(0, value)));
-        // The producer thus remembers broker 1 as the group's coordinator. If it looked that up later, broker 2 might name itself.
+        // The producer thus remembers broker 1 as the group's coordinator. In a later lookup, broker 2 might name itself.
         try (var unsubscribed = kafka.consumer(Map.of("group.id", kafka.name()))) {
             producer.sendOffsetsToTransaction(Map.of(input, new OffsetAndMetadata(0)), unsubscribed.groupMetadata());
         }
