@@ -181,7 +181,7 @@ fn prepare(facts: &mut Facts) {
 
 /// TV0's log format cannot store what EndTxn v5 needs: the request is rejected midway, and the transition stays pending.
 fn left_pending(error: ErrorCode) -> bool {
-    error == ErrorCode(35)
+    error == ErrorCode::UNSUPPORTED_VERSION
 }
 
 /// The table follows the request's version, not the cluster's: EndTxn v4 on TV2, v5 on TV1.

@@ -187,7 +187,7 @@ fn join(group: &mut Group<'_, '_>, instance: Option<&str>) -> GroupMember {
         .wire()
         .join_group(&id, "", instance)
         .expect("JoinGroup");
-    if answer.error == ErrorCode(79) {
+    if answer.error == ErrorCode::MEMBER_ID_REQUIRED {
         let member_id = answer.member.member_id.clone();
         answer = group
             .seq
