@@ -243,8 +243,8 @@ fn explain<'a>(damage: &Damage<'a>, has_wrong_values: bool, rules: &Rules<'a>) -
                     || it.content.topic != origin.content.topic
                         && it.content.value == origin.content.value
             })
-            .sorted_by_key(|it| work.commit_past(it).map(Reverse))
-            .find_map(|it| examine(it, damage.writes.clone())),
+            .min_by_key(|it| work.commit_past(it).map(Reverse))
+            .and_then(|it| examine(it, damage.writes.clone())),
         None => origins.find_map(|it| examine(it, damage.writes.clone())),
     };
     let may_have_state =

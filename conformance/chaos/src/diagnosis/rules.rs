@@ -2,6 +2,8 @@
 //!
 //! A rule needs requests that lead to the damage. That a restart, a rebalance or a plain write also occurred is no evidence.
 
+use std::ops::Range;
+
 use fencepost_conformance::recording::RecordedRequest;
 use itertools::Itertools;
 
@@ -60,11 +62,14 @@ impl Rules<'_> {
                 .iter()
                 .any(|it| (first.row..second.row).contains(it));
             let previous = work.fetch_before(input, refetch);
-            return if previous.is_some_and(|it| is_reassigned(it, second.row, second.instance)) {
-                Some(KeepsRevoked)
-            } else {
-                (has_failed || fetch != refetch).then_some(RetriesWithoutAbort)
-            };
+            if !previous.is_some_and(|it| is_reassigned(it, second.row, second.instance)) {
+                return (has_failed || fetch != refetch).then_some(RetriesWithoutAbort);
+            }
+            // Wrong state also repeats a result, such as a window's total, although each record is processed once.
+            if !self.state_topics.is_empty() {
+                return None;
+            }
+            return Some(KeepsRevoked);
         }
         let offset = earlier
             .rows
@@ -208,12 +213,14 @@ impl Rules<'_> {
             committing.rows.contains(&it.row)
                 && !usual.produced.contains_key(&it.record.partition.0)
         };
+        // A replaced instance may still write a result that is then aborted. That does not show why its successor wrote none.
+        let last = last.filter(|(write, _)| write.instance == instance);
         match (aborted.rfind(|it| (since..commit).contains(&it.end)), last) {
             (_, Some((_, None))) => Some(PlainBesideTransaction),
             (_, Some((_, Some(other)))) if other.end > commit => Some(OffsetsInOtherTransaction),
             (Some(_), _) if work.writes.iter().any(is_dead_letter) => Some(MissingDeadLetters),
             (Some(abort), _) if fetch < abort.end => Some(NoRewind),
-            (Some(_), Some(_)) => Some(DropsRetried),
+            (Some(abort), Some(_)) if !self.restores(abort.end..commit) => Some(DropsRetried),
             _ => None,
         }
     }
@@ -275,11 +282,18 @@ impl Rules<'_> {
                 .iter()
                 .filter(|it| (abort.end..=until).contains(&it.row));
             let next = later.find(|it| work.is_visible(it));
-            let restores = |it: &Entry| it.partitions_read().iter().any(|it| is_state(&it.0));
-            let next = next.filter(|it| !work.any(abort.end..it.row, restores));
+            let next = next.filter(|it| !self.restores(abort.end..it.row));
             found.extend(next.map(|it| (NoRollback, vec![abort.rows[0], it.row])));
         }
         found.into_iter().unique_by(|it| it.0).exactly_one().ok()
+    }
+
+    /// Whether the application reads a state topic in these rows, as it does to roll back after an abort.
+    fn restores(&self, rows: Range<usize>) -> bool {
+        self.work.any(rows, |entry| {
+            let mut partitions = entry.partitions_read().iter();
+            partitions.any(|(topic, _)| self.state_topics.contains(&topic))
+        })
     }
 
     /// Why an instance has updated a changelog partition without having read its previous owner's last update.
