@@ -115,7 +115,7 @@ def run(fencepost: str, case: Case) -> list[str]:
     """Returns the case's scores."""
     program, blocks = [sys.executable, "-B", str(Path(__file__).with_name("application.py"))], case.blocks.split()
     with tempfile.TemporaryDirectory() as artifacts:
-        command = [fencepost, "chaos", "--json", "--artifacts", artifacts, "--stall-timeout", "20s"]
+        command = [fencepost, "chaos", "--json", "--artifacts", artifacts, "--stall-timeout", "20s", "--budget", "1h"]
         command += [*options(blocks, program), *case.options.split(), "--", *program, *blocks, *case.bug.split()]
         done = subprocess.run(command, capture_output=True, text=True)
         report = json.loads(done.stdout or "{}")
@@ -155,7 +155,8 @@ def main() -> None:
         score = Counter(itertools.chain(*pool.map(lambda case: run(args.fencepost, case), cases)))
     print(*(f"{name}: {count}" for name, count in sorted(score.items())), sep="\n")
     # Some faults race with the application, so the complete score varies.
-    limits = {"false alarm": 0, "bug missed": 0.15, "advice wrong": 0.05, "advice omitted": 0.25, "replay passed": 0.1}
+    # Advice needs requests that lead to the damage, and a bug in a database or a file often leaves none.
+    limits = {"false alarm": 0, "bug missed": 0.15, "advice wrong": 0.05, "advice omitted": 0.5, "replay passed": 0.1}
     for name, share in limits.items():
         total = sum(count for other, count in score.items() if other.split()[0] == name.split()[0])
         if score[name] > (0 if args.quick else share * total):
