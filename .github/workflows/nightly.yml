@@ -40,4 +40,8 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/toolchains
       # At full scale, several parts would exceed the time limit. docs/results/release.md has their durations at this one.
-      - run: FENCEPOST_PERCENT=$(.ci/release --percent "$PART") .ci/nightly "$PART"
+      - if: matrix.part != 'packages'
+        run: FENCEPOST_PERCENT=$(.ci/release --percent "$PART") .ci/nightly "$PART"
+      # Only the full scale tests the production build, which fits into the limit.
+      - if: matrix.part == 'packages'
+        run: .ci/nightly packages

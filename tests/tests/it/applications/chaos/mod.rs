@@ -308,6 +308,13 @@ fn no_descendant_survives_kill_9_of_the_test() {
 
 fn assert_no_false_alarm(application: Application) {
     let rounds = std::env::var("FENCEPOST_CHAOS_ROUNDS").map_or(20, |it| it.parse().unwrap());
+    // Every run starts a JVM, so one round of all faults takes 6 to 20 minutes.
+    if rounds == 1 && matches!(application, Java | Streams) {
+        let seed = std::env::var("FENCEPOST_SEED").map_or(0, |it| it.parse::<usize>().unwrap());
+        let request = ["Produce", "TxnOffsetCommit", "EndTxn"][seed % 3];
+        assert_no_false_alarm_under(application, &format!("--fault {request}"), rounds, 15);
+        return;
+    }
     assert_no_false_alarm_under(application, "", rounds, 30);
 }
 
