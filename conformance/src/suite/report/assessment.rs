@@ -14,6 +14,10 @@ impl Assessment {
         let mut text = self.findings();
         for case in self.report.cases.iter().filter(|_| lists_cases) {
             let _ = write!(text, "\n{}", case.line());
+            // A case passes if its own responses are right. The reads after it may still show a violation.
+            for name in self.broken_by(case) {
+                let _ = write!(text, "; VIOLATES {name}");
+            }
         }
         let [held, broken, not_reached] = [Status::Held, Status::Broken, Status::NotReached]
             .map(|status| self.with(status).count());
@@ -49,16 +53,21 @@ impl Assessment {
             matches!(case.verdict, Verdict::Fail | Verdict::Known) || !case.is_settled()
         });
         String::from_iter(failed.map(|case| {
-            let broken = self
-                .with(Status::Broken)
-                .filter(|row| row.cases.contains(&&*case.id));
-            let warning = String::from_iter(broken.map(|row| format!("VIOLATES {}; ", row.name)));
+            let broken = self.broken_by(case);
+            let warning = String::from_iter(broken.map(|name| format!("VIOLATES {name}; ")));
             format!(
                 "{}  # {warning}{}\n",
                 case.id,
                 cause(case).replace('\n', " ")
             )
         }))
+    }
+
+    /// The names of the guarantees that a case has violated.
+    fn broken_by(&self, case: &CaseResult) -> impl Iterator<Item = &str> {
+        self.with(Status::Broken)
+            .filter(|row| row.cases.contains(&&*case.id))
+            .map(|row| row.name)
     }
 
     pub(super) fn findings(&self) -> String {
@@ -184,6 +193,7 @@ fn cause(case: &CaseResult) -> String {
         "hw" => Some("high watermark"),
         "lso" => Some("last stable offset"),
         "aborted" => Some("list of aborted transactions"),
+        "delivered" => Some("set of records"),
         "at" => Some("offset"),
         _ => None,
     });

@@ -509,6 +509,18 @@ fn a_timeout_case_judges_before_it_ends_the_transaction() {
 }
 
 #[test]
+fn ignored_isolation_is_named_beside_a_passing_case_and_as_the_cause_of_a_difference() {
+    let ignores: Layer = |hop| hop.before::<FetchRequest>(|it| it.isolation_level = 0);
+    let text = assessed(V2, vec![ignores], &["fence/10", "lso/03"], 30).text(true);
+    let passed = text.lines().find(|line| line.starts_with("pass "));
+    assert!(
+        passed.is_some_and(|line| line.contains("VIOLATES fencing")),
+        "{text}"
+    );
+    assert!(text.contains("a different set of records"), "{text}");
+}
+
+#[test]
 fn rejecting_a_zombie_without_writes_tests_nothing() {
     let found = assessed(V2, Vec::new(), &["end/02"], 30);
     assert_eq!(found.with(Status::NotReached).count(), 6);
