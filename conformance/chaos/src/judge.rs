@@ -138,8 +138,9 @@ fn doubt(
         "the application may retry the missing records later, for example when a lease expires, or it has marked them as sent too early. \
          Set --stall-timeout above its longest lease or retry delay; what is missing after that time is a violation"
     } else if is_stalled && is_troubled && !experiment.trusts_stall_timeout {
-        "the application keeps exiting, or has stopped committing after an error, but nothing is lost or duplicated. It may be backing \
-         off or waiting for a lock. Set --stall-timeout above its longest delay; a stall of that length is a violation"
+        "the application keeps exiting, or has stopped committing after an error, but nothing is lost or duplicated. Look for a crash \
+         in its log. If it is only backing off or waiting for a lock, set --stall-timeout above its longest delay; a stall of that \
+         length is a violation"
     } else if is_troubled {
         return None;
     } else if ending.has_fetched {

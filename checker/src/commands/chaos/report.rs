@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use fencepost_chaos::{Report, Run, Status, Verdict};
+use fencepost_chaos::{Report, Run, Status, Verdict, Violation, ViolationKind};
 use fencepost_junit as junit;
 use itertools::Itertools;
 use serde_json::{Value, json};
@@ -15,6 +15,8 @@ use fencepost_model::numbers::{seconds, several};
 
 /// Longer lists are complete only in JSON.
 const LISTED: usize = 6;
+/// The lines that are quoted from the end of the application's log.
+const LOG_LINES: usize = 4;
 /// The runs of a replay whose failure has not recurred.
 const BLIND_REPEATS: u32 = 20;
 
@@ -166,6 +168,16 @@ fn details(run: &Run, args: &Chaos) -> String {
         }
         if violation.records.len() > LISTED {
             text += &format!("    and {} more\n", violation.records.len() - LISTED);
+        }
+    }
+    // No record shows why an application has stopped, but its last error usually does.
+    let has_stopped = |it: &Violation| it.kind == ViolationKind::NoProgress;
+    if run.violations.iter().any(has_stopped)
+        && let Some(log) = run.logs.iter().rfind(|log| !log.is_empty())
+    {
+        text += "  The application's log ends with:\n";
+        for line in log.lines().tail(LOG_LINES) {
+            text += &format!("  | {line:.300}\n");
         }
     }
     if run.trail.is_some() {

@@ -1,9 +1,11 @@
 //! A pass needs faults that could have exposed a bug, and an accusation needs proof.
 
 use std::fs;
+use std::process::Command;
 
 use fencepost_tests::cpu;
 use fencepost_tests::port::free_address;
+use fencepost_tests::program::program;
 
 use super::fixture::{Fixture, assert_mentions, for_each, python, runs, script};
 
@@ -185,6 +187,26 @@ fn a_budget_that_ends_while_results_are_missing_is_no_pass() {
             &["raise --budget"],
         );
     }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_report_quotes_the_log_of_an_application_that_cannot_restart() {
+    let Some(command) = processor("copy") else {
+        return;
+    };
+    let start =
+        r#"mkdir "$FENCEPOST_DIR/lock" && exec "$@"; echo locked by $((6 * 7)) >&2; exit 1"#;
+    let options = "--input input --output output --stall-timeout 20s --fault kill@EndTxn:default";
+    let fixture = Fixture::new();
+    let output = Command::new(program())
+        .current_dir(&fixture.0)
+        .env("TMPDIR", fixture.0.path())
+        .args(format!("chaos {options} --").split(' '))
+        .args(script(start, &command))
+        .output();
+    let report = String::from_utf8(output.unwrap().stdout).unwrap();
+    assert_mentions(&report, &["no progress", "| locked by 42"]);
 }
 
 #[test]
