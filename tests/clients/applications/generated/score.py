@@ -156,7 +156,7 @@ def main() -> None:
     print(*(f"{name}: {count}" for name, count in sorted(score.items())), sep="\n")
     # Some faults race with the application, so the complete score varies.
     # Advice needs requests that lead to the damage, and a bug in a database or a file often leaves none.
-    limits = {"false alarm": 0, "bug missed": 0.15, "advice wrong": 0.05, "advice omitted": 0.5, "replay passed": 0.1}
+    limits = {"false alarm": 0, "bug missed": 0.15, "advice wrong": 0.05, "advice omitted": 0.4, "replay passed": 0.1}
     for name, share in limits.items():
         total = sum(count for other, count in score.items() if other.split()[0] == name.split()[0])
         if score[name] > (0 if args.quick else share * total):
