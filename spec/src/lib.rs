@@ -81,41 +81,28 @@
 //! A [`trace`] records a path, a [`query`] describes the states to search for, and [`spelling`] suggests corrections.
 
 pub mod actor_model;
-pub mod client;
-mod clone_in_place;
-pub mod cluster;
+pub mod actors;
 mod compat;
-#[doc(hidden)]
-pub mod connections;
-pub mod consumer_group;
-pub mod coordinator;
-pub mod coverage;
-mod end_txn_table;
-pub mod error_code;
 pub mod extended;
-pub mod fault;
-pub mod group;
-mod guard;
-pub mod journal;
-pub mod message;
+pub mod models;
 pub mod mutants;
-pub mod offsets;
-pub mod partition;
-pub mod precedence;
 pub mod properties;
-mod property_id;
+mod protocol;
 pub mod query;
-pub mod replicas;
 pub mod rules;
 pub mod scenario;
-pub mod shards;
 pub mod spelling;
-pub mod step;
 mod syntax;
+pub mod system;
 pub mod trace;
-mod transaction_metadata;
-pub mod types;
-pub mod world;
+
+pub use protocol::{coverage, error_code, fault, message, types};
 
 // The released names.
-pub use {query as ask, spelling as words};
+pub use actors::{coordinator, group, partition};
+pub use compat::{client, step};
+#[doc(hidden)]
+pub use models::connections;
+pub use models::{cluster, consumer_group, journal, offsets, replicas, shards};
+pub use rules::precedence;
+pub use {query as ask, spelling as words, system as world};

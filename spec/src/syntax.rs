@@ -1,6 +1,6 @@
 //! The syntax that traces and scenario files share.
 
-use crate::message::RequestKind;
+use crate::protocol::message::RequestKind;
 use thiserror::Error;
 
 /// A syntax error in a trace or scenario file.

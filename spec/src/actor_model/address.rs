@@ -2,10 +2,10 @@
 
 use super::packet::Content;
 use crate::extended::{self, ExtendedFault, ExtendedWorld, delivery_variations};
-use crate::fault::Fault;
-use crate::message::Message;
-use crate::types::*;
-use crate::world::{Action, is_to_coordinator_role};
+use crate::protocol::fault::Fault;
+use crate::protocol::message::Message;
+use crate::protocol::types::*;
+use crate::system::{Action, is_to_coordinator_role};
 use stateright::actor::Id;
 
 /// An actor.

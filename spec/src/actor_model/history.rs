@@ -1,15 +1,15 @@
 //! The model's auxiliary variable, which no actor reads.
 
 use crate::extended::{ExtendedWorld, Id, State};
-use crate::fault::AllBudgets;
-use crate::types::ProducerIndex;
+use crate::protocol::fault::AllBudgets;
+use crate::protocol::types::ProducerIndex;
 use std::fmt;
 
 /// The remaining fault budgets, and what the properties need to know about the path to a state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct History {
     pub(super) budgets: AllBudgets,
-    /// [`State::ghost_newest`](crate::world::State::ghost_newest).
+    /// [`State::ghost_newest`](crate::system::State::ghost_newest).
     pub(super) newest_instance: [Option<ProducerIndex>; 2],
     /// The properties that a step has violated.
     pub(super) violated_by_steps: u32,

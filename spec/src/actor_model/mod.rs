@@ -28,7 +28,6 @@
 
 mod actors;
 mod address;
-mod compat;
 mod history;
 mod node;
 mod packet;
@@ -36,7 +35,7 @@ mod search;
 mod snapshot;
 mod system;
 
-pub use compat::{Role, RoleState, Tick, actor_model};
+pub use crate::compat::bare_actor_model::{Role, RoleState, Tick, actor_model};
 pub use history::History;
 pub use node::{Node, NodeState};
 pub use packet::{Packet, Timer};

@@ -3,10 +3,10 @@
 use super::actors::*;
 use super::address::{Address, Topology};
 use super::packet::{Packet, Timer};
+use crate::actors::Step;
 use crate::extended::Action;
-use crate::step::Step;
+use crate::system::{Manager, Part};
 use crate::trace::{FactList, Wording};
-use crate::world::{Manager, Part};
 use stateright::actor::{Actor, Id, Out, model_timeout};
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -1,12 +1,12 @@
 //! The message and timer types of the actors. Their `Debug` output is what stateright's Explorer shows.
 
-use crate::coordinator::TransactionLog;
+use crate::actors::coordinator::TransactionLog;
+use crate::actors::partition::Record;
 use crate::extended::{self, AppendError, LoadError, Variation};
-use crate::message::{AppendTxnRecord, WriteTxnMarkers};
-use crate::partition::Record;
+use crate::protocol::message::{AppendTxnRecord, WriteTxnMarkers};
+use crate::protocol::types::*;
+use crate::system::{Action, Manager};
 use crate::trace::Line;
-use crate::types::*;
-use crate::world::{Action, Manager};
 use itertools::Itertools;
 use std::fmt;
 use std::hash::{Hash, Hasher};

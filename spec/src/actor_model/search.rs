@@ -2,10 +2,10 @@
 
 use super::system::{ActorSystem, SystemAction, SystemState};
 use crate::extended;
-use crate::message::Message;
 use crate::properties::Id;
+use crate::protocol::message::Message;
 use crate::scenario::Granularity;
-use crate::world::Action;
+use crate::system::Action;
 use stateright::{Checker, Model, Path};
 
 /// The result of [`ActorSystem::search`].

@@ -4,8 +4,8 @@ use super::history::History;
 use super::node::{Kind, Node, NodeState};
 use super::packet::{Content, Packet};
 use crate::extended::{self, ExtendedWorld};
-use crate::types::{BrokerId, List};
-use crate::world::{Action, Manager, State};
+use crate::protocol::types::{BrokerId, List};
+use crate::system::{Action, Manager, State};
 use stateright::actor::{ActorModelState, Envelope, Network};
 use std::sync::Arc;
 

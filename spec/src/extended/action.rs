@@ -1,10 +1,10 @@
 //! The actions.
 
-use crate::fault::{ExtendedFault, Fault};
-use crate::message::Message;
 use crate::properties::fair::fair_class;
-use crate::types::{BrokerId, Identity};
-use crate::world;
+use crate::protocol::fault::{ExtendedFault, Fault};
+use crate::protocol::message::Message;
+use crate::protocol::types::{BrokerId, Identity};
+use crate::system as world;
 
 /// One step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -2,10 +2,10 @@
 
 use super::ExtendedWorld;
 use super::state::{State, Thread};
-use crate::coordinator::Coordinator;
+use crate::actors::RequestContext;
+use crate::actors::coordinator::Coordinator;
+use crate::protocol::types::{BrokerId, CoordinatorEpoch};
 use crate::rules::ExtendedRules;
-use crate::step::RequestContext;
-use crate::types::{BrokerId, CoordinatorEpoch};
 
 pub(crate) struct Broker<'a> {
     pub ctx: RequestContext<'a>,

@@ -7,11 +7,11 @@ use super::ExtendedWorld;
 use super::action::{Action, AppendError, LoadError, Pause, Variation};
 use super::state::{State, Work};
 use super::tail::has_tail;
-use crate::fault::{ExtendedFault, Fault};
-use crate::message::Message;
-use crate::step::{Out, Step};
-use crate::types::{BrokerId, CoordinatorEpoch, PartitionIndex};
-use crate::world::{Action as Base, Late, overtakes_sequence_error};
+use crate::actors::{Out, Step};
+use crate::protocol::fault::{ExtendedFault, Fault};
+use crate::protocol::message::Message;
+use crate::protocol::types::{BrokerId, CoordinatorEpoch, PartitionIndex};
+use crate::system::{Action as Base, Late, overtakes_sequence_error};
 
 impl ExtendedWorld {
     /// Whether the environment allows a step. The budgets and the actor's own conditions are not checked.

@@ -7,12 +7,12 @@ use super::ExtendedWorld;
 use super::action::{AppendError, LoadError, MarkerError};
 use super::broker::Broker;
 use super::state::State;
-use crate::coordinator::{Then, TransactionLog, TransactionMetadata};
-use crate::error_code::ErrorCode;
-use crate::message::{AppendTxnRecord, AppendTxnRecordAnswer, Message, WriteTxnMarkers};
-use crate::partition::marker_response;
-use crate::step::{Out, Step};
-use crate::types::Identity;
+use crate::actors::coordinator::{Then, TransactionLog, TransactionMetadata};
+use crate::actors::partition::marker_response;
+use crate::actors::{Out, Step};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::{AppendTxnRecord, AppendTxnRecordAnswer, Message, WriteTxnMarkers};
+use crate::protocol::types::Identity;
 
 impl ExtendedWorld {
     /// The log's part of a failed append of its current coordinator. [`Broker::append_failed`] follows.

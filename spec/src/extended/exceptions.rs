@@ -6,11 +6,11 @@
 //! SOURCE: `TransactionMetadata.prepareTransitionTo` and `completeTransitionTo`; `KafkaApis.handle`.
 
 use super::broker::Broker;
-use crate::coordinator::{Coordinator, Slot};
-use crate::error_code::ErrorCode;
-use crate::message::Message;
-use crate::step::Out;
-use crate::world::World;
+use crate::actors::Out;
+use crate::actors::coordinator::{Coordinator, Slot};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::Message;
+use crate::system::World;
 
 impl Broker<'_> {
     pub(super) fn throw(&mut self) {

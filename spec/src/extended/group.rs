@@ -6,12 +6,12 @@
 
 use super::state::{DeposedGroup, State};
 use super::{ExtendedFault, ExtendedWorld};
-use crate::error_code::ErrorCode;
-use crate::group::{Group, MemberSet};
-use crate::message::Correlation;
-use crate::partition::{Partition, RecordKind, marker_response};
-use crate::step::{Out, RequestContext, Step};
-use crate::types::ProducerIndex;
+use crate::actors::group::{Group, MemberSet};
+use crate::actors::partition::{Partition, RecordKind, marker_response};
+use crate::actors::{Out, RequestContext, Step};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::Correlation;
+use crate::protocol::types::ProducerIndex;
 
 impl ExtendedWorld {
     /// The new leader has only the replicated records, and loads the group from them.

@@ -2,8 +2,8 @@
 
 use super::ExtendedWorld;
 use super::state::{State, Work};
-use crate::message::{AppendTxnRecordAnswer, Message};
-use crate::types::{CoordinatorEpoch, TransactionalId};
+use crate::protocol::message::{AppendTxnRecordAnswer, Message};
+use crate::protocol::types::{CoordinatorEpoch, TransactionalId};
 
 /// A callback that `late-callback` has delayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -20,10 +20,10 @@ pub(crate) mod tail;
 mod text;
 mod threads;
 
-pub use crate::fault::{ExtendedBudgets, ExtendedFault};
-pub use crate::property_id::extended::Id;
+pub use crate::protocol::fault::{ExtendedBudgets, ExtendedFault};
+pub use crate::protocol::property_id::extended::Id;
 #[doc(hidden)]
-pub use crate::property_id::extended::{NAMES, PROPERTIES, Row};
+pub use crate::protocol::property_id::extended::{NAMES, PROPERTIES, Row};
 #[doc(hidden)]
 pub use crate::trace::expect::Expect;
 pub use action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
@@ -39,10 +39,10 @@ pub(crate) use properties::invariants;
 pub(crate) use state::{DeposedGroup, Thread};
 pub(crate) use step::delivery_variations;
 
-use crate::fault::AllBudgets;
+use crate::protocol::fault::AllBudgets;
 use crate::rules::ExtendedRules;
 use crate::scenario::{self, Entry, RuleSet};
-use crate::world::{self, Activity, Idle, World};
+use crate::system::{self as world, Activity, Idle, World};
 use stateright::{Model, Property};
 
 /// The named scenarios with an extended fault.

@@ -116,7 +116,7 @@ macro_rules! invariants {
     ($model:ty, $violates:ident, $($bit:literal)+) => {{
         let conditions: [fn(&$model, &_) -> bool; 32] = [$(|model, state| !model.$violates(state, 1 << $bit)),+];
         let rows = $crate::extended::PROPERTIES.iter().zip(conditions);
-        rows.filter(|(row, _)| row.kind == $crate::property_id::Kind::Safety)
+        rows.filter(|(row, _)| row.kind == $crate::protocol::property_id::Kind::Safety)
             .map(|(row, holds)| (row.id, stateright::Property::<$model>::always(row.id.name(), holds)))
     }};
 }

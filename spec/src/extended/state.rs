@@ -1,12 +1,12 @@
 //! The state of a run.
 
-use crate::clone_in_place::clone_in_place;
-use crate::coordinator::{Coordinator, Then, TransactionLog, TransactionMetadata};
-use crate::fault::{AllBudgets, ExtendedBudgets};
-use crate::group::{Group, MemberSet};
-use crate::message::{AppendTxnRecordAnswer, InitProducerId};
-use crate::types::*;
-use crate::world;
+use crate::actors::coordinator::{Coordinator, Then, TransactionLog, TransactionMetadata};
+use crate::actors::group::{Group, MemberSet};
+use crate::protocol::clone_in_place::clone_in_place;
+use crate::protocol::fault::{AllBudgets, ExtendedBudgets};
+use crate::protocol::message::{AppendTxnRecordAnswer, InitProducerId};
+use crate::protocol::types::*;
+use crate::system as world;
 use fencepost_search::Fingerprint;
 use serde::{Deserialize, Serialize};
 use std::hash::{Hash, Hasher};

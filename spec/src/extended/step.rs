@@ -5,12 +5,12 @@ use super::exceptions::has_thrown;
 use super::state::State;
 use super::tail::{self, as_loaded};
 use super::{ExtendedFault, ExtendedWorld};
-use crate::coverage::Cell;
-use crate::fault::{ExtendedBudgets, Fault};
-use crate::message::Message;
-use crate::step::{Out, Step};
-use crate::types::{BrokerId, PartitionIndex};
-use crate::world::{Action as Base, take_message};
+use crate::actors::{Out, Step};
+use crate::protocol::coverage::Cell;
+use crate::protocol::fault::{ExtendedBudgets, Fault};
+use crate::protocol::message::Message;
+use crate::protocol::types::{BrokerId, PartitionIndex};
+use crate::system::{Action as Base, take_message};
 
 impl ExtendedWorld {
     /// Every candidate action in `state`, in a fixed order. A candidate may turn out not to be enabled.

@@ -1,7 +1,7 @@
 //! Symmetry reduction, for the parts of the state that `World` lacks.
 
 use super::state::{State, Work};
-use crate::world::symmetry::Renaming;
+use crate::system::symmetry::Renaming;
 use fencepost_search::Fingerprint;
 
 impl State {

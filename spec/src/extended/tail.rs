@@ -5,9 +5,9 @@
 //!
 //! SOURCE: `TransactionStateManager.loadTransactionMetadata`, which reads up to the log end offset; KAFKA-21349.
 
-use crate::coordinator::TransactionLog;
-use crate::step::{Out, Step};
-use crate::types::BrokerId;
+use crate::actors::coordinator::TransactionLog;
+use crate::actors::{Out, Step};
+use crate::protocol::types::BrokerId;
 
 /// An election or restart after which the leader has the oldest unreplicated records.
 pub(crate) fn elect(

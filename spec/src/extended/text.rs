@@ -2,7 +2,7 @@
 
 use super::action::{Action, AppendError, LoadError, MarkerError, Pause, Variation};
 use super::state::{State, Thread, Work};
-use crate::coordinator::{Coordinator, Stage};
+use crate::actors::coordinator::{Coordinator, Stage};
 use crate::trace::vocabulary::VERBS;
 use crate::trace::{self, FAULTS_LEFT, Fact, FactList, Line, Wording};
 

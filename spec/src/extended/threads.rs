@@ -8,14 +8,14 @@
 use super::action::Pause;
 use super::broker::Broker;
 use super::state::{Fence, Thread, Work};
-use crate::coordinator::{
+use crate::actors::coordinator::{
     Coordinator, Pending, Role, Stage, Then, TransactionLog, TransactionMetadata, TransactionState,
     reject_then, respond,
 };
-use crate::error_code::ErrorCode;
-use crate::message::{AppendTxnRecordAnswer, InitProducerId, Message, RequestKind};
-use crate::step::{Context, Out, Step};
-use crate::types::*;
+use crate::actors::{Context, Out, Step};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::{AppendTxnRecordAnswer, InitProducerId, Message, RequestKind};
+use crate::protocol::types::*;
 
 impl Broker<'_> {
     /// Runs the timer up to `point`.

@@ -13,7 +13,7 @@ pub struct Survivor {
 }
 
 impl Survivor {
-    /// Whether this entry covers the value: a [setting](crate::rules::Setting) or a [swap](crate::precedence::Swap).
+    /// Whether this entry covers the value: a [setting](crate::rules::Setting) or a [swap](crate::rules::precedence::Swap).
     pub fn covers(&self, value: &impl fmt::Display) -> bool {
         value.to_string().starts_with(self.value)
     }
@@ -389,9 +389,9 @@ pub const SURVIVORS: &[Survivor] = &[
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::precedence::Precedence;
+    use crate::protocol::types::TransactionVersion::Tv2;
     use crate::rules::Rules;
-    use crate::types::TransactionVersion::Tv2;
+    use crate::rules::precedence::Precedence;
 
     #[test]
     fn every_survivor_matches_a_rule_value_or_guard_swap() {

@@ -4,10 +4,10 @@
 use super::Id;
 use super::logs::deciding_marker;
 use super::outcome::{commit_requested, outcome};
-use crate::client::Outcome;
-use crate::partition::{Record, RecordKind};
-use crate::types::*;
-use crate::world::{State, World};
+use crate::actors::partition::{Record, RecordKind};
+use crate::actors::producer::Outcome;
+use crate::protocol::types::*;
+use crate::system::{State, World};
 
 /// A record's partition and offset.
 pub type Place = (PartitionIndex, Offset);

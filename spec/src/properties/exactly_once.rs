@@ -1,9 +1,9 @@
 //! S6: duplicates, order and skipped input.
 
-use crate::client::{Item, Workload};
-use crate::partition::{Record, RecordKind, decided};
-use crate::types::*;
-use crate::world::{Seed, State, World};
+use crate::actors::partition::{Record, RecordKind, decided};
+use crate::actors::producer::{Item, Workload};
+use crate::protocol::types::*;
+use crate::system::{Seed, State, World};
 
 /// Whether a partition's committed records are repeated or out of order: within a transaction, within a producer without
 /// transactions, or among all those that stand for input records.

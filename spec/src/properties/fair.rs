@@ -5,9 +5,9 @@
 //! work that no actor retries is never done.
 
 use super::{Id, violated_terminally};
-use crate::message::Message;
-use crate::types::{BrokerId, ProducerIndex, Sequence};
-use crate::world::{Action, State, World};
+use crate::protocol::message::Message;
+use crate::protocol::types::{BrokerId, ProducerIndex, Sequence};
+use crate::system::{Action, State, World};
 
 /// A fairness class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! Every data record of a state with its outcome, computed once for all invariants.
 
-use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
-use crate::types::*;
-use crate::world::{State, World};
+use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::protocol::types::*;
+use crate::system::{State, World};
 
 /// A record of a data partition, or an offset of the offsets partition.
 pub(super) struct DataRecord<'a> {

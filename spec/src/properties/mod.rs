@@ -9,13 +9,13 @@ pub(crate) mod safety;
 mod terminal;
 pub mod witness;
 
-pub use crate::property_id::{Id, Kind, NAMES, PROPERTIES, Row};
-pub use crate::world::exemptions::excused;
+pub use crate::protocol::property_id::{Id, Kind, NAMES, PROPERTIES, Row};
+pub use crate::system::exemptions::excused;
 pub use evidence::{Place, blamed};
 #[doc(hidden)]
 pub use outcome::{commit_requested, outcome as known_outcome};
 
-use crate::world::{Action, State, World};
+use crate::system::{Action, State, World};
 use stateright::{Model, Property};
 
 /// The safety properties that `state` violates, as a mask of bits.

@@ -1,9 +1,9 @@
 //! What the applications know of a transaction, which several instances may have tried to end (KIP-939).
 
-use crate::client::{Outcome, Producer};
-use crate::partition::RecordKind;
-use crate::types::ProducerIndex;
-use crate::world::{State, World};
+use crate::actors::partition::RecordKind;
+use crate::actors::producer::{Outcome, Producer};
+use crate::protocol::types::ProducerIndex;
+use crate::system::{State, World};
 
 /// The outcome of transaction `txn` of `producer`, as known to its application or to the instances that took it over.
 pub fn outcome(world: &World, state: &State, producer: ProducerIndex, txn: u8) -> Outcome {

@@ -6,13 +6,13 @@ use super::Id;
 use super::exactly_once::{input_is_lost, out_of_order};
 use super::logs::{DataRecord, Logs, deciding_marker};
 use super::outcome::{commit_requested, outcome};
-use crate::client::{Held, Item, Outcome, Producer};
-use crate::coordinator::{Role, TransactionMetadata};
-use crate::message::Message;
-use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
-use crate::types::*;
-use crate::world::exemptions::is_rejected_without_cause;
-use crate::world::{Seed, State, World};
+use crate::actors::coordinator::{Role, TransactionMetadata};
+use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::actors::producer::{Held, Item, Outcome, Producer};
+use crate::protocol::message::Message;
+use crate::protocol::types::*;
+use crate::system::exemptions::is_rejected_without_cause;
+use crate::system::{Seed, State, World};
 
 /// The safety properties that `state` violates, excluding violations recorded during a step.
 pub(super) fn violated(world: &World, state: &State) -> u32 {

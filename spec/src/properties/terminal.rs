@@ -2,12 +2,12 @@
 
 use super::Id;
 use super::outcome::outcome;
-use crate::client::{Item, Outcome, Phase, Producer};
-use crate::coordinator::TransactionState;
-use crate::message::RequestKind;
-use crate::partition::{Partition, Record, RecordKind, decided};
-use crate::types::*;
-use crate::world::{State, World};
+use crate::actors::coordinator::TransactionState;
+use crate::actors::partition::{Partition, Record, RecordKind, decided};
+use crate::actors::producer::{Item, Outcome, Phase, Producer};
+use crate::protocol::message::RequestKind;
+use crate::protocol::types::*;
+use crate::system::{State, World};
 
 /// The properties that a terminal state violates.
 pub(super) fn violated(world: &World, state: &State) -> u32 {

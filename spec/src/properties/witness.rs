@@ -2,14 +2,14 @@
 //! one. A property without a witness could hold vacuously.
 
 use super::Id;
-use crate::client::{Outcome, Phase};
-use crate::coordinator::{Role, TransactionState};
-use crate::fault::Fault;
-use crate::message::Message;
-use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::actors::coordinator::{Role, TransactionState};
+use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::actors::producer::{Outcome, Phase};
+use crate::protocol::fault::Fault;
+use crate::protocol::message::Message;
+use crate::protocol::types::*;
 use crate::scenario::RuleSet;
-use crate::types::*;
-use crate::world::{State, World};
+use crate::system::{State, World};
 
 /// The witness of one property.
 #[derive(Clone, Copy, Debug)]

@@ -3,9 +3,9 @@
 use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
 use super::term::Term;
-use crate::cluster::{Action, Cluster, State};
-use crate::coverage::Cell;
-use crate::journal::Node;
+use crate::models::cluster::{Action, Cluster, State};
+use crate::models::journal::Node;
+use crate::protocol::coverage::Cell;
 use stateright::Model;
 
 impl Observable for Cluster {

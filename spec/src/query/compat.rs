@@ -1,12 +1,12 @@
 //! Responses for the released [`Observable::happens_in`](super::Observable::happens_in), which has no model to take a step with,
 //! and so infers them from the decision-table cell. Searches read the [messages](super::responses) instead.
 
-use crate::coverage::{Cell, CellRequest};
-use crate::error_code::ErrorCode;
-use crate::message::Message;
-use crate::partition::ParkedRequest;
-use crate::types::ProducerIndex;
-use crate::world::{Action, State};
+use crate::actors::partition::ParkedRequest;
+use crate::protocol::coverage::{Cell, CellRequest};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::Message;
+use crate::protocol::types::ProducerIndex;
+use crate::system::{Action, State};
 
 pub(super) fn decides(
     (who, request, error): (Option<ProducerIndex>, Option<&str>, ErrorCode),

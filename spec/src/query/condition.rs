@@ -1,10 +1,10 @@
 //! The syntax tree of a condition, and its text form, which round-trips through the parser.
 
-use crate::client::Phase;
-use crate::coordinator::TransactionState;
-use crate::error_code::ErrorCode;
+use crate::actors::coordinator::TransactionState;
+use crate::actors::producer::Phase;
 use crate::properties::Id;
-use crate::types::{PartitionIndex, ProducerIndex};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::types::{PartitionIndex, ProducerIndex};
 use std::convert::Infallible;
 use std::fmt;
 
@@ -26,11 +26,13 @@ pub(super) const OTHER_FAULTS: [&str; 11] = [
 /// The faults and properties that only [`crate::extended`] has. The released [`Fact::Broken`] cannot name such a property, so its
 /// violation is an event.
 pub(super) fn extended_events() -> impl Iterator<Item = &'static str> + Clone {
-    let properties = crate::property_id::extended::NAMES.iter().copied();
-    let faults = crate::fault::ExtendedFault::ALL
+    let properties = crate::protocol::property_id::extended::NAMES
+        .iter()
+        .copied();
+    let faults = crate::protocol::fault::ExtendedFault::ALL
         .iter()
         .map(|fault| fault.name());
-    faults.chain(properties.skip(crate::property_id::NAMES.len()))
+    faults.chain(properties.skip(crate::protocol::property_id::NAMES.len()))
 }
 
 /// A predicate on a state and the path to it.
@@ -347,7 +349,9 @@ impl Fact {
             Self::PassedBy(who, txn) => format!("{} skipped {txn}", consumer(who)),
             Self::Returned(who, txn) => format!("{} received {txn}", consumer(who)),
             Self::Broken(id) => format!("{} is violated", id.name()),
-            Self::Happened(word) if crate::property_id::extended::NAMES.contains(&word) => {
+            Self::Happened(word)
+                if crate::protocol::property_id::extended::NAMES.contains(&word) =>
+            {
                 format!("{word} is violated")
             }
             Self::Answered(who, request, error) => match (who, request, error.name()) {

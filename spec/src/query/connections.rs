@@ -2,9 +2,9 @@
 
 use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
-use crate::connections::{Action, Connections, State};
-use crate::coverage::Cell;
-use crate::property_id::Id;
+use crate::models::connections::{Action, Connections, State};
+use crate::protocol::coverage::Cell;
+use crate::protocol::property_id::Id;
 use stateright::Model;
 
 impl Observable for Connections {

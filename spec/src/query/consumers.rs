@@ -1,9 +1,9 @@
 //! Facts about what consumers receive and skip.
 
 use super::condition::{Fact, Txn};
-use crate::partition::{Partition, Record, RecordKind, decided, read_committed_view};
-use crate::types::{IsolationLevel, Offset};
-use crate::world::{Action, State, World};
+use crate::actors::partition::{Partition, Record, RecordKind, decided, read_committed_view};
+use crate::protocol::types::{IsolationLevel, Offset};
+use crate::system::{Action, State, World};
 use std::ops::Range;
 
 /// The scenario's consumers that a name stands for: `a consumer` is any that is read_committed.

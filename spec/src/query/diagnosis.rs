@@ -6,11 +6,11 @@ use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query, Term};
 use crate::extended::ExtendedWorld;
-use crate::fault::Fault;
-use crate::property_id::{Id, Kind};
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::{Id, Kind};
+use crate::protocol::types::{PartitionIndex, ProducerIndex};
+use crate::system::World;
 use crate::trace::vocabulary::VERBS;
-use crate::types::{PartitionIndex, ProducerIndex};
-use crate::world::World;
 
 impl Query {
     /// The value in `state` of each term that it compares, unless the comparison itself states that value.

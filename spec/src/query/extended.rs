@@ -4,9 +4,9 @@ use super::condition::{Fact, Txn, extended_events};
 use super::observable::Observable;
 use super::responses;
 use super::term::Term;
-use crate::coverage::Cell;
 use crate::extended::{Action, ExtendedWorld, Id, State};
-use crate::world::{Action as Base, World};
+use crate::protocol::coverage::Cell;
+use crate::system::{Action as Base, World};
 
 impl Observable for ExtendedWorld {
     /// The released `ErrorCode` lacks these errors, so no response condition can name them.

@@ -4,10 +4,10 @@ use super::condition::{Fact, Txn};
 use super::consumers;
 use super::observable::{Observable, has_verb};
 use super::term::Term;
-use crate::coverage::Cell;
-use crate::journal::{Action, Node, Record, State};
-use crate::types::Offset;
-use crate::world::World;
+use crate::models::journal::{Action, Node, Record, State};
+use crate::protocol::coverage::Cell;
+use crate::protocol::types::Offset;
+use crate::system::World;
 
 impl Observable for Node {
     #[rustfmt::skip]

@@ -4,7 +4,7 @@ use super::condition::Condition;
 use super::model::QueryModel;
 use super::observable::Observable;
 use super::term::{Atom, Query};
-use crate::world::{Action, World};
+use crate::system::{Action, World};
 use stateright::Model;
 
 /// A part of a condition that holds from a step on.

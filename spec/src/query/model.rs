@@ -7,8 +7,8 @@ use super::term::{Atom, Query};
 use crate::extended::{self, ExtendedWorld};
 use crate::properties::Id;
 use crate::properties::fair::{ON_CYCLES, settled};
-use crate::types::ProducerIndex;
-use crate::world::{State, World};
+use crate::protocol::types::ProducerIndex;
+use crate::system::{State, World};
 use stateright::Model;
 
 /// A state with the history of the path to it.

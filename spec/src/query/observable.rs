@@ -2,7 +2,7 @@
 
 use super::condition::{Fact, Txn};
 use super::term::Term;
-use crate::coverage::Cell;
+use crate::protocol::coverage::Cell;
 use stateright::Model;
 
 /// A model on which conditions can be evaluated.

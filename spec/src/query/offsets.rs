@@ -2,9 +2,9 @@
 
 use super::condition::{Fact, Number, Txn};
 use super::observable::{Observable, has_verb};
-use crate::coverage::Cell;
-use crate::offsets::{Action, Group, State, violated};
-use crate::property_id::Id;
+use crate::models::offsets::{Action, Group, State, violated};
+use crate::protocol::coverage::Cell;
+use crate::protocol::property_id::Id;
 use stateright::Model;
 
 impl Observable for Group {

@@ -4,12 +4,12 @@ use super::condition::*;
 use super::examples::EXAMPLES;
 use super::term::{Atom, MetadataField, Query, Term};
 use super::tokens::{events, fate, known, meant, spelled, words};
-use crate::coordinator::TransactionState;
-use crate::error_code::ErrorCode;
-use crate::fault::Fault;
-use crate::property_id::extended::Id;
+use crate::actors::coordinator::TransactionState;
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::extended::Id;
+use crate::protocol::types::{PartitionIndex, ProducerIndex};
 use crate::spelling::nearest;
-use crate::types::{PartitionIndex, ProducerIndex};
 use std::str::FromStr;
 use thiserror::Error;
 

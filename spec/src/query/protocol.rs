@@ -4,14 +4,14 @@ use super::condition::*;
 use super::observable::Observable;
 use super::term::{MetadataField, Term};
 use super::{compat, consumers, responses};
-use crate::client::Outcome;
-use crate::coverage::Cell;
-use crate::fault::Fault;
-use crate::partition::{Partition, RecordKind};
+use crate::actors::partition::{Partition, RecordKind};
+use crate::actors::producer::Outcome;
 use crate::properties::{self, outcome::outcome};
+use crate::protocol::coverage::Cell;
+use crate::protocol::fault::Fault;
+use crate::protocol::types::*;
+use crate::system::{Action, State, World};
 use crate::trace::fault_verb;
-use crate::types::*;
-use crate::world::{Action, State, World};
 
 impl Observable for World {
     fn observes(&self, fact: Fact) -> bool {

@@ -3,9 +3,9 @@
 use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
 use super::term::{MERGED, Term};
-use crate::coverage::Cell;
-use crate::replicas::{Action, Replicas, State};
-use crate::world::World;
+use crate::models::replicas::{Action, Replicas, State};
+use crate::protocol::coverage::Cell;
+use crate::system::World;
 use stateright::Model;
 
 impl Observable for Replicas {

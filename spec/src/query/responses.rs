@@ -1,11 +1,11 @@
 //! Facts about responses, read from the messages that a step sends.
 
-use crate::error_code::ErrorCode;
-use crate::message::{Message, RequestKind};
-use crate::partition::ParkedRequest;
+use crate::actors::partition::ParkedRequest;
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::{Message, RequestKind};
+use crate::protocol::types::ProducerIndex;
+use crate::system::{Action, State, World};
 use crate::trace::request_word;
-use crate::types::ProducerIndex;
-use crate::world::{Action, State, World};
 
 /// The producer, the request's keyword and the error code.
 type Pattern<'a> = (Option<ProducerIndex>, Option<&'a str>, ErrorCode);

@@ -1,11 +1,11 @@
 //! Every condition prints as text that parses back to it.
 
 use super::*;
-use crate::coordinator::TransactionState;
-use crate::error_code::ErrorCode;
+use crate::actors::coordinator::TransactionState;
 use crate::properties::PROPERTIES;
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::types::{PartitionIndex, ProducerIndex};
 use crate::trace::vocabulary::VERBS;
-use crate::types::{PartitionIndex, ProducerIndex};
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};

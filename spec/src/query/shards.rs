@@ -4,9 +4,9 @@ use super::condition::{Fact, Txn};
 use super::observable::{Observable, has_verb};
 use super::term::{MERGED, Term};
 use super::{consumers, responses};
-use crate::coverage::Cell;
-use crate::shards::{Action, Event, Shards, State};
-use crate::world;
+use crate::models::shards::{Action, Event, Shards, State};
+use crate::protocol::coverage::Cell;
+use crate::system as world;
 use stateright::Model;
 
 impl Observable for Shards {

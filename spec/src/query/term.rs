@@ -1,9 +1,9 @@
 //! Queries that compare producer IDs, which the released [`Fact`] and [`Number`] cannot name.
 
 use super::condition::{Condition, Fact, Number, Order, word};
-use crate::coordinator::TransactionMetadata;
+use crate::actors::coordinator::TransactionMetadata;
 use crate::properties::Kind;
-use crate::types::ProducerIndex;
+use crate::protocol::types::ProducerIndex;
 use std::fmt;
 
 /// A [`Condition`] that may also compare any [`Term`]: `id 0 PrevProducerId != ProducerId`. It is parsed and formatted in the

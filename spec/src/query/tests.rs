@@ -1,10 +1,10 @@
 //! Tests of conditions: the examples, the vocabulary, and suggestions for parse errors.
 
 use super::*;
-use crate::coordinator::TransactionState;
-use crate::fault::Fault;
+use crate::actors::coordinator::TransactionState;
+use crate::protocol::fault::Fault;
 use crate::scenario::{RuleSet, find, named};
-use crate::world::{Action, World};
+use crate::system::{Action, World};
 use fencepost_search::{Checks, Options, run_bfs};
 
 fn read(text: &str) -> Result<Condition, String> {

@@ -3,10 +3,10 @@
 use super::condition::{Fate, OTHER_FAULTS, Stage, extended_events};
 use super::observable::Observable;
 use super::term::MetadataField;
-use crate::coordinator::TransactionState;
-use crate::error_code::ErrorCode;
-use crate::fault::Fault;
+use crate::actors::coordinator::TransactionState;
 use crate::properties::NAMES;
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::fault::Fault;
 use crate::trace::vocabulary::VERBS;
 use crate::{cluster, connections, consumer_group, extended, journal, offsets, replicas, shards};
 

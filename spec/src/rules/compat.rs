@@ -16,10 +16,10 @@ use super::overflow::OverflowRules;
 use super::overrides::{Override, Overrides};
 use super::repairs::Repairs;
 use super::{EndTxnRules, Rules};
-use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
-use crate::error_code::ErrorCode;
-use crate::transaction_metadata::TransactionState;
-use crate::types::{TransactionResult, TransactionVersion};
+use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::transaction_metadata::TransactionState;
+use crate::protocol::types::{TransactionResult, TransactionVersion};
 use std::sync::OnceLock;
 use thiserror::Error;
 

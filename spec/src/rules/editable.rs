@@ -6,7 +6,7 @@ use super::overflow::OverflowRules;
 use super::overrides::Overrides;
 use super::repairs::Repairs;
 use super::value::Value;
-use crate::types::TransactionVersion;
+use crate::protocol::types::TransactionVersion;
 
 /// Rules that own any number of EndTxn overrides, and the repairs.
 #[derive(Debug, PartialEq, Eq)]

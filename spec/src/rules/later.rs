@@ -4,10 +4,10 @@ use super::Rule;
 use super::editable::Field;
 use super::overrides::{Override, Overrides};
 use super::value::Value;
-use crate::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
-use crate::error_code::ErrorCode;
-use crate::transaction_metadata::TransactionState;
-use crate::types::{TransactionResult, TransactionVersion};
+use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::transaction_metadata::TransactionState;
+use crate::protocol::types::{TransactionResult, TransactionVersion};
 
 /// KAFKA-20785's response to a commit that arrives after the abort.
 const LATE_COMMIT: Override = (

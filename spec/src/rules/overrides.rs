@@ -1,8 +1,8 @@
 //! Overrides of single cells of EndTxn's decision table.
 
 use super::value::Value;
-use crate::end_txn_table::{EndTxnCell, EndTxnRow};
-use crate::error_code::ErrorCode;
+use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow};
+use crate::protocol::error_code::ErrorCode;
 use std::collections::BTreeMap;
 
 /// A cell, and the row that replaces Kafka's.
@@ -109,10 +109,10 @@ fn parse_cell(text: &str) -> Option<Override> {
 
 #[cfg(test)]
 mod tests {
-    use crate::end_txn_table::{EndTxnCell, EndTxnRow};
+    use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow};
+    use crate::protocol::types::TransactionVersion::Tv2;
     use crate::rules::{Rules, Setting};
     use crate::scenario::{RuleSet, named};
-    use crate::types::TransactionVersion::Tv2;
 
     fn settings(texts: &[&str]) -> Vec<Setting> {
         let read = |text: &&str| Setting::read(text).unwrap_or_else(|error| panic!("{error}"));

@@ -194,7 +194,7 @@ impl fmt::Display for Setting {
 mod tests {
     use super::*;
     use crate::mutants::MUTANTS;
-    use crate::types::TransactionVersion::{Tv1, Tv2};
+    use crate::protocol::types::TransactionVersion::{Tv1, Tv2};
     use std::collections::BTreeSet;
 
     #[test]

@@ -1,10 +1,10 @@
 //! Parsing and printing of rule values.
 
 use super::{EpochRule, OpenRule};
-use crate::end_txn_table::Freshness;
-use crate::guard::EndTxnGuard;
-use crate::transaction_metadata::TransactionState;
-use crate::types::{TransactionResult, TransactionVersion};
+use crate::protocol::end_txn_table::Freshness;
+use crate::protocol::guard::EndTxnGuard;
+use crate::protocol::transaction_metadata::TransactionState;
+use crate::protocol::types::{TransactionResult, TransactionVersion};
 use std::fmt::Debug;
 
 /// The value of a rule.

@@ -1,12 +1,12 @@
 //! Scenario builders: a plain base scenario and its modifiers.
 
 use super::{Granularity, Scenario};
-use crate::client::{Item, Workload};
-use crate::fault::{Budgets, Fault};
-use crate::message::RequestKind;
-use crate::partition::Pace;
+use crate::actors::partition::Pace;
+use crate::actors::producer::{Item, Workload};
+use crate::protocol::fault::{Budgets, Fault};
+use crate::protocol::message::RequestKind;
+use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
-use crate::types::*;
 
 impl Workload {
     /// A transactional producer of id 0 that sends one record to each of `partitions`, in

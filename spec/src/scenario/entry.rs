@@ -5,10 +5,10 @@ use super::combination::FaultCombination;
 use super::fixes::Variant;
 pub use super::rule_set::RuleSet;
 use super::seed::Seed;
-use crate::fault::{AllBudgets, ExtendedBudgets, ExtendedFault, Fault};
-use crate::property_id::{Id, extended};
+use crate::protocol::fault::{AllBudgets, ExtendedBudgets, ExtendedFault, Fault};
+use crate::protocol::property_id::{Id, extended};
+use crate::protocol::types::*;
 use crate::rules::{ExtendedRules, Rules, Setting};
-use crate::types::*;
 
 /// The profile that searches a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -150,7 +150,7 @@ impl Entry {
         }
     }
 
-    /// Whether it has a fault or rule that [`World`](crate::world::World) lacks, and so needs [`crate::extended`].
+    /// Whether it has a fault or rule that [`World`](crate::system::World) lacks, and so needs [`crate::extended`].
     pub fn is_extended(&self) -> bool {
         self.extended_faults() != ExtendedBudgets::default() || self.changes_environment()
     }

@@ -4,13 +4,13 @@
 //! `docs/results/kafka-violations.md`, and reproduce each [`Limit`] on the broker.
 
 use super::{Entry, RuleSet};
-use crate::client::Workload;
-use crate::fault::ExtendedFault::{
+use crate::actors::producer::Workload;
+use crate::protocol::fault::ExtendedFault::{
     LateCallback, OffsetsFailOver, UnexpectedError, UnreplicatedTail,
 };
-use crate::fault::{AnyFault, Fault};
+use crate::protocol::fault::{AnyFault, Fault};
+use crate::protocol::types::TransactionVersion::Tv2;
 use crate::rules::{Rules, Setting};
-use crate::types::TransactionVersion::Tv2;
 use Scope::{Adapted, DefaultFix, Node, Optional, StateMachines};
 
 /// A rule that our broker has instead of Kafka's.

@@ -3,9 +3,9 @@
 
 use super::rule_set::RuleSet;
 use super::{Scenario, fencepost};
-use crate::client::{Item, Workload, misuse_of_offsets};
-use crate::fault::Fault;
-use crate::property_id::Id::{self, *};
+use crate::actors::producer::{Item, Workload, misuse_of_offsets};
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::Id::{self, *};
 use crate::rules::Setting;
 
 /// The name of the repaired protocol on the command line and in scenario files.

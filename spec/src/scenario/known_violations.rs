@@ -6,7 +6,7 @@ use super::fixes::TRUNK;
 use super::lookup::find;
 use super::pairs::reasons;
 use super::{fencepost, overflow};
-use crate::property_id::extended::Id::{self, *};
+use crate::protocol::property_id::extended::Id::{self, *};
 
 /// The explanation of a scenario's expected violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

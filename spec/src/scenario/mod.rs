@@ -32,11 +32,11 @@ pub use lookup::{all, find};
 #[doc(hidden)]
 pub const CROWDS: [&str; 2] = ["crowd", "crowd-wide"];
 
-use crate::client::Workload;
-use crate::fault::{Budgets, ExtendedFault, Fault};
-use crate::message::RequestKind;
-use crate::partition::Pace;
-use crate::types::*;
+use crate::actors::partition::Pace;
+use crate::actors::producer::Workload;
+use crate::protocol::fault::{Budgets, ExtendedFault, Fault};
+use crate::protocol::message::RequestKind;
+use crate::protocol::types::*;
 use seed::Seed;
 
 /// Which deliveries are separate steps.

@@ -6,7 +6,7 @@
 use super::catalogue::{CATALOGUE, EXTENDED};
 use super::entry::{Build, Entry, Profile, RuleSet};
 use super::seed::Seed;
-use crate::property_id::Id::{self, *};
+use crate::protocol::property_id::Id::{self, *};
 use std::sync::LazyLock;
 
 const SUFFIX: &str = "-overflow";

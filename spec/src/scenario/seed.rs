@@ -1,6 +1,6 @@
 //! The initial state of a scenario, and the producer ID blocks that it leaves to the brokers.
 
-use crate::types::{Identity, ProducerEpoch, ProducerId, Sequence};
+use crate::protocol::types::{Identity, ProducerEpoch, ProducerId, Sequence};
 
 /// What a scenario starts from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

@@ -2,12 +2,15 @@
 //! between two shows what a step changed.
 
 use super::line::in_flight;
-use crate::client::{Outcome, Producer, Reader, ReaderStage};
-use crate::coordinator::{Coordinator, Pending, Slot, Stage, TransactionLog, TransactionMetadata};
-use crate::group::Group;
-use crate::partition::{Partition, Record, RecordKind};
+use crate::actors::consumer::{Reader, ReaderStage};
+use crate::actors::coordinator::{
+    Coordinator, Pending, Slot, Stage, TransactionLog, TransactionMetadata,
+};
+use crate::actors::group::Group;
+use crate::actors::partition::{Partition, Record, RecordKind};
+use crate::actors::producer::{Outcome, Producer};
 use crate::properties::Id;
-use crate::world::State;
+use crate::system::State;
 use std::fmt::{self, Display};
 
 /// One field of a state.

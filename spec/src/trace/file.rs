@@ -19,7 +19,7 @@ use crate::properties::Id;
 use crate::scenario::{self, CATALOGUE, Entry, RuleSet};
 use crate::spelling;
 use crate::syntax::{header_line, lines};
-use crate::world::World;
+use crate::system::World;
 use std::{fmt, iter};
 
 /// Whether a header has a whole scenario in place of a name.

@@ -4,7 +4,7 @@
 use super::Replayed;
 use crate::properties::Id;
 use crate::properties::fair::{FAIR_CLASSES, fair_class, settled};
-use crate::world::{State, World};
+use crate::system::{State, World};
 use std::collections::BTreeSet;
 use thiserror::Error;
 

@@ -1,10 +1,10 @@
 //! An action as one line of text: `ACTOR VERB key=value ...`.
 
-use crate::coordinator::TransactionMetadata;
-use crate::message::*;
+use crate::actors::coordinator::TransactionMetadata;
+use crate::protocol::message::*;
+use crate::protocol::types::*;
 use crate::syntax::request_word;
-use crate::types::*;
-use crate::world::Action;
+use crate::system::Action;
 use std::fmt;
 
 /// A line of a trace: who does what, with which values.

@@ -2,8 +2,8 @@
 
 use super::vocabulary::{ActorKind, Key, VERBS, Verb, find_verb};
 use super::{Line, Unreadable};
+use crate::protocol::types::{PartitionIndex, ProducerIndex};
 use crate::scenario::Scenario;
-use crate::types::{PartitionIndex, ProducerIndex};
 
 impl Line {
     /// Reads a line for a scenario. `number` counts lines of the file from 1.

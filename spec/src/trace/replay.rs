@@ -2,7 +2,7 @@
 
 use super::{Line, TraceFile};
 use crate::properties::{self, Id};
-use crate::world::{Action, State, World};
+use crate::system::{Action, State, World};
 use thiserror::Error;
 
 /// A trace that ran to its end.

@@ -2,9 +2,9 @@
 
 use super::vocabulary::ActorKind::{self, *};
 use super::vocabulary::{VERBS, Verb};
-use crate::fault::Fault;
-use crate::message::Message;
-use crate::world::Action;
+use crate::protocol::fault::Fault;
+use crate::protocol::message::Message;
+use crate::system::Action;
 
 /// The position of a verb in [`VERBS`], computed at compile time.
 const fn at(actor: ActorKind, word: &str) -> usize {
@@ -160,8 +160,8 @@ pub fn fault_verb(fault: Fault) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use crate::scenario::{RuleSet, find};
+    use crate::system::World;
     use crate::trace::Line;
-    use crate::world::World;
 
     #[test]
     fn an_action_and_its_line_have_one_verb() {

@@ -1,4 +1,4 @@
-//! Kafka's error codes after each fault that exempts a producer from S7 (`spec/src/world/rejection.rs`).
+//! Kafka's error codes after each fault that exempts a producer from S7 (`spec/src/system/rejection.rs`).
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 

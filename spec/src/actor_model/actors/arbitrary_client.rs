@@ -1,9 +1,9 @@
 //! A client outside the scenario, which sends any request and ignores the response.
 
 use super::{Behaviour, Content, Outbox, Topology};
-use crate::step::Step;
+use crate::actors::Step;
+use crate::system::Action;
 use crate::trace::FactList;
-use crate::world::Action;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct ArbitraryClient;

@@ -1,10 +1,10 @@
 //! A consumer, which always has one Fetch outstanding.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
-use crate::client::Reader;
-use crate::step::Step;
+use crate::actors::Step;
+use crate::actors::consumer::Reader;
+use crate::system::Action;
 use crate::trace::FactList;
-use crate::world::Action;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct Consumer {

@@ -1,12 +1,12 @@
 //! The controller, which elects the leader of the transaction log and finalizes `transaction.version`.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
+use crate::actors::Step;
 use crate::extended::{self, Action::Varied, Variation};
-use crate::fault::Fault;
-use crate::step::Step;
+use crate::protocol::fault::Fault;
+use crate::protocol::types::{BrokerId, TransactionVersion};
+use crate::system::Action;
 use crate::trace::FactList;
-use crate::types::{BrokerId, TransactionVersion};
-use crate::world::Action;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct Controller {

@@ -1,14 +1,14 @@
 //! The transaction coordinator of one broker.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
-use crate::coordinator::{Coordinator, Role, Stage};
+use crate::actors::Step;
+use crate::actors::coordinator::{Coordinator, Role, Stage};
 use crate::extended::Action::{Resume, Varied};
 use crate::extended::{self, Broker, Thread, Variation, has_thrown};
-use crate::fault::Fault;
-use crate::step::Step;
+use crate::protocol::fault::Fault;
+use crate::protocol::types::{CoordinatorEpoch, TransactionVersion, TransactionalId};
+use crate::system::{Action, Part};
 use crate::trace::FactList;
-use crate::types::{CoordinatorEpoch, TransactionVersion, TransactionalId};
-use crate::world::{Action, Part};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct CoordinatorActor {

@@ -1,13 +1,13 @@
 //! The `__transaction_state` partition, which also tells the coordinators about its leadership.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
-use crate::coordinator::TransactionLog;
+use crate::actors::Step;
+use crate::actors::coordinator::TransactionLog;
 use crate::extended::{self, Action::Varied, LoadError, Variation, tail};
-use crate::message::Message;
-use crate::step::Step;
+use crate::protocol::message::Message;
+use crate::protocol::types::{BrokerId, CoordinatorEpoch};
+use crate::system::{Action, Part};
 use crate::trace::FactList;
-use crate::types::{BrokerId, CoordinatorEpoch};
-use crate::world::{Action, Part};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct LogActor {

@@ -1,10 +1,10 @@
 //! The external transaction manager of KIP-939, which decides the first transaction that is prepared.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
-use crate::step::Step;
+use crate::actors::Step;
+use crate::protocol::types::TransactionResult;
+use crate::system::{Action, Manager};
 use crate::trace::FactList;
-use crate::types::TransactionResult;
-use crate::world::{Action, Manager};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct ManagerActor(pub Manager);

@@ -20,10 +20,10 @@ pub(super) use producer::ProducerActor;
 
 use super::address::{Address, Topology};
 use super::packet::Content;
+use crate::actors::{Out, Step};
 use crate::extended;
-use crate::step::{Out, Step};
+use crate::system::Action;
 use crate::trace::FactList;
-use crate::world::Action;
 
 /// An actor's state with its handlers. After [`Step::NotEnabled`], the state and the outbox are discarded.
 pub(super) trait Behaviour {

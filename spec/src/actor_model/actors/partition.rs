@@ -1,16 +1,16 @@
 //! A partition leader. On the offsets partition it is also the group coordinator, as in Kafka.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
-use crate::client::{Reader, ReaderStage};
+use crate::actors::Out;
+use crate::actors::Step;
+use crate::actors::consumer::{Reader, ReaderStage};
+use crate::actors::group::Group;
+use crate::actors::partition::Partition;
 use crate::extended::{self, Action::Varied, DeposedGroup, Variation};
-use crate::group::Group;
-use crate::message::Message;
-use crate::partition::Partition;
-use crate::step::Out;
-use crate::step::Step;
+use crate::protocol::message::Message;
+use crate::protocol::types::TransactionVersion;
+use crate::system::{Action, Part, World};
 use crate::trace::FactList;
-use crate::types::TransactionVersion;
-use crate::world::{Action, Part, World};
 use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash)]

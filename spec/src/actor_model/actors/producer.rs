@@ -1,11 +1,11 @@
 //! A producer instance and its application.
 
 use super::{Address, Behaviour, Content, Outbox, Topology};
-use crate::client::{ClientContext, Producer};
-use crate::step::Step;
+use crate::actors::Step;
+use crate::actors::producer::{ClientContext, Producer};
+use crate::protocol::types::TransactionVersion;
+use crate::system::{Action, Manager, Part, World};
 use crate::trace::FactList;
-use crate::types::TransactionVersion;
-use crate::world::{Action, Manager, Part, World};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::actor_model) struct ProducerActor {

@@ -2,12 +2,12 @@
 
 use super::super::Mutant;
 use super::super::plan::{equivalent, killed};
-use crate::coordinator::{EndTxnCell, EndTxnGuard, EndTxnRow, Freshness, TransactionState};
-use crate::error_code::ErrorCode;
+use crate::actors::coordinator::{EndTxnCell, EndTxnGuard, EndTxnRow, Freshness, TransactionState};
 use crate::properties::Id::*;
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::types::{TransactionResult, TransactionVersion};
 use crate::rules::EpochRule;
 use crate::scenario::RuleSet::*;
-use crate::types::{TransactionResult, TransactionVersion};
 
 pub(super) const M01A: Mutant = Mutant {
     id: "M01a",

@@ -3,13 +3,13 @@
 use super::RuleSet::*;
 use super::extended::THROWS;
 use super::{Build, Entry, Profile};
-use crate::client::Workload;
-use crate::fault::Fault;
-use crate::property_id::Id::*;
+use crate::actors::producer::Workload;
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::Id::*;
+use crate::protocol::types::{Identity, ProducerEpoch, ProducerId};
 use crate::scenario::Scenario;
 use crate::scenario::entry::Extension;
 use crate::scenario::seed::Seed;
-use crate::types::{Identity, ProducerEpoch, ProducerId};
 
 pub(super) const ANY_CLIENT: Entry = Entry {
     name: "any-client",

@@ -2,9 +2,9 @@
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};
-use crate::client::Workload;
-use crate::fault::Fault;
-use crate::property_id::Id::*;
+use crate::actors::producer::Workload;
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::Id::*;
 use crate::scenario::Scenario;
 
 pub(super) const ELECTION: Entry = Entry {

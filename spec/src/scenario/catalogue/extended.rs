@@ -2,13 +2,13 @@
 
 use super::RuleSet::*;
 use super::{Build, Entry, Extension, Profile, RuleSet};
-use crate::client::Workload;
-use crate::fault::ExtendedFault::*;
-use crate::fault::Fault;
-use crate::property_id::Id::*;
-use crate::property_id::extended;
+use crate::actors::producer::Workload;
+use crate::protocol::fault::ExtendedFault::*;
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::Id::*;
+use crate::protocol::property_id::extended;
+use crate::protocol::types::ProducerIndex;
 use crate::scenario::Scenario;
-use crate::types::ProducerIndex;
 
 pub(crate) const EXTENDED: &[Entry] = &[
     UNCOMMITTED_LOAD,

@@ -2,11 +2,11 @@
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};
-use crate::client::Workload;
-use crate::fault::Fault;
-use crate::property_id::Id::*;
+use crate::actors::producer::Workload;
+use crate::protocol::fault::Fault;
+use crate::protocol::property_id::Id::*;
+use crate::protocol::types::IsolationLevel;
 use crate::scenario::Scenario;
-use crate::types::IsolationLevel;
 
 pub(super) const READER: Entry = Entry {
     name: "reader",

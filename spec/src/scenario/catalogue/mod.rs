@@ -16,7 +16,7 @@ mod unverified;
 use super::entry::{Build, Entry, Extension, Profile, RuleSet};
 pub(crate) use extended::EXTENDED;
 
-/// Every scenario of [`World`](crate::world::World).
+/// Every scenario of [`World`](crate::system::World).
 pub const CATALOGUE: &[Entry] = &[
     requests::SMOKE,
     requests::RETRY,

@@ -2,8 +2,8 @@
 
 use super::RuleSet::*;
 use super::{Build, Entry, Profile};
-use crate::client::Workload;
-use crate::fault::Fault;
+use crate::actors::producer::Workload;
+use crate::protocol::fault::Fault;
 use crate::scenario::Scenario;
 
 pub(super) const ZOMBIE: Entry = Entry {

@@ -1,8 +1,8 @@
 //! The clients that a fault combination runs against: four small sets, each exposing behaviour that the others cannot.
 
 use super::Faults;
-use crate::client::Workload;
-use crate::fault::{ExtendedFault, Fault};
+use crate::actors::producer::Workload;
+use crate::protocol::fault::{ExtendedFault, Fault};
 use crate::scenario::Scenario;
 
 /// The faults that affect only group members.

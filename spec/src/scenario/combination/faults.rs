@@ -1,6 +1,6 @@
 //! The set of faults injected in one run: one, a pair, or more.
 
-use crate::fault::{AllBudgets, AnyFault, ExtendedBudgets, Fault};
+use crate::protocol::fault::{AllBudgets, AnyFault, ExtendedBudgets, Fault};
 use std::cmp::Ordering;
 use std::fmt;
 

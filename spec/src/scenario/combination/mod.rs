@@ -7,7 +7,7 @@ pub use client_set::ClientSet;
 pub use faults::Faults;
 
 use super::Scenario;
-use crate::fault::{ExtendedFault, Fault};
+use crate::protocol::fault::{ExtendedFault, Fault};
 use std::fmt;
 
 /// A fault combination with the clients that it runs against.

@@ -1,11 +1,11 @@
 //! Rejects a scenario that exceeds the model's narrow counters, or that no Kafka client could run.
 
-use crate::client::Item;
-use crate::fault::Fault;
+use crate::actors::producer::Item;
+use crate::protocol::fault::Fault;
+use crate::protocol::types::{ProducerEpoch, TransactionalId};
 use crate::scenario::Scenario;
 use crate::scenario::seed::RESERVED;
 use crate::scenario::seed::Seed;
-use crate::types::{ProducerEpoch, TransactionalId};
 
 /// The keys responsible, the limit exceeded, and what is expected.
 type Beyond = (&'static [&'static str], String, String);

@@ -1,11 +1,11 @@
 //! Parses the values in a scenario file: a producer's script, the initial state, and the requests to resend.
 
-use crate::client::{Item, Workload};
-use crate::message::RequestKind;
+use crate::actors::producer::{Item, Workload};
+use crate::protocol::message::RequestKind;
+use crate::protocol::types::*;
 use crate::scenario::seed::Seed;
 use crate::spelling;
 use crate::syntax::request_word;
-use crate::types::*;
 
 /// What is invalid, and what was expected.
 pub(super) type Wrong = (String, String);

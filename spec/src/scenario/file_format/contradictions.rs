@@ -3,10 +3,10 @@
 use super::SEPARATOR;
 use super::clauses::{self, budget, number};
 use super::fields::{Field, fields};
-use crate::fault::Fault;
+use crate::protocol::fault::Fault;
+use crate::protocol::types::ProducerIndex;
 use crate::scenario::seed::Seed;
 use crate::scenario::{Entry, RuleSet, Scenario};
-use crate::types::ProducerIndex;
 
 impl Entry {
     /// One sentence, without its full stop, for each contradiction in a user's text and how it is resolved.

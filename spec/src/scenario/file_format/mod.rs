@@ -28,10 +28,10 @@ use bounds::Purpose;
 use super::entry::{Definition, Entry, RuleSet};
 use super::fixes::{TRUNK, TV2_FIXED, Variant};
 use super::lookup::find;
-use crate::fault::{AllBudgets, Budgets, Fault};
+use crate::protocol::fault::{AllBudgets, Budgets, Fault};
+use crate::protocol::types::TransactionVersion;
 use crate::rules::{Rules, Setting};
 use crate::syntax::{Unreadable, header_line, lines};
-use crate::types::TransactionVersion;
 
 /// Separates lines in the one-line form.
 const SEPARATOR: char = ';';

@@ -3,9 +3,10 @@
 use super::bounds::{Purpose, within};
 use super::clauses::{self, Wrong, number, partition, producer};
 use super::fields::{Field, fields};
-use crate::client::{Item, Workload};
-use crate::fault::{Budgets, ExtendedBudgets, ExtendedFault, Fault};
-use crate::property_id::extended::{Id, PROPERTIES};
+use crate::actors::producer::{Item, Workload};
+use crate::protocol::fault::{Budgets, ExtendedBudgets, ExtendedFault, Fault};
+use crate::protocol::property_id::extended::{Id, PROPERTIES};
+use crate::protocol::types::IsolationLevel;
 use crate::rules::{NoSetting, Setting};
 use crate::scenario::entry::Definition;
 use crate::scenario::fixes::{TRUNK, TV2_FIXED, Variant, fix_routing};
@@ -15,7 +16,6 @@ use crate::scenario::seed::Seed;
 use crate::scenario::{CATALOGUE, EXTENDED, Entry, Granularity, RuleSet, Scenario, fencepost};
 use crate::spelling;
 use crate::syntax::Unreadable;
-use crate::types::IsolationLevel;
 use std::collections::BTreeSet;
 
 impl Definition {

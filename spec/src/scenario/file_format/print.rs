@@ -1,10 +1,10 @@
 //! A scenario as a file.
 
 use super::clauses::{script, started};
-use crate::fault::Budgets;
+use crate::protocol::fault::Budgets;
+use crate::protocol::types::{IsolationLevel, ProducerIndex};
 use crate::scenario::{Entry, Granularity, RuleSet, Scenario};
 use crate::syntax::request_word;
-use crate::types::{IsolationLevel, ProducerIndex};
 use std::fmt::{self, Write};
 
 impl Entry {

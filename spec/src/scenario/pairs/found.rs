@@ -9,7 +9,7 @@
 //! (`cargo run --release -p fencepost-runs --example pairs`), and `check --profile pairs` compares each run with it.
 
 use super::{ClientSet, FaultCombination, Faults};
-use crate::property_id::{self, extended::Id};
+use crate::protocol::property_id::{self, extended::Id};
 use crate::scenario::RuleSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;

@@ -2,7 +2,7 @@
 //! finding.
 
 use super::Faults;
-use crate::fault::{AnyFault, ExtendedFault, Fault};
+use crate::protocol::fault::{AnyFault, ExtendedFault, Fault};
 
 /// Faults that interact in no run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

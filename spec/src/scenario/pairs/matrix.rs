@@ -2,8 +2,8 @@
 
 use super::found;
 use super::{Apart, ClientSet, FaultCombination, Faults, apart, singles_and_pairs};
-use crate::fault::{AnyFault, Fault};
-use crate::property_id::{self, extended::Id};
+use crate::protocol::fault::{AnyFault, Fault};
+use crate::protocol::property_id::{self, extended::Id};
 use crate::scenario::RuleSet;
 
 /// The results for two faults, or for one alone.

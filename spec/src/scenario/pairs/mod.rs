@@ -16,7 +16,7 @@ pub use matrix::{News, Square};
 pub use self::{ClientSet as Cast, FaultCombination as Strike};
 
 use super::entry::{Definition, Entry, RuleSet};
-use crate::fault::{AnyFault, Fault};
+use crate::protocol::fault::{AnyFault, Fault};
 use std::sync::LazyLock;
 
 impl FaultCombination {

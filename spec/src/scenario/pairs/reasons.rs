@@ -2,9 +2,9 @@
 //! violation in [`found`] has a reason, and that every reason is used.
 
 use super::{ClientSet, FaultCombination, Faults, found};
-use crate::fault::{AllBudgets, ExtendedFault, Fault};
-use crate::property_id::Id::{self, *};
-use crate::property_id::{PROPERTIES, extended};
+use crate::protocol::fault::{AllBudgets, ExtendedFault, Fault};
+use crate::protocol::property_id::Id::{self, *};
+use crate::protocol::property_id::{PROPERTIES, extended};
 use crate::scenario::RuleSet::{self, *};
 use itertools::Itertools;
 

@@ -1,5 +1,5 @@
 use super::*;
-use crate::property_id::extended::Id;
+use crate::protocol::property_id::extended::Id;
 use std::collections::BTreeSet;
 
 #[test]

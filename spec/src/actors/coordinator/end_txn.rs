@@ -1,0 +1,367 @@
+//! EndTxn: commit or abort.
+//!
+//! WHO: producer to coordinator; the request's version decides which table applies.
+//! SOURCE: KIP-98; KIP-890 part 2 (v5: bump at the decision, retry recognition, empty abort);
+//! KAFKA-18464 and KAFKA-18660 (order of the guards); KIP-939 (the client's producer ID and epoch).
+
+use super::{Coordinator, Prepared, Role, Slot, Then, TransactionMetadata, TransactionState};
+use crate::actors::{Context, Out, RequestContext, Step};
+use crate::protocol::coverage::{Cell, CellRequest};
+use crate::protocol::end_txn_table::{EndTxnCell, EndTxnRow, Freshness};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::guard::EndTxnGuard;
+use crate::protocol::message::{Correlation, EndTxn, RequestKind};
+use crate::protocol::types::*;
+use crate::rules::{EpochRule, Rules};
+
+impl Coordinator {
+    /// Handles EndTxn.
+    pub(crate) fn handle_end_txn(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        request: &EndTxn,
+        out: &mut Out,
+    ) -> Step {
+        let id = request.transactional_id;
+        let slot = *self.slot(id);
+        let row = end_txn_row(ctx, request, &slot);
+        out.cell = Some(Cell {
+            request: request_cell(request),
+            state: self.cell_state(id),
+            answer: match row {
+                EndTxnRow::Begin | EndTxnRow::BeginEmpty | EndTxnRow::AlreadyDone => {
+                    ErrorCode::None
+                }
+                EndTxnRow::Refuse(error) => error,
+            },
+        });
+        let kind = RequestKind::EndTxn;
+        match (row, slot.metadata) {
+            (EndTxnRow::Refuse(error), _) => {
+                self.conclude(ctx, kind, request.correlation, error, None, out)
+            }
+            (EndTxnRow::AlreadyDone, metadata) => {
+                let identity = metadata
+                    .filter(|_| request.version == TransactionVersion::Tv2)
+                    .map(|m| m.identity());
+                self.conclude(
+                    ctx,
+                    kind,
+                    request.correlation,
+                    ErrorCode::None,
+                    identity,
+                    out,
+                )
+            }
+            (EndTxnRow::Begin | EndTxnRow::BeginEmpty, None) => Step::NotEnabled,
+            (EndTxnRow::Begin | EndTxnRow::BeginEmpty, Some(metadata)) => {
+                let then = Then::AnswerEnd {
+                    correlation: request.correlation,
+                    version: request.version,
+                };
+                self.begin_end(ctx, request, &metadata, (row, then), out);
+                Step::Handled
+            }
+        }
+    }
+
+    /// The abort of a fencing thread whose PrepareEpochFence is no longer pending. Kafka passes the epoch of that fence to the
+    /// handler of EndTxn. Returns the error for the thread's caller, unless `then` responds.
+    pub(crate) fn abort_after_lost_fence(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        (id, fence): (TransactionalId, Identity),
+        then: Then,
+        out: &mut Out,
+    ) -> Option<ErrorCode> {
+        let slot = *self.slot(id);
+        let Some(metadata) = slot.metadata else {
+            return Some(ErrorCode::InvalidProducerIdMapping);
+        };
+        // Under TV1 the coordinator's own abort may carry an epoch above the stored one.
+        let is_ahead = ctx.version == TransactionVersion::Tv1
+            && fence.producer_epoch > metadata.producer_epoch;
+        let epoch = if is_ahead {
+            metadata.producer_epoch
+        } else {
+            fence.producer_epoch
+        };
+        let request = EndTxn {
+            // Only a response would read it.
+            correlation: Correlation {
+                producer: ProducerIndex(0),
+                number: 0,
+                attempt: 0,
+            },
+            transactional_id: id,
+            identity: Identity::new(fence.producer_id, epoch),
+            result: TransactionResult::Abort,
+            version: ctx.version,
+            ghost: Ghost::NONE,
+        };
+        match end_txn_row(ctx, &request, &slot) {
+            EndTxnRow::Refuse(error) => Some(error),
+            EndTxnRow::AlreadyDone => Some(ErrorCode::ConcurrentTransactions),
+            row @ (EndTxnRow::Begin | EndTxnRow::BeginEmpty) => {
+                // Nothing stores the higher epoch, so `sendTxnMarkersCallback` finds another one and sends no marker.
+                let then = if is_ahead { Then::Nothing } else { then };
+                self.begin_end(ctx, &request, &metadata, (row, then), out);
+                is_ahead.then_some(ErrorCode::ProducerFenced)
+            }
+        }
+    }
+
+    /// Whether these rules take the request for a retry, and `repair.retry_needs_tv2` would reject it.
+    #[doc(hidden)]
+    pub fn mistakes_for_retry(&self, rules: &Rules, request: &EndTxn) -> bool {
+        let slot = &self.slots[usize::from(request.transactional_id.0)];
+        let is_served = self.role == Role::Leader && slot.pending.is_none();
+        let is_mistaken = |metadata: TransactionMetadata| {
+            wrong_producer_id(rules, request, &metadata).is_none()
+                && is_false_retry(&metadata, request)
+        };
+        is_served && slot.metadata.is_some_and(is_mistaken) && !rules.repairs().retry_needs_tv2
+    }
+
+    fn begin_end(
+        &mut self,
+        ctx: &Context<'_>,
+        request: &EndTxn,
+        metadata: &TransactionMetadata,
+        (row, then): (EndTxnRow, Then),
+        out: &mut Out,
+    ) {
+        let end = match request.version {
+            TransactionVersion::Tv1 => Prepared {
+                marker_epoch: metadata.producer_epoch,
+                last_producer_epoch: metadata.last_producer_epoch,
+                prev_producer_id: metadata.producer_id,
+                next: None,
+                version: TransactionVersion::Tv1,
+            },
+            TransactionVersion::Tv2 => {
+                let bumps = ctx.rules.end_txn.bump_epoch_at_prepare;
+                self.prepare_tv2(metadata, bumps, true)
+            }
+        };
+        let ghost = if row == EndTxnRow::BeginEmpty {
+            request.ghost
+        } else {
+            metadata.ghost
+        };
+        let mut to = TransactionMetadata {
+            ghost,
+            ..metadata.prepared(request.result, end)
+        };
+        if let Some(next) = to.next
+            && !ctx.rules.overflow().defer_next_producer_id
+        {
+            // The injected bug: the markers will carry a producer ID that has written no record.
+            to.producer_id = next.producer_id;
+            to.producer_epoch = next.producer_epoch;
+        }
+        self.begin_append(ctx, request.transactional_id, Some(to), then, out);
+    }
+
+    /// TV2: markers carry the bumped epoch. After completion the client gets a new producer ID if its epoch is
+    /// exhausted, or its own next epoch if it took the transaction over (KIP-939).
+    pub(super) fn prepare_tv2(
+        &mut self,
+        metadata: &TransactionMetadata,
+        bumps: bool,
+        rotate: bool,
+    ) -> Prepared {
+        let client = metadata.client_identity();
+        let taken_over = client != metadata.identity();
+        let exhausted = client.producer_epoch.is_exhausted();
+        let next = if taken_over || (exhausted && rotate) {
+            Some(self.identity_after(client, rotate))
+        } else {
+            None
+        };
+        let at_max = metadata.producer_epoch == ProducerEpoch::MAX;
+        Prepared {
+            marker_epoch: if bumps && !at_max {
+                metadata.producer_epoch.next()
+            } else {
+                metadata.producer_epoch
+            },
+            last_producer_epoch: Some(client.producer_epoch),
+            prev_producer_id: client.producer_id,
+            next,
+            version: TransactionVersion::Tv2,
+        }
+    }
+}
+
+/// Checks the guards in order, then looks up the decision table.
+fn end_txn_row(ctx: &RequestContext<'_>, request: &EndTxn, slot: &Slot) -> EndTxnRow {
+    let guards = match request.version {
+        TransactionVersion::Tv1 => &ctx.guards.end_txn_tv1,
+        TransactionVersion::Tv2 => &ctx.guards.end_txn_tv2,
+    };
+    for guard in guards {
+        if let Some(error) = rejection(ctx, *guard, request, slot) {
+            return EndTxnRow::Refuse(error);
+        }
+    }
+    let Some(metadata) = slot.metadata else {
+        return EndTxnRow::Refuse(ErrorCode::InvalidProducerIdMapping);
+    };
+    let cell = EndTxnCell {
+        version: request.version,
+        state: metadata.state,
+        result: request.result,
+        freshness: match request.version {
+            TransactionVersion::Tv1 => Freshness::Current,
+            TransactionVersion::Tv2 => freshness(&metadata, request.identity),
+        },
+    };
+    let at_max = metadata.producer_epoch == ProducerEpoch::MAX;
+    let commits =
+        metadata.state == TransactionState::Ongoing && request.result == TransactionResult::Commit;
+    if at_max && commits && request.version == TransactionVersion::Tv2 {
+        // Observed on Kafka 4.4.0: there is no epoch left for the marker of a commit.
+        return EndTxnRow::Refuse(ErrorCode::UnknownServerError);
+    }
+    let overridden = ctx.rules.end_txn.overridden_row(cell);
+    overridden.unwrap_or_else(|| table_row(ctx, cell))
+}
+
+fn table_row(ctx: &Context<'_>, cell: EndTxnCell) -> EndTxnRow {
+    let complete = matches!(
+        cell.state,
+        TransactionState::CompleteCommit | TransactionState::CompleteAbort
+    );
+    // Only TV2 has retries.
+    let retry = cell.freshness == Freshness::Retry;
+    if complete && retry && !ctx.rules.end_txn.retry_needs_same_verb {
+        return EndTxnRow::AlreadyDone;
+    }
+    let as_abort = EndTxnCell {
+        result: TransactionResult::Abort,
+        ..cell
+    };
+    match as_abort.row() {
+        EndTxnRow::BeginEmpty if ctx.rules.repairs().empty_commit => EndTxnRow::BeginEmpty,
+        EndTxnRow::BeginEmpty
+        | EndTxnRow::Begin
+        | EndTxnRow::AlreadyDone
+        | EndTxnRow::Refuse(_) => cell.row(),
+    }
+}
+
+/// A retry carries the producer ID and epoch from before the decision, so only a decided transaction can see one.
+fn freshness(metadata: &TransactionMetadata, identity: Identity) -> Freshness {
+    use TransactionState::*;
+    match metadata.state {
+        Ongoing | Empty => Freshness::Current,
+        PrepareCommit | PrepareAbort | CompleteCommit | CompleteAbort => {
+            if is_retry(metadata, identity) {
+                Freshness::Retry
+            } else {
+                Freshness::Current
+            }
+        }
+    }
+}
+
+/// The guard's error, if it rejects the request.
+fn rejection(
+    ctx: &Context<'_>,
+    guard: EndTxnGuard,
+    request: &EndTxn,
+    slot: &Slot,
+) -> Option<ErrorCode> {
+    let metadata = slot.metadata.as_ref();
+    match (guard, metadata) {
+        (EndTxnGuard::NoPendingTransition, _) => {
+            slot.pending.map(|_| ErrorCode::ConcurrentTransactions)
+        }
+        (EndTxnGuard::MappingExists, None) if slot.created.is_none() => {
+            Some(ErrorCode::InvalidProducerIdMapping)
+        }
+        (EndTxnGuard::MappingExists, _) => None,
+        (EndTxnGuard::SameProducerId | EndTxnGuard::CurrentEpoch, None) => {
+            slot.unlogged_rejection(request.identity)
+        }
+        (EndTxnGuard::SameProducerId, Some(m)) => wrong_producer_id(ctx.rules, request, m),
+        (EndTxnGuard::CurrentEpoch, Some(m)) => wrong_epoch(ctx, request, m),
+    }
+}
+
+fn wrong_producer_id(
+    rules: &Rules,
+    request: &EndTxn,
+    metadata: &TransactionMetadata,
+) -> Option<ErrorCode> {
+    let same = request.identity.producer_id == metadata.client_identity().producer_id;
+    let retry = request.version == TransactionVersion::Tv2
+        && retry_on_overflow(metadata, request.identity)
+        && rules.overflow().retry_by_prev_producer_id;
+    (!same && !retry).then_some(ErrorCode::InvalidProducerIdMapping)
+}
+
+fn wrong_epoch(
+    ctx: &Context<'_>,
+    request: &EndTxn,
+    metadata: &TransactionMetadata,
+) -> Option<ErrorCode> {
+    use TransactionState::*;
+    let stored = metadata.client_identity().producer_epoch;
+    let requested = request.identity.producer_epoch;
+    let equal = match ctx.rules.end_txn.epoch_rule {
+        EpochRule::Equal => requested == stored,
+        EpochRule::AtMost => requested <= stored,
+        EpochRule::AtLeast => requested >= stored,
+    };
+    let valid = match request.version {
+        TransactionVersion::Tv1 => equal,
+        TransactionVersion::Tv2 => match metadata.state {
+            Ongoing | Empty => equal,
+            // The producer ID rotates only at the completion.
+            PrepareCommit | PrepareAbort => retry_on_epoch_bump(metadata, request.identity),
+            CompleteCommit | CompleteAbort => equal || is_retry(metadata, request.identity),
+        },
+    };
+    let is_fenced = is_false_retry(metadata, request) && ctx.rules.repairs().retry_needs_tv2;
+    (!valid || is_fenced).then_some(ErrorCode::ProducerFenced)
+}
+
+/// Whether an EndTxn v5 resembles the retry of a transaction that completed under TV1. That end bumped no epoch, so the
+/// stored one was issued to a successor, or to nobody.
+fn is_false_retry(metadata: &TransactionMetadata, request: &EndTxn) -> bool {
+    use TransactionState::*;
+    request.version == TransactionVersion::Tv2
+        && metadata.client_version == TransactionVersion::Tv1
+        && matches!(metadata.state, CompleteCommit | CompleteAbort)
+        && is_retry(metadata, request.identity)
+}
+
+fn request_cell(request: &EndTxn) -> CellRequest {
+    use TransactionResult::*;
+    use TransactionVersion::*;
+    match (request.version, request.result) {
+        (Tv1, Commit) => CellRequest::EndTxnTv1Commit,
+        (Tv1, Abort) => CellRequest::EndTxnTv1Abort,
+        (Tv2, Commit) => CellRequest::EndTxnTv2Commit,
+        (Tv2, Abort) => CellRequest::EndTxnTv2Abort,
+    }
+}
+
+/// Whether the request carries the producer ID and epoch from before the last decision.
+fn is_retry(metadata: &TransactionMetadata, identity: Identity) -> bool {
+    retry_on_epoch_bump(metadata, identity) || retry_on_overflow(metadata, identity)
+}
+
+/// The stored epoch is the next one after the request's.
+fn retry_on_epoch_bump(metadata: &TransactionMetadata, identity: Identity) -> bool {
+    metadata.producer_epoch == identity.producer_epoch.next()
+}
+
+/// The request carries PrevProducerId at the last epoch, and no transaction has ended under the new producer ID.
+fn retry_on_overflow(metadata: &TransactionMetadata, identity: Identity) -> bool {
+    metadata.prev_producer_id == identity.producer_id
+        && identity.producer_epoch == ProducerEpoch::EXHAUSTED
+        && metadata.producer_epoch == ProducerEpoch::FIRST
+}

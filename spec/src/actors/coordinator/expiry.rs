@@ -1,0 +1,24 @@
+//! Expiry: a tombstone removes a transactional ID that has been idle for seven days.
+//!
+//! WHO: the coordinator's hourly sweep. SOURCE: `transactional.id.expiration.ms`; KAFKA-18019 for how a producer must
+//! react.
+
+use super::{Coordinator, Role, Then};
+use crate::actors::{Context, Out, Step};
+use crate::protocol::types::TransactionalId;
+
+impl Coordinator {
+    /// Expires the idle transactional ID `id`.
+    pub fn expire(&mut self, ctx: &Context<'_>, id: TransactionalId, out: &mut Out) -> Step {
+        let slot = *self.slot(id);
+        let Some(metadata) = slot.metadata else {
+            return Step::NotEnabled;
+        };
+        let expirable = metadata.state.may_expire();
+        if self.role != Role::Leader || slot.pending.is_some() || !expirable {
+            return Step::NotEnabled;
+        }
+        self.begin_append(ctx, id, None, Then::Expire, out);
+        Step::Handled
+    }
+}

@@ -1,0 +1,451 @@
+//! The transaction coordinator: one per broker that can lead the transaction-state partition.
+//!
+//! A step is pure: it takes a message or a tick, updates the coordinator and outputs the messages to send. Each request
+//! has its own file, with its documentation, ordered guards, decision table and effect.
+
+mod add_partitions_to_txn;
+mod append;
+mod end_txn;
+mod expiry;
+mod init_producer_id;
+mod load;
+mod markers;
+mod precedence;
+mod timeout;
+
+pub use crate::actors::transaction_log::TransactionLog;
+pub use crate::protocol::end_txn_table::{
+    EndTxnCell, EndTxnRow, Freshness, end_txn_row_tv1, end_txn_row_tv2,
+};
+pub use crate::protocol::guard::{AddGuard, EndTxnGuard, InitGuard};
+pub use crate::protocol::transaction_metadata::{Prepared, TransactionMetadata, TransactionState};
+pub(crate) use load::reject_then;
+
+use crate::actors::producer::{ErrorClass, classify};
+use crate::actors::{Context, Out, RequestContext, Step};
+use crate::protocol::clone_in_place::clone_in_place;
+use crate::protocol::coverage::{Cell, CellRequest, CellState};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::*;
+use crate::protocol::types::*;
+use serde::{Deserialize, Serialize};
+
+/// The broker's own view of its role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Role {
+    /// It does not lead the transaction-state partition.
+    Follower,
+    /// It was elected and is loading the log.
+    Loading,
+    /// It serves requests.
+    Leader,
+}
+
+/// The continuation of an append: its purpose and the request waiting for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Then {
+    /// Respond to InitProducerId.
+    AnswerInit {
+        /// Identifies the request.
+        correlation: Correlation,
+        /// KIP-939: the producer ID and epoch of the ongoing transaction.
+        ongoing: Option<Identity>,
+    },
+    /// Respond to AddPartitionsToTxn or AddOffsetsToTxn.
+    AnswerAdd {
+        /// Identifies the request.
+        correlation: Correlation,
+        /// The request type.
+        request: RequestKind,
+    },
+    /// Respond to a partition leader.
+    AnswerVerify {
+        /// The partition whose leader sent the request.
+        partition: PartitionIndex,
+        /// The waiting batch's producer ID and epoch.
+        identity: Identity,
+        /// The waiting batch's sequence.
+        sequence: Sequence,
+    },
+    /// Respond to EndTxn, then write markers.
+    AnswerEnd {
+        /// Identifies the request.
+        correlation: Correlation,
+        /// A TV2 response includes a producer ID and epoch.
+        version: TransactionVersion,
+    },
+    /// InitProducerId found an open transaction: fence it, write markers and return CONCURRENT_TRANSACTIONS.
+    Fence {
+        /// Identifies the request, if a response is actually sent.
+        correlation: Option<Correlation>,
+    },
+    /// The transaction timed out: write abort markers.
+    Timeout,
+    /// Every marker is written.
+    Complete,
+    /// The transactional ID expires.
+    Expire,
+    /// No request is waiting.
+    Nothing,
+}
+
+impl Then {
+    /// Whether the record is a decision, which markers follow.
+    pub(crate) fn writes_markers(self) -> bool {
+        match self {
+            Self::AnswerEnd { .. } | Self::Fence { .. } | Self::Timeout => true,
+            Self::AnswerInit { .. }
+            | Self::AnswerAdd { .. }
+            | Self::AnswerVerify { .. }
+            | Self::Complete
+            | Self::Expire
+            | Self::Nothing => false,
+        }
+    }
+}
+
+/// The phase of a pending transition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Stage {
+    /// The record is being appended to the log.
+    Appending(Then),
+    /// Prepare* is durable; markers are being written.
+    WritingMarkers {
+        /// Markers not sent yet.
+        queued: PartitionSet,
+        /// Markers sent and not acknowledged.
+        awaiting: PartitionSet,
+    },
+    /// Abandoned until a failover: a participant rejected the marker with a non-retriable error.
+    Abandoned,
+}
+
+/// A pending transition: Kafka's pendingState with its transit record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Pending {
+    /// The value to become current; `None` for a tombstone.
+    pub to: Option<TransactionMetadata>,
+    /// Its phase.
+    pub stage: Stage,
+}
+
+/// One transactional id in the cache.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub struct Slot {
+    /// The current value, or `None` where there is no mapping.
+    pub metadata: Option<TransactionMetadata>,
+    /// A new id whose first append failed keeps its producer id.
+    pub created: Option<ProducerId>,
+    /// The transition under way.
+    pub pending: Option<Pending>,
+    /// TV1: an earlier fence could not be written (KAFKA-9666).
+    pub has_failed_epoch_fence: bool,
+    /// Counts completions, to match each marker response to its completion.
+    pub round: u8,
+}
+
+impl Slot {
+    /// The error for a transactional ID whose first record is not in the log. It has a producer ID but no epoch yet, so
+    /// no request matches it.
+    fn unlogged_rejection(&self, requested: Identity) -> Option<ErrorCode> {
+        let created = self.created.filter(|_| self.metadata.is_none())?;
+        Some(if created == requested.producer_id {
+            ErrorCode::ProducerFenced
+        } else {
+            ErrorCode::InvalidProducerIdMapping
+        })
+    }
+}
+
+/// A coordinator.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Coordinator {
+    /// Its broker.
+    pub broker: BrokerId,
+    /// Its own view of its role.
+    pub role: Role,
+    /// The leader epoch of that view.
+    pub epoch: CoordinatorEpoch,
+    /// The cache, by transactional id.
+    pub slots: List<Slot, 2>,
+    /// The first unused producer ID of this broker's block. Kafka's NextProducerId is [`TransactionMetadata::next`].
+    pub next_producer_id: ProducerId,
+    /// Its clock has stepped back behind the last update.
+    pub clock_back: bool,
+    /// The transactions that its timer has ended, in the order of their ghosts.
+    pub ghost_timed_out: List<Ghost, 1>,
+}
+
+clone_in_place!(Coordinator {
+    values: [broker, role, epoch, next_producer_id, clock_back],
+    lists: [slots, ghost_timed_out],
+});
+
+impl Coordinator {
+    /// A coordinator of `ids` transactional ids. Each broker's block of producer ids is 16 wide.
+    pub fn new(broker: BrokerId, ids: usize, leads: bool) -> Self {
+        Self {
+            broker,
+            role: if leads { Role::Leader } else { Role::Follower },
+            epoch: CoordinatorEpoch(0),
+            slots: (0..ids).map(|_| Slot::default()).collect(),
+            next_producer_id: ProducerId(1 + 16 * broker.0),
+            clock_back: false,
+            ghost_timed_out: List::new(),
+        }
+    }
+
+    /// Handles a message addressed to the coordinator role.
+    pub(crate) fn receive(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        message: &Message,
+        out: &mut Out,
+    ) -> Step {
+        out.coordinator_epoch = self.epoch;
+        match message {
+            Message::InitProducerId(m) if init_producer_id::is_before_lookup(ctx, m) => {
+                self.handle_init_producer_id(ctx, m, out)
+            }
+            Message::InitProducerId(m) => self.serving(ctx, message, out, |c, out| {
+                c.handle_init_producer_id(ctx, m, out)
+            }),
+            Message::AddPartitionsToTxn(m) => self.serving(ctx, message, out, |c, out| {
+                c.handle_add_partitions_to_txn(ctx, m, RequestKind::AddPartitionsToTxn, out)
+            }),
+            Message::AddOffsetsToTxn(m) => self.serving(ctx, message, out, |c, out| {
+                c.handle_add_partitions_to_txn(ctx, m, RequestKind::AddOffsetsToTxn, out)
+            }),
+            Message::VerifyPartition(m) => self.serving(ctx, message, out, |c, out| {
+                c.handle_verify_partition(ctx, m, out)
+            }),
+            Message::EndTxn(m) => {
+                self.serving(ctx, message, out, |c, out| c.handle_end_txn(ctx, m, out))
+            }
+            Message::WriteTxnMarkersAnswer(m) => self.marker_answered(ctx, m, true, out),
+            Message::AppendTxnRecordAnswer(m) => self.append_finished(ctx, m, out),
+            Message::Produce(_)
+            | Message::TxnOffsetCommit(_)
+            | Message::OffsetFetch(_)
+            | Message::WriteTxnMarkers(_)
+            | Message::AppendTxnRecord(_)
+            | Message::CoordinatorAnswer(_)
+            | Message::ProduceAnswer { .. }
+            | Message::TxnOffsetCommitAnswer { .. }
+            | Message::OffsetFetchAnswer { .. }
+            | Message::VerifyAnswer { .. } => Step::NotEnabled,
+        }
+    }
+
+    /// Checks that this broker leads and has finished loading, then handles the request.
+    fn serving(
+        &mut self,
+        ctx: &Context<'_>,
+        message: &Message,
+        out: &mut Out,
+        request: impl FnOnce(&mut Self, &mut Out) -> Step,
+    ) -> Step {
+        match self.role {
+            Role::Leader => request(self, out),
+            Role::Loading if !ctx.rules.log.serve_only_after_load => request(self, out),
+            Role::Loading => self.reject(ctx, message, ErrorCode::CoordinatorLoadInProgress, out),
+            Role::Follower => self.reject(ctx, message, ErrorCode::NotCoordinator, out),
+        }
+    }
+
+    /// Rejects a request before it reaches its decision table.
+    fn reject(
+        &mut self,
+        ctx: &Context<'_>,
+        message: &Message,
+        error: ErrorCode,
+        out: &mut Out,
+    ) -> Step {
+        let (request, state) = (
+            cell_request(message),
+            match self.role {
+                Role::Follower => CellState::NotLeading,
+                Role::Loading | Role::Leader => CellState::Loading,
+            },
+        );
+        out.cell = request.map(|request| Cell {
+            request,
+            state,
+            answer: error,
+        });
+        if ctx.blocking {
+            return Step::NotEnabled;
+        }
+        match message {
+            Message::InitProducerId(m) => {
+                respond(out, m.correlation, RequestKind::InitProducerId, error)
+            }
+            Message::AddPartitionsToTxn(m) => {
+                respond(out, m.correlation, RequestKind::AddPartitionsToTxn, error)
+            }
+            Message::AddOffsetsToTxn(m) => {
+                respond(out, m.correlation, RequestKind::AddOffsetsToTxn, error)
+            }
+            Message::EndTxn(m) => respond(out, m.correlation, RequestKind::EndTxn, error),
+            Message::VerifyPartition(m) => out.send(Message::VerifyAnswer {
+                partition: m.partition,
+                identity: m.identity,
+                sequence: m.sequence,
+                error,
+                coordinator_epoch: out.coordinator_epoch,
+            }),
+            Message::Produce(_)
+            | Message::TxnOffsetCommit(_)
+            | Message::OffsetFetch(_)
+            | Message::WriteTxnMarkers(_)
+            | Message::AppendTxnRecord(_)
+            | Message::CoordinatorAnswer(_)
+            | Message::ProduceAnswer { .. }
+            | Message::TxnOffsetCommitAnswer { .. }
+            | Message::OffsetFetchAnswer { .. }
+            | Message::VerifyAnswer { .. }
+            | Message::WriteTxnMarkersAnswer(_)
+            | Message::AppendTxnRecordAnswer(_) => return Step::NotEnabled,
+        }
+        Step::Handled
+    }
+
+    /// Takes the next producer id of this broker's block.
+    fn allocate_producer_id(&mut self) -> ProducerId {
+        let id = self.next_producer_id;
+        self.next_producer_id = ProducerId(id.0.wrapping_add(1));
+        id
+    }
+
+    /// Whether it serves requests at `epoch`, which may have ended without its knowledge.
+    pub(crate) fn leads_at(&self, epoch: CoordinatorEpoch) -> bool {
+        self.role == Role::Leader && self.epoch == epoch
+    }
+
+    pub(crate) fn slot(&mut self, id: TransactionalId) -> &mut Slot {
+        &mut self.slots[usize::from(id.0)]
+    }
+
+    /// The state in which a request finds the transactional ID, for coverage.
+    fn cell_state(&self, id: TransactionalId) -> CellState {
+        let slot = &self.slots[usize::from(id.0)];
+        match (slot.metadata, slot.pending) {
+            (None, None) => CellState::NoMapping,
+            (None, Some(_)) => CellState::Pending(TransactionState::Empty),
+            (Some(m), None) => CellState::Settled(m.state),
+            (Some(m), Some(_)) => CellState::Pending(m.state),
+        }
+    }
+
+    /// Starts a transition: sets it pending and sends its record to the log.
+    fn begin_append(
+        &mut self,
+        ctx: &Context<'_>,
+        id: TransactionalId,
+        to: Option<TransactionMetadata>,
+        then: Then,
+        out: &mut Out,
+    ) {
+        self.slot(id).pending = Some(Pending {
+            to,
+            stage: Stage::Appending(then),
+        });
+        self.send_append(ctx, id, to, out);
+    }
+
+    fn send_append(
+        &self,
+        ctx: &Context<'_>,
+        id: TransactionalId,
+        to: Option<TransactionMetadata>,
+        out: &mut Out,
+    ) {
+        let value = append::logged(ctx, to);
+        out.send(Message::AppendTxnRecord(AppendTxnRecord {
+            broker: self.broker,
+            coordinator_epoch: self.epoch,
+            transactional_id: id,
+            value,
+        }));
+    }
+
+    /// Sends the error or immediate response that a decision table selected.
+    fn conclude(
+        &self,
+        ctx: &Context<'_>,
+        request: RequestKind,
+        correlation: Correlation,
+        error: ErrorCode,
+        identity: Option<Identity>,
+        out: &mut Out,
+    ) -> Step {
+        if ctx.blocking && classify(Some(request), error) == ErrorClass::Retriable {
+            return Step::NotEnabled;
+        }
+        out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
+            correlation,
+            request,
+            error,
+            identity,
+            ongoing: None,
+            coordinator_epoch: out.coordinator_epoch,
+        }));
+        Step::Handled
+    }
+}
+
+pub(crate) fn respond(
+    out: &mut Out,
+    correlation: Correlation,
+    request: RequestKind,
+    error: ErrorCode,
+) {
+    out.send(Message::CoordinatorAnswer(CoordinatorAnswer {
+        correlation,
+        request,
+        error,
+        identity: None,
+        ongoing: None,
+        coordinator_epoch: out.coordinator_epoch,
+    }));
+}
+
+/// The row of the coverage table that a request to a coordinator belongs to.
+fn cell_request(message: &Message) -> Option<CellRequest> {
+    use TransactionResult::*;
+    use TransactionVersion::*;
+    match message {
+        Message::InitProducerId(m) => Some(match (m.keep_prepared_txn, m.expected) {
+            (true, _) => CellRequest::InitProducerIdKeepPrepared,
+            (false, Some(_)) => CellRequest::InitProducerIdExpected,
+            (false, None) => CellRequest::InitProducerId,
+        }),
+        Message::AddPartitionsToTxn(_) => Some(CellRequest::AddPartitionsToTxn),
+        Message::AddOffsetsToTxn(_) => Some(CellRequest::AddOffsetsToTxn),
+        Message::VerifyPartition(m) => Some(if m.verify_only {
+            CellRequest::VerifyPartition
+        } else {
+            CellRequest::AddPartitionByBroker
+        }),
+        Message::EndTxn(m) => Some(match (m.version, m.result) {
+            (Tv1, Commit) => CellRequest::EndTxnTv1Commit,
+            (Tv1, Abort) => CellRequest::EndTxnTv1Abort,
+            (Tv2, Commit) => CellRequest::EndTxnTv2Commit,
+            (Tv2, Abort) => CellRequest::EndTxnTv2Abort,
+        }),
+        Message::Produce(_)
+        | Message::TxnOffsetCommit(_)
+        | Message::OffsetFetch(_)
+        | Message::WriteTxnMarkers(_)
+        | Message::AppendTxnRecord(_)
+        | Message::CoordinatorAnswer(_)
+        | Message::ProduceAnswer { .. }
+        | Message::TxnOffsetCommitAnswer { .. }
+        | Message::OffsetFetchAnswer { .. }
+        | Message::VerifyAnswer { .. }
+        | Message::WriteTxnMarkersAnswer(_)
+        | Message::AppendTxnRecordAnswer(_) => None,
+    }
+}

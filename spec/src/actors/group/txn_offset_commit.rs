@@ -1,0 +1,171 @@
+//! TxnOffsetCommit: adds a pending offset to a transaction.
+//!
+//! WHO: producer to group coordinator. SOURCE: KIP-98; KIP-447 (generation and member);
+//! KIP-890 (verification, implicit add); KAFKA-15449 and KAFKA-15784 (check and append are atomic).
+
+use super::{Group, GroupState, Staged};
+use crate::actors::partition::{ParkedRequest, Partition, Record, RecordKind, passed_error};
+use crate::actors::{Context, Out, RequestContext, Step};
+use crate::protocol::coverage::{Cell, CellRequest, CellState};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::guard::StagingGuard;
+use crate::protocol::message::{Message, TxnOffsetCommit};
+use crate::protocol::types::*;
+
+impl Group {
+    /// Handles TxnOffsetCommit.
+    pub(crate) fn handle_txn_offset_commit(
+        &mut self,
+        partition: &mut Partition,
+        ctx: &RequestContext<'_>,
+        request: &TxnOffsetCommit,
+        out: &mut Out,
+    ) -> Step {
+        if partition.recovering {
+            return Step::NotEnabled;
+        }
+        let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
+        if !rules.staging_atomic
+            && let Some(error) = self.staging_rejection(guards, partition, ctx, (request, true))
+        {
+            return self.stage_response(request, error, out);
+        }
+        let verifies = partition.must_verify(ctx, request.identity, true, request.version);
+        if verifies && rules.verify_staging {
+            let old = partition.epoch_error(request.identity);
+            if let Some(error) = old.filter(|_| rules.staging_checks_epoch) {
+                return self.stage_response(request, error, out);
+            }
+            let parked = ParkedRequest::TxnOffsetCommit(*request);
+            let id = request.transactional_id;
+            let verify = partition.park(ctx.rules, parked, id, request.version, request.ghost);
+            out.send(Message::VerifyPartition(verify));
+            return Step::Handled;
+        }
+        self.stage(partition, ctx, request, true, out)
+    }
+
+    /// Resumes a TxnOffsetCommit after its verification.
+    pub(crate) fn txn_offset_commit_verified(
+        &mut self,
+        partition: &mut Partition,
+        ctx: &RequestContext<'_>,
+        (request, guard_stands): (&TxnOffsetCommit, bool),
+        error: ErrorCode,
+        out: &mut Out,
+    ) -> Step {
+        match passed_error(error) {
+            ErrorCode::None => self.stage(partition, ctx, request, guard_stands, out),
+            error => self.stage_response(request, error, out),
+        }
+    }
+
+    /// Checks the generation, guard and epoch, and appends, in one step.
+    fn stage(
+        &mut self,
+        partition: &mut Partition,
+        ctx: &RequestContext<'_>,
+        request: &TxnOffsetCommit,
+        guard_stands: bool,
+        out: &mut Out,
+    ) -> Step {
+        let (rules, guards) = (&ctx.rules.group, &ctx.guards.txn_offset_commit);
+        if rules.staging_atomic
+            && let Some(error) =
+                self.staging_rejection(guards, partition, ctx, (request, guard_stands))
+        {
+            return self.stage_response(request, error, out);
+        }
+        let record = Record {
+            offset: partition.log_end,
+            kind: RecordKind::Data,
+            identity: request.identity,
+            sequence: Sequence::FIRST,
+            transactional: true,
+            coordinator_epoch: None,
+            payload: request.offset,
+            ghost: request.ghost,
+        };
+        let at = partition.append(ctx.rules, record);
+        let staged = Staged {
+            identity: request.identity,
+            offset: request.offset,
+            decided: false,
+            ghost: request.ghost,
+        };
+        self.staged
+            .retain(|s| s.decided || s.identity.producer_id != staged.identity.producer_id);
+        self.staged.push(staged);
+        self.staged.sort();
+        out.cell = Some(self.stage_cell(ErrorCode::None));
+        let response = stage_response(request, ErrorCode::None);
+        partition.respond_when_replicated(ctx.rules, at, response, out);
+        Step::Handled
+    }
+
+    /// The error of the first of `guards` that fails.
+    pub(crate) fn staging_rejection(
+        &self,
+        guards: &[StagingGuard],
+        partition: &Partition,
+        ctx: &Context<'_>,
+        (request, guard_stands): (&TxnOffsetCommit, bool),
+    ) -> Option<ErrorCode> {
+        let rules = &ctx.rules.group;
+        let rejection = |guard: &StagingGuard| match guard {
+            StagingGuard::SameInstance => {
+                let member = request.member.filter(|it| self.replaced.contains(it.id));
+                member
+                    .filter(|_| rules.check_instance)
+                    .map(|_| ErrorCode::FencedInstanceId)
+            }
+            StagingGuard::KnownMember => {
+                let member = request.member.filter(|it| !self.members.contains(it.id));
+                member
+                    .filter(|_| rules.check_member)
+                    .map(|_| ErrorCode::UnknownMemberId)
+            }
+            StagingGuard::CurrentGeneration => {
+                let member = request.member;
+                member
+                    .filter(|it| rules.check_generation && it.generation != self.generation)
+                    .map(|_| ErrorCode::IllegalGeneration)
+            }
+            StagingGuard::CurrentEpoch => partition
+                .epoch_error(request.identity)
+                .filter(|_| rules.staging_checks_epoch),
+            StagingGuard::SameTransaction => partition
+                .guard_error(ctx, request.identity, true, request.version, guard_stands)
+                .filter(|_| rules.verify_staging),
+        };
+        guards.iter().find_map(rejection)
+    }
+
+    fn stage_response(&self, request: &TxnOffsetCommit, error: ErrorCode, out: &mut Out) -> Step {
+        out.cell = Some(self.stage_cell(error));
+        out.send(stage_response(request, error));
+        Step::Handled
+    }
+
+    fn stage_cell(&self, response: ErrorCode) -> Cell {
+        Cell {
+            request: CellRequest::TxnOffsetCommit,
+            state: self.cell_state(),
+            answer: response,
+        }
+    }
+
+    pub(super) fn cell_state(&self) -> CellState {
+        match self.state {
+            GroupState::Stable => CellState::GroupStable,
+            GroupState::PreparingRebalance => CellState::GroupRebalancing,
+        }
+    }
+}
+
+fn stage_response(request: &TxnOffsetCommit, error: ErrorCode) -> Message {
+    Message::TxnOffsetCommitAnswer {
+        correlation: request.correlation,
+        error,
+    }
+}

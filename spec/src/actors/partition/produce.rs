@@ -1,0 +1,319 @@
+//! Produce: one batch.
+//!
+//! WHO: producer to partition leader. SOURCE: KIP-98 (epoch, sequence, five-batch window);
+//! KIP-890 (verification under TV1, implicit add under TV2); KAFKA-14916 (plain batches).
+//! The append checks run in Kafka's order: duplicate, epoch (KAFKA-19690), verification, sequence, transactional flag.
+
+use super::{Parked, ParkedRequest, Partition, Record, RecordKind};
+use crate::actors::{Context, Out, RequestContext, Step};
+use crate::protocol::coverage::{Cell, CellRequest, CellState};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::guard::ProduceGuard;
+use crate::protocol::message::{Message, Produce};
+use crate::protocol::types::*;
+
+impl Partition {
+    /// Handles Produce. The first batch of a transaction is verified with the coordinator.
+    pub(crate) fn handle_produce(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        request: &Produce,
+        out: &mut Out,
+    ) -> Step {
+        if self.recovering {
+            return Step::NotEnabled;
+        }
+        if self.deleted {
+            return self.produce_response(ctx, request, ErrorCode::UnknownTopicOrPartition, out);
+        }
+        let verifies = self.must_verify(
+            ctx,
+            request.identity,
+            request.transactional,
+            request.version,
+        );
+        if verifies && let Some(error) = self.epoch_error(request.identity) {
+            return self.produce_response(ctx, request, error, out);
+        }
+        match (verifies, request.transactional_id) {
+            (true, Some(id)) => {
+                let parked = ParkedRequest::Produce(*request);
+                let verify = self.park(ctx.rules, parked, id, request.version, request.ghost);
+                out.send(Message::VerifyPartition(verify));
+                Step::Handled
+            }
+            (true, None) | (false, _) => self.append_batch(ctx, request, true, out),
+        }
+    }
+
+    /// Whether the batch is the first of its transaction and needs a request to the coordinator. Under TV2 the first
+    /// batch always does, because the request also adds the partition.
+    pub(crate) fn must_verify(
+        &self,
+        ctx: &Context<'_>,
+        identity: Identity,
+        transactional: bool,
+        version: TransactionVersion,
+    ) -> bool {
+        let on = match version {
+            TransactionVersion::Tv1 => ctx.rules.verification,
+            TransactionVersion::Tv2 => true,
+        };
+        transactional
+            && on
+            && ctx.rules.produce.ask_coordinator
+            && !self.has_open(ctx.rules, identity)
+    }
+
+    /// Resumes a Produce request after its verification.
+    pub(crate) fn produce_verified(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        parked: &Parked,
+        request: &Produce,
+        error: ErrorCode,
+        out: &mut Out,
+    ) -> Step {
+        match verified_error(error, request.version) {
+            ErrorCode::None => self.append_batch(ctx, request, parked.guard_stands, out),
+            error => self.produce_response(ctx, request, error, out),
+        }
+    }
+
+    fn append_batch(
+        &mut self,
+        ctx: &RequestContext<'_>,
+        request: &Produce,
+        guard_stands: bool,
+        out: &mut Out,
+    ) -> Step {
+        let error = self.append_rejection(&ctx.guards.produce, ctx, (request, guard_stands));
+        if error == Some(ErrorCode::None)
+            && let Some(offset) = self.duplicate(request.identity, request.sequence)
+        {
+            out.cell = Some(self.produce_cell(request, ErrorCode::None));
+            let response = response_to(request, ErrorCode::None);
+            self.respond_when_replicated(ctx.rules, offset, response, out);
+            return Step::Handled;
+        }
+        if let Some(error) = error {
+            return self.produce_response(ctx, request, error, out);
+        }
+        out.cell = Some(self.produce_cell(request, ErrorCode::None));
+        let record = Record {
+            offset: self.log_end,
+            kind: RecordKind::Data,
+            identity: request.identity,
+            sequence: request.sequence,
+            transactional: request.transactional,
+            coordinator_epoch: None,
+            payload: request.payload,
+            ghost: request.ghost,
+        };
+        let offset = self.append(ctx.rules, record);
+        let response = response_to(request, ErrorCode::None);
+        self.respond_when_replicated(ctx.rules, offset, response, out);
+        Step::Handled
+    }
+
+    /// The offset of an identical batch of this epoch, if one is among the cached batches.
+    fn duplicate(&self, identity: Identity, sequence: Sequence) -> Option<Offset> {
+        let entry = self.producer(identity.producer_id)?;
+        if entry.epoch != identity.producer_epoch {
+            return None;
+        }
+        let batch = entry.batches.iter().find(|b| b.sequence == sequence)?;
+        Some(batch.offset)
+    }
+
+    /// The error of the first of `guards` that fails.
+    pub(crate) fn append_rejection(
+        &self,
+        guards: &[ProduceGuard],
+        ctx: &Context<'_>,
+        (request, guard_stands): (&Produce, bool),
+    ) -> Option<ErrorCode> {
+        let (identity, version) = (request.identity, request.version);
+        let rejection = |guard: &ProduceGuard| match guard {
+            ProduceGuard::NotWritten => {
+                let written = self.duplicate(identity, request.sequence);
+                written.map(|_| ErrorCode::None)
+            }
+            ProduceGuard::CurrentEpoch => self.epoch_error(identity),
+            ProduceGuard::SameTransaction => {
+                self.guard_error(ctx, identity, request.transactional, version, guard_stands)
+            }
+            ProduceGuard::NextSequence => self.sequence_error(ctx, request),
+            ProduceGuard::NotPlain => self.plain_error(ctx, request),
+        };
+        guards.iter().find_map(rejection)
+    }
+
+    /// Checks that the verification applies to the transaction now being written.
+    pub(crate) fn guard_error(
+        &self,
+        ctx: &Context<'_>,
+        identity: Identity,
+        transactional: bool,
+        version: TransactionVersion,
+        guard_stands: bool,
+    ) -> Option<ErrorCode> {
+        let verifying = self.must_verify(ctx, identity, transactional, version);
+        // With verification off, a TV2 write still adds its partition, but Kafka does not compare the guard.
+        // SOURCE: `UnifiedLog.batchMissingRequiredVerification`.
+        let compares = ctx.rules.verification && ctx.rules.produce.compare_guard;
+        let is_waived =
+            || version == TransactionVersion::Tv2 && ctx.rules.repairs().guard_only_for_tv1;
+        (verifying && compares && !guard_stands && !is_waived())
+            .then_some(ErrorCode::InvalidTxnState)
+    }
+
+    /// Rejects an epoch older than the last one seen on this partition.
+    pub(crate) fn epoch_error(&self, identity: Identity) -> Option<ErrorCode> {
+        let entry = self.producer(identity.producer_id)?;
+        (identity.producer_epoch < entry.epoch).then_some(ErrorCode::InvalidProducerEpoch)
+    }
+
+    fn sequence_error(&self, ctx: &Context<'_>, request: &Produce) -> Option<ErrorCode> {
+        let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
+        let rules = &ctx.rules.produce;
+        let verifying_lower = self.verification.iter().any(|v| {
+            v.producer_id == request.identity.producer_id && request.sequence > v.lowest_sequence
+        });
+        let known = self.producer(request.identity.producer_id);
+        let verifying_lower =
+            verifying_lower && !(known.is_some() && ctx.rules.repairs().sequence_follows_state);
+        let remembers_nothing = known.is_none_or(|entry| entry.batches.is_empty());
+        let starts_at_0 =
+            remembers_nothing && self.is_verifying_under_tv2(request.identity.producer_id);
+        let wrong_start = starts_at_0 && request.sequence != Sequence::FIRST;
+        if (verifying_lower || wrong_start) && rules.check_first_sequence {
+            return gap;
+        }
+        if self.log_end == Offset(0)
+            && request.sequence != Sequence::FIRST
+            && ctx.rules.repairs().empty_log_starts_at_0
+        {
+            return gap;
+        }
+        let entry = known?;
+        let last = entry
+            .batches
+            .last()
+            .filter(|_| entry.epoch == request.identity.producer_epoch);
+        let expected = match last {
+            None => Sequence::FIRST,
+            Some(batch) if batch.sequence.0 == i32::MAX && !rules.sequence_wraps => batch.sequence,
+            Some(batch) => batch.sequence.next(),
+        };
+        if request.sequence == expected {
+            None
+        } else {
+            gap
+        }
+    }
+
+    /// Whether a TV2 request of this producer has started verification. Its epoch is then new, so its sequences start
+    /// at 0.
+    fn is_verifying_under_tv2(&self, id: ProducerId) -> bool {
+        let mut verifying = self.verification.iter();
+        verifying.any(|v| v.producer_id == id && v.version == TransactionVersion::Tv2)
+    }
+
+    fn plain_error(&self, ctx: &Context<'_>, request: &Produce) -> Option<ErrorCode> {
+        let open = self
+            .producer(request.identity.producer_id)
+            .is_some_and(|e| e.open.is_some());
+        (open && !request.transactional && ctx.rules.produce.refuse_plain_in_txn)
+            .then_some(ErrorCode::InvalidTxnState)
+    }
+
+    fn produce_response(
+        &self,
+        ctx: &Context<'_>,
+        request: &Produce,
+        error: ErrorCode,
+        out: &mut Out,
+    ) -> Step {
+        out.cell = Some(self.produce_cell(request, error));
+        if ctx.blocking && error == ErrorCode::ConcurrentTransactions {
+            return Step::NotEnabled;
+        }
+        out.send(response_to(request, error));
+        Step::Handled
+    }
+
+    fn produce_cell(&self, request: &Produce, response: ErrorCode) -> Cell {
+        Cell {
+            request: CellRequest::Produce,
+            state: self.producer_cell(request.identity.producer_id),
+            answer: response,
+        }
+    }
+
+    /// The state in which a request finds the producer, for coverage.
+    pub(crate) fn producer_cell(&self, id: ProducerId) -> CellState {
+        match self.producer(id) {
+            None => CellState::NoProducerState,
+            Some(e) if e.open.is_some() => CellState::Open,
+            Some(_) => CellState::Closed,
+        }
+    }
+}
+
+/// Maps the coordinator's error to the Produce error. Transient errors become one that every producer retries; a TV2
+/// producer handles CONCURRENT_TRANSACTIONS itself.
+/// SOURCE: `ReplicaManager.handleProduceAppend`.
+fn verified_error(error: ErrorCode, version: TransactionVersion) -> ErrorCode {
+    let unknown_to_producers = match error {
+        ErrorCode::ConcurrentTransactions => version == TransactionVersion::Tv1,
+        ErrorCode::CoordinatorLoadInProgress
+        | ErrorCode::CoordinatorNotAvailable
+        | ErrorCode::NotCoordinator => true,
+        ErrorCode::None
+        | ErrorCode::UnknownTopicOrPartition
+        | ErrorCode::NotLeaderOrFollower
+        | ErrorCode::NotEnoughReplicas
+        | ErrorCode::IllegalGeneration
+        | ErrorCode::UnknownMemberId
+        | ErrorCode::FencedInstanceId
+        | ErrorCode::UnknownServerError
+        | ErrorCode::InvalidRequest
+        | ErrorCode::OutOfOrderSequenceNumber
+        | ErrorCode::InvalidProducerEpoch
+        | ErrorCode::ProducerFenced
+        | ErrorCode::InvalidTxnState
+        | ErrorCode::InvalidProducerIdMapping
+        | ErrorCode::InvalidTransactionTimeout
+        | ErrorCode::TransactionCoordinatorFenced
+        | ErrorCode::TransactionalIdAuthorizationFailed
+        | ErrorCode::UnstableOffsetCommit
+        | ErrorCode::TransactionAbortable => false,
+    };
+    if unknown_to_producers {
+        ErrorCode::NotEnoughReplicas
+    } else {
+        passed_error(error)
+    }
+}
+
+/// Maps the coordinator's error to the one that a partition leader forwards.
+/// SOURCE: `AddPartitionsToTxnManager`.
+pub(crate) fn passed_error(error: ErrorCode) -> ErrorCode {
+    if error == ErrorCode::ProducerFenced {
+        ErrorCode::InvalidProducerEpoch
+    } else {
+        error
+    }
+}
+
+/// Builds the Produce response for a batch.
+pub(crate) fn response_to(request: &Produce, error: ErrorCode) -> Message {
+    Message::ProduceAnswer {
+        correlation: request.correlation,
+        identity: request.identity,
+        partition: request.partition,
+        sequence: request.sequence,
+        error,
+    }
+}

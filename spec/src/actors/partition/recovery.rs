@@ -1,0 +1,206 @@
+//! Fail-over and restart: the log is truncated to what is replicated, and the producer state is
+//! rebuilt from the last snapshot and the log after it.
+//!
+//! SOURCE: `UnifiedLog.rebuildProducerState`; KAFKA-6683 (a snapshot past its offset).
+
+use super::{Parked, ParkedRequest, Partition, ProducerEntry, produce};
+use crate::actors::{Out, Step};
+use crate::protocol::clone_in_place::clone_in_place;
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::Message;
+use crate::protocol::types::*;
+use crate::rules::Rules;
+use serde::{Deserialize, Serialize};
+
+/// The producer state as of an offset.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Snapshot {
+    /// It covers the log below this offset.
+    pub offset: Offset,
+    /// The entries, each with its last batch only.
+    pub producers: List<ProducerEntry, 2>,
+}
+
+clone_in_place!(Snapshot {
+    values: [offset],
+    lists: [],
+    lists_of_others: [producers],
+});
+
+impl Partition {
+    /// Writes a snapshot of the producer state.
+    pub fn take_snapshot(&mut self, rules: &Rules) -> Step {
+        if self.recovering || self.log_end == Offset(0) {
+            return Step::NotEnabled;
+        }
+        let mut producers = self.producers.clone();
+        if !rules.repairs().snapshot_keeps_batches {
+            for entry in &mut producers {
+                let older = entry.batches.len().saturating_sub(1);
+                entry.batches.drain(..older);
+            }
+        }
+        if !rules.storage.snapshot_open_txns {
+            producers.iter_mut().for_each(|e| e.open = None);
+        }
+        let offset = if rules.storage.snapshot_at_its_offset {
+            self.log_end
+        } else {
+            self.high_watermark
+        };
+        self.snapshot = Some(Box::new(Snapshot { offset, producers }));
+        Step::Handled
+    }
+
+    /// Fails over to another replica, which has only the replicated records and must rebuild its state.
+    pub fn fail_over(&mut self, out: &mut Out) -> Step {
+        if self.recovering {
+            return Step::NotEnabled;
+        }
+        let hw = self.high_watermark;
+        self.log.retain(|r| r.offset < hw);
+        // A follower that has fetched further truncates too (KIP-101).
+        if let Some(follower) = &mut self.follower {
+            follower.retain(|r| r.offset < hw);
+        }
+        self.log_end = hw;
+        self.applied = self.applied.min(hw);
+        self.stop(out);
+        Step::Handled
+    }
+
+    /// Restarts the broker with its whole log.
+    pub fn restart(&mut self, out: &mut Out) -> Step {
+        if self.recovering {
+            return Step::NotEnabled;
+        }
+        self.stop(out);
+        Step::Handled
+    }
+
+    /// Promotes the out-of-sync replica, once it has fetched everything that the leader still has.
+    pub fn promote_follower(&mut self, out: &mut Out) -> Step {
+        let Some(follower) = self.follower.as_ref() else {
+            return Step::NotEnabled;
+        };
+        let last = follower.last().map(|r| r.offset);
+        let behind = self.log.iter().any(|r| last.is_none_or(|l| r.offset > l));
+        if behind || self.recovering {
+            return Step::NotEnabled;
+        }
+        let Some(log) = self.follower.take() else {
+            return Step::NotEnabled;
+        };
+        self.log = *log;
+        self.stop(out);
+        Step::Handled
+    }
+
+    /// Deletes the topic. Waiting requests fail with an error that makes the client look up the leader, which no longer
+    /// exists.
+    pub fn delete(&mut self, out: &mut Out) {
+        self.stop(out);
+        *self = Partition {
+            deleted: true,
+            ..Partition::new(self.index, self.pace)
+        };
+    }
+
+    fn stop(&mut self, out: &mut Out) {
+        self.recovering = true;
+        self.producers.clear();
+        self.verification.clear();
+        self.aborted.clear();
+        self.unreplicated.clear();
+        if self
+            .snapshot
+            .as_ref()
+            .is_some_and(|s| s.offset > self.log_end)
+        {
+            self.snapshot = None;
+        }
+        for parked in std::mem::take(&mut self.parked) {
+            out.send(unavailable(&parked));
+        }
+        for waiting in std::mem::take(&mut self.waiting) {
+            out.send(lost(waiting.answer));
+        }
+    }
+
+    /// Rebuilds the producer state: the snapshot, then the log from its offset on.
+    pub fn recover(&mut self, rules: &Rules) -> Step {
+        if !self.recovering {
+            return Step::NotEnabled;
+        }
+        self.recovering = false;
+        let from = match &self.snapshot {
+            Some(snapshot) => {
+                self.producers = snapshot.producers.clone();
+                snapshot.offset
+            }
+            None => Offset(0),
+        };
+        self.rebuild(rules, from);
+        Step::Handled
+    }
+
+    fn rebuild(&mut self, rules: &Rules, from: Offset) {
+        let index = Self::replayed(rules, self);
+        let (records, aborted) = (self.log.clone(), index.aborted);
+        for record in records.iter().filter(|r| r.offset >= from) {
+            self.remember(rules, record);
+        }
+        self.aborted = aborted;
+        self.unreplicated = index.unreplicated;
+    }
+
+    /// Rebuilds a partition from its whole log, without a snapshot. Recovery takes the aborted index from here, because
+    /// that index is a separate file and survives a restart.
+    pub fn replayed(rules: &Rules, partition: &Partition) -> Partition {
+        let mut fresh = Partition::new(partition.index, partition.pace);
+        fresh.high_watermark = partition.high_watermark;
+        for record in &partition.log {
+            fresh.remember(rules, record);
+        }
+        fresh
+    }
+}
+
+fn unavailable(parked: &Parked) -> Message {
+    let error = ErrorCode::NotLeaderOrFollower;
+    match parked.request {
+        ParkedRequest::Produce(m) => produce::response_to(&m, error),
+        ParkedRequest::TxnOffsetCommit(m) => Message::TxnOffsetCommitAnswer {
+            correlation: m.correlation,
+            error: ErrorCode::NotCoordinator,
+        },
+    }
+}
+
+/// Fails a response whose record was still awaiting replication.
+fn lost(response: Message) -> Message {
+    match response {
+        Message::ProduceAnswer {
+            correlation,
+            identity,
+            partition,
+            sequence,
+            ..
+        } => Message::ProduceAnswer {
+            correlation,
+            identity,
+            partition,
+            sequence,
+            error: ErrorCode::NotLeaderOrFollower,
+        },
+        Message::TxnOffsetCommitAnswer { correlation, .. } => Message::TxnOffsetCommitAnswer {
+            correlation,
+            error: ErrorCode::NotCoordinator,
+        },
+        Message::WriteTxnMarkersAnswer(mut m) => {
+            m.error = ErrorCode::NotLeaderOrFollower;
+            Message::WriteTxnMarkersAnswer(m)
+        }
+        other => other,
+    }
+}

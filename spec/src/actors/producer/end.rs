@@ -1,0 +1,297 @@
+//! Ending a transaction: the application's choice, EndTxn, and the result returned to the application.
+//!
+//! SOURCE: KIP-98; KAFKA-5449 (EndTxn after every acknowledgement); KIP-939 (prepare, take-over).
+
+use super::{ClientContext, InFlight, Outcome, Phase, Producer};
+use crate::actors::{Out, Step};
+use crate::protocol::message::{Message, RequestKind};
+use crate::protocol::types::*;
+
+impl Producer {
+    /// Whether the application may end its transaction now.
+    pub fn may_end(&self, ctx: &ClientContext<'_>) -> bool {
+        let rules = &ctx.rules.client;
+        let acked = self.in_flight.is_empty() || !rules.end_waits_for_acks;
+        let sent = acked && self.request.is_none() && self.current_item(ctx).is_none();
+        self.phase == Phase::InTransaction
+            && !self.has_aborted()
+            && ctx.workload.transactional_id.is_some()
+            && (self.ends_unregistered(ctx)
+                || (sent && !ctx.workload.two_phase)
+                || !self.unwritten(ctx).is_empty())
+    }
+
+    /// Whether the application may abort without waiting for its batches.
+    pub(crate) fn may_abort_in_flight(&self, ctx: &ClientContext<'_>) -> bool {
+        !self.in_flight.is_empty()
+            && ctx.rules.repairs().abort_in_flight
+            && self.phase == Phase::InTransaction
+            && self.request.is_none()
+            && !self.has_aborted()
+            && ctx.workload.transactional_id.is_some()
+    }
+
+    /// The application ends the transaction.
+    pub fn end(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        result: TransactionResult,
+        out: &mut Out,
+    ) -> Step {
+        if !self.may_end(ctx) {
+            if result == TransactionResult::Commit || !self.may_abort_in_flight(ctx) {
+                return Step::NotEnabled;
+            }
+            self.set_outcome(Outcome::AbortAsked);
+            self.phase = Phase::Ending(result);
+            self.item = 0;
+            return Step::Handled;
+        }
+        if self.ends_unregistered(ctx) {
+            self.end_locally(ctx, result, out);
+            return Step::Handled;
+        }
+        if self.unwritten(ctx).is_empty() {
+            self.in_flight.clear();
+        }
+        self.send_end(ctx, result, out);
+        Step::Handled
+    }
+
+    /// The first batches of a transaction, if its EndTxn may overtake them. Empty except with the TV2 race in
+    /// kafka-clients 4.4.0: the sender thread checks for remaining batches, the application then sends and ends the
+    /// transaction, and EndTxn becomes the next request (docs/results/kafka-violations.md). Under TV2 the first batch adds its
+    /// partition.
+    pub fn unwritten(&self, ctx: &ClientContext<'_>) -> Vec<Message> {
+        let waits = ctx.rules.client.end_waits_for_registration;
+        if waits
+            || self.resent
+            || self.version != TransactionVersion::Tv2
+            || !ctx.workload.may_race_with_sender()
+        {
+            return Vec::new();
+        }
+        let is_first = |batch: &InFlight| batch.copies == 1 && !batch.answered;
+        let nothing_written =
+            usize::from(self.item) == self.in_flight.len() && self.in_flight.iter().all(is_first);
+        if !nothing_written {
+            return Vec::new();
+        }
+        let mut batches = Out::default();
+        (0..self.in_flight.len()).for_each(|at| self.emit_batch(ctx, at, &mut batches));
+        batches.messages.into_vec()
+    }
+
+    /// An EndTxn that overtook its batches got a retriable error. The sender has seen them by now, so the race cannot recur.
+    pub(super) fn write_first(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+        if self.phase == Phase::Ending(TransactionResult::Abort) {
+            // `RecordAccumulator.abortUndrainedBatches`.
+            self.in_flight.clear();
+            self.resent = true;
+            return self.emit_request(ctx, out);
+        }
+        self.set_outcome(Outcome::Open);
+        self.phase = Phase::InTransaction;
+        self.request = None;
+        self.resent = true;
+        self.item = self.in_flight.len() as u8;
+        (0..self.in_flight.len()).for_each(|at| self.emit_batch(ctx, at, out));
+    }
+
+    /// Sends the batches that an abort has overtaken. The sender assigns the epoch only now, so they join the next transaction. The
+    /// model's application begins that once they are acknowledged.
+    fn write_after_abort(&mut self, ctx: &ClientContext<'_>, batches: &[InFlight], out: &mut Out) {
+        self.phase = Phase::InTransaction;
+        for batch in batches {
+            self.send_record(ctx, batch.partition, out);
+            self.item += 1;
+        }
+        self.item = ctx.workload.items.len() as u8;
+    }
+
+    /// Whether the current transaction is aborted, and only batches that the abort has overtaken remain.
+    pub(super) fn has_aborted(&self) -> bool {
+        self.outcome.get(usize::from(self.txn)) == Some(&Outcome::AbortTold)
+    }
+
+    /// SeaTunnel's bug: it reads the transaction as not started before AddPartitionsToTxn returns.
+    fn ends_unregistered(&self, ctx: &ClientContext<'_>) -> bool {
+        let registering = self.request == Some(RequestKind::AddPartitionsToTxn);
+        registering && !ctx.rules.client.end_waits_for_registration && self.registered.is_empty()
+    }
+
+    /// KIP-939: whether everything is flushed, so that the application may prepare.
+    pub fn may_prepare(&self, ctx: &ClientContext<'_>) -> bool {
+        let flushed =
+            self.in_flight.is_empty() && self.request.is_none() && self.current_item(ctx).is_none();
+        self.phase == Phase::InTransaction && ctx.workload.two_phase && flushed
+    }
+
+    /// KIP-939: everything is flushed; the manager may record it and decide.
+    pub fn prepare(&mut self, ctx: &ClientContext<'_>) -> Step {
+        if !self.may_prepare(ctx) {
+            return Step::NotEnabled;
+        }
+        self.phase = Phase::Prepared;
+        Step::Handled
+    }
+
+    /// KIP-939: delivers the manager's decision to the instance that prepared.
+    pub fn decided(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
+        let Some((_, Some(result))) = ctx.prepared else {
+            return Step::NotEnabled;
+        };
+        if self.phase != Phase::Prepared {
+            return Step::NotEnabled;
+        }
+        self.send_end(ctx, result, out);
+        Step::Handled
+    }
+
+    /// KIP-939: a new instance ends its predecessor's transaction. It applies the manager's decision if this is the
+    /// prepared transaction, and aborts otherwise.
+    pub(super) fn take_over(&mut self, ctx: &ClientContext<'_>, ongoing: Identity, out: &mut Out) {
+        let result = match ctx.prepared {
+            Some((prepared, Some(result))) if prepared == ongoing => result,
+            Some(_) | None => TransactionResult::Abort,
+        };
+        self.takeover = requested_outcome(result);
+        self.phase = Phase::Ending(result);
+        self.start_request(ctx, RequestKind::EndTxn);
+        self.emit_request(ctx, out);
+    }
+
+    pub(super) fn end_ghost(&self, ctx: &ClientContext<'_>) -> Ghost {
+        match (self.takeover, ctx.workload.takes_over) {
+            (Outcome::CommitAsked | Outcome::AbortAsked, Some(earlier)) => {
+                Ghost::of(earlier, 0, ctx.ghost_key)
+            }
+            (_, _) => self.ghost(ctx),
+        }
+    }
+
+    /// Whether EndTxn is in flight to commit a transaction that this instance did not take over.
+    pub(super) fn commits_own_transaction(&self) -> bool {
+        self.phase == Phase::Ending(TransactionResult::Commit)
+            && self.takeover != Outcome::CommitAsked
+    }
+
+    /// Aborts after an abortable error or at the application's request, once nothing is in flight.
+    pub(super) fn abort_if_possible(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+        let is_idle = self.request.is_none() && self.in_flight.is_empty();
+        let must_abort = self.phase == Phase::AbortableError || self.is_draining();
+        if !must_abort || !is_idle {
+            return;
+        }
+        let nothing = self.version == TransactionVersion::Tv1 && self.registered.is_empty();
+        if nothing {
+            self.end_locally(ctx, TransactionResult::Abort, out);
+        } else {
+            self.send_end(ctx, TransactionResult::Abort, out);
+        }
+    }
+
+    /// Reports `result` to the application without the coordinator's confirmation.
+    fn end_locally(&mut self, ctx: &ClientContext<'_>, result: TransactionResult, out: &mut Out) {
+        self.set_outcome(match result {
+            TransactionResult::Commit => Outcome::CommitTold,
+            TransactionResult::Abort => Outcome::AbortTold,
+        });
+        self.request = None;
+        self.next_txn(ctx, out);
+    }
+
+    fn send_end(&mut self, ctx: &ClientContext<'_>, result: TransactionResult, out: &mut Out) {
+        // `TransactionManager.nextRequest` drops the EndTxn of an empty transaction.
+        if !ctx.workload.writes() {
+            return self.end_locally(ctx, result, out);
+        }
+        self.set_outcome(requested_outcome(result));
+        self.phase = Phase::Ending(result);
+        self.item = 0;
+        self.start_request(ctx, RequestKind::EndTxn);
+        self.emit_request(ctx, out);
+    }
+
+    /// Handles a successful EndTxn response.
+    pub(super) fn ended(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        identity: Option<Identity>,
+        out: &mut Out,
+    ) {
+        let Phase::Ending(result) = self.phase else {
+            return;
+        };
+        self.request = None;
+        self.attempt = 0;
+        self.resent = false;
+        let overtaken = std::mem::take(&mut self.in_flight);
+        if let Some(identity) = identity {
+            self.adopt(identity);
+        }
+        let outcome = match result {
+            TransactionResult::Commit => Outcome::CommitTold,
+            TransactionResult::Abort => Outcome::AbortTold,
+        };
+        if matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked) {
+            self.takeover = outcome;
+            self.begin(ctx, out);
+        } else {
+            self.set_outcome(outcome);
+            match result == TransactionResult::Abort && !overtaken.is_empty() {
+                true => self.write_after_abort(ctx, &overtaken, out),
+                false => self.next_txn(ctx, out),
+            }
+        }
+    }
+
+    /// Handles a non-retriable EndTxn error.
+    pub(super) fn on_end_rejected(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        definite: bool,
+        out: &mut Out,
+    ) {
+        let Phase::Ending(result) = self.phase else {
+            return;
+        };
+        if !ctx.rules.client.reports_end_error {
+            return self.end_locally(ctx, result, out);
+        }
+        let outcome = match (result, definite) {
+            (TransactionResult::Abort, _) => Outcome::AbortAsked,
+            (TransactionResult::Commit, true) => Outcome::ErrorTold,
+            (TransactionResult::Commit, false) => Outcome::Unknown,
+        };
+        if matches!(self.takeover, Outcome::CommitAsked | Outcome::AbortAsked) {
+            self.takeover = outcome;
+        } else {
+            self.set_outcome(outcome);
+        }
+        self.finish(Phase::Fatal);
+    }
+
+    pub(super) fn set_outcome(&mut self, outcome: Outcome) {
+        if !self.has_aborted()
+            && let Some(slot) = self.outcome.get_mut(usize::from(self.txn))
+        {
+            *slot = outcome;
+        }
+    }
+
+    pub(super) fn next_txn(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+        self.txn += 1;
+        if self.continues(ctx) {
+            self.position = Payload(self.position.0 + 1);
+        }
+        self.begin(ctx, out);
+    }
+}
+
+fn requested_outcome(result: TransactionResult) -> Outcome {
+    match result {
+        TransactionResult::Commit => Outcome::CommitAsked,
+        TransactionResult::Abort => Outcome::AbortAsked,
+    }
+}

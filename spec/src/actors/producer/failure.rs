@@ -1,0 +1,97 @@
+//! Recovery from a failed send: expiry, and the abortable error state.
+//!
+//! SOURCE: KIP-360; `TransactionManager.handleFailedBatch`.
+
+use super::{ClientContext, InFlight, Phase, Producer};
+use crate::actors::{Out, Step};
+use crate::protocol::message::RequestKind;
+use crate::protocol::types::*;
+
+impl Producer {
+    /// Expires a batch at its delivery timeout; whether it was written remains unknown.
+    /// In a transaction only an abort may follow (KIP-360, KAFKA-9279).
+    pub fn give_up(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) -> Step {
+        if self.is_finished() || self.is_ending() {
+            return Step::NotEnabled;
+        }
+        if at == self.in_flight.len() && self.request == Some(RequestKind::TxnOffsetCommit) {
+            return self.give_up_staging(ctx, out);
+        }
+        if at >= self.in_flight.len() {
+            return Step::NotEnabled;
+        }
+        let batch = self.in_flight.remove(at);
+        self.ghost_gave_up = true;
+        if ctx.workload.transactional_id.is_none() {
+            self.idempotent_batch_expired(ctx, batch.partition, out);
+            return Step::Handled;
+        }
+        if self.has_missed_bump(ctx) {
+            self.expire_during_abort(ctx, batch, out);
+            return Step::Handled;
+        }
+        self.needs_bump |=
+            self.version == TransactionVersion::Tv1 && ctx.rules.client.bump_after_give_up;
+        self.fail_transaction(ctx, out);
+        Step::Handled
+    }
+
+    /// Kafka's TV1 producer decides on an epoch bump when the application calls abort, so a later failure gets none.
+    pub(super) fn has_missed_bump(&self, ctx: &ClientContext<'_>) -> bool {
+        self.is_draining()
+            && self.version == TransactionVersion::Tv1
+            && !ctx.rules.repairs().late_failure_bumps
+    }
+
+    fn expire_during_abort(&mut self, ctx: &ClientContext<'_>, batch: InFlight, out: &mut Out) {
+        self.fail_without_bump(ctx, batch, out);
+        // For a retried batch, `maybeResolveSequences` demands the bump that nothing has queued. The producer waits for it in
+        // INITIALIZING, whatever the response to EndTxn, so the application cannot begin again.
+        let was_retried = batch.copies > 1 || batch.answered;
+        if was_retried && self.txn + 1 < ctx.workload.transactions {
+            self.finish(Phase::Fatal);
+        }
+    }
+
+    /// `adjustSequencesDueToFailedBatch` frees the sequence numbers of the failed batches, although they may have been written.
+    pub(super) fn fail_without_bump(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        batch: InFlight,
+        out: &mut Out,
+    ) {
+        for failed in self.in_flight.iter().chain([&batch]) {
+            let next = &mut self.next_sequence[usize::from(failed.partition.0)];
+            *next = failed.sequence.min(*next);
+        }
+        self.fail_transaction(ctx, out);
+    }
+
+    /// The same for TxnOffsetCommit: only an abort may follow.
+    fn give_up_staging(&mut self, ctx: &ClientContext<'_>, out: &mut Out) -> Step {
+        self.ghost_gave_up = true;
+        self.request = None;
+        self.needs_bump |=
+            self.version == TransactionVersion::Tv1 && ctx.rules.client.bump_after_give_up;
+        self.fail_transaction(ctx, out);
+        Step::Handled
+    }
+
+    /// Enters the abortable error state after a failed send. The other batches in flight expire with it.
+    pub(super) fn fail_transaction(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+        if ctx.rules.client.error_latch {
+            self.in_flight.clear();
+        }
+        self.enter_abortable_error(ctx, out);
+    }
+
+    /// Forbids a commit.
+    pub(super) fn enter_abortable_error(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+        if !ctx.rules.client.error_latch {
+            self.proceed(ctx, out);
+            return;
+        }
+        self.phase = Phase::AbortableError;
+        self.abort_if_possible(ctx, out);
+    }
+}

@@ -1,0 +1,363 @@
+//! Response handling in the client. A response that matches no outstanding request is dropped, which also models a lost
+//! response.
+
+use super::{ClientContext, ErrorClass, Outcome, Phase, Producer, classify};
+use crate::actors::{Out, Step};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::*;
+use crate::protocol::types::*;
+
+impl Producer {
+    /// Whether this response matches an outstanding request.
+    pub fn awaits(&self, message: &Message) -> bool {
+        match message {
+            Message::CoordinatorAnswer(m) => self.awaits_request(m.request, m.correlation),
+            Message::TxnOffsetCommitAnswer { correlation, .. } => {
+                self.awaits_request(RequestKind::TxnOffsetCommit, *correlation)
+            }
+            Message::OffsetFetchAnswer { correlation, .. } => {
+                self.awaits_request(RequestKind::OffsetFetch, *correlation)
+            }
+            Message::ProduceAnswer {
+                correlation,
+                identity,
+                partition,
+                sequence,
+                ..
+            } => self
+                .in_flight
+                .iter()
+                .any(|b| is_batch(b, *correlation, *identity, *partition, *sequence)),
+            Message::InitProducerId(_)
+            | Message::AddPartitionsToTxn(_)
+            | Message::AddOffsetsToTxn(_)
+            | Message::EndTxn(_)
+            | Message::Produce(_)
+            | Message::TxnOffsetCommit(_)
+            | Message::OffsetFetch(_)
+            | Message::VerifyPartition(_)
+            | Message::WriteTxnMarkers(_)
+            | Message::AppendTxnRecord(_)
+            | Message::VerifyAnswer { .. }
+            | Message::WriteTxnMarkersAnswer(_)
+            | Message::AppendTxnRecordAnswer(_) => false,
+        }
+    }
+
+    fn awaits_request(&self, kind: RequestKind, correlation: Correlation) -> bool {
+        self.request == Some(kind)
+            && self.number == correlation.number
+            && self.attempt == correlation.attempt
+    }
+
+    /// Handles a response.
+    pub fn handle(&mut self, ctx: &ClientContext<'_>, message: &Message, out: &mut Out) -> Step {
+        if !self.awaits(message) {
+            return Step::Handled;
+        }
+        match message {
+            Message::CoordinatorAnswer(m) => self.on_coordinator_response(ctx, m, out),
+            Message::TxnOffsetCommitAnswer { error, .. } => {
+                self.on_registration_response(ctx, RequestKind::TxnOffsetCommit, *error, out);
+            }
+            Message::OffsetFetchAnswer {
+                error,
+                offset,
+                generation,
+                ..
+            } => {
+                self.offset_fetched(ctx, *error, *offset, *generation, out);
+            }
+            Message::ProduceAnswer {
+                correlation,
+                identity,
+                partition,
+                sequence,
+                error,
+            } => {
+                let at = self
+                    .in_flight
+                    .iter()
+                    .position(|b| is_batch(b, *correlation, *identity, *partition, *sequence));
+                if let Some(at) = at {
+                    self.on_batch_response(ctx, at, *error, out);
+                }
+            }
+            Message::InitProducerId(_)
+            | Message::AddPartitionsToTxn(_)
+            | Message::AddOffsetsToTxn(_)
+            | Message::EndTxn(_)
+            | Message::Produce(_)
+            | Message::TxnOffsetCommit(_)
+            | Message::OffsetFetch(_)
+            | Message::VerifyPartition(_)
+            | Message::WriteTxnMarkers(_)
+            | Message::AppendTxnRecord(_)
+            | Message::VerifyAnswer { .. }
+            | Message::WriteTxnMarkersAnswer(_)
+            | Message::AppendTxnRecordAnswer(_) => return Step::NotEnabled,
+        }
+        Step::Handled
+    }
+
+    fn on_coordinator_response(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        response: &CoordinatorAnswer,
+        out: &mut Out,
+    ) {
+        self.known_coordinator = self.known_coordinator.max(response.coordinator_epoch);
+        match response.request {
+            RequestKind::InitProducerId => self.initialized(ctx, response, out),
+            RequestKind::EndTxn => self.on_end_response(ctx, response, out),
+            RequestKind::AddPartitionsToTxn
+            | RequestKind::AddOffsetsToTxn
+            | RequestKind::TxnOffsetCommit
+            | RequestKind::OffsetFetch => {
+                self.on_registration_response(ctx, response.request, response.error, out);
+            }
+        }
+    }
+
+    fn initialized(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        response: &CoordinatorAnswer,
+        out: &mut Out,
+    ) {
+        match (
+            classify(Some(response.request), response.error),
+            response.identity,
+        ) {
+            (ErrorClass::Retriable, _) => self.retry_request(ctx, out),
+            (ErrorClass::Fine, Some(identity)) => {
+                let bumping = self.phase == Phase::Bumping;
+                self.request = None;
+                self.attempt = 0;
+                self.resent = false;
+                self.adopt(identity);
+                match response.ongoing {
+                    Some(ongoing) if !bumping => self.take_over(ctx, ongoing, out),
+                    Some(_) | None => self.begin(ctx, out),
+                }
+            }
+            (ErrorClass::Fine | ErrorClass::Abortable | ErrorClass::Fatal, _) => {
+                self.finish(Phase::Fatal);
+            }
+        }
+    }
+
+    fn on_end_response(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        response: &CoordinatorAnswer,
+        out: &mut Out,
+    ) {
+        match classify(Some(response.request), response.error) {
+            ErrorClass::Fine => self.ended(ctx, response.identity, out),
+            ErrorClass::Retriable if !self.in_flight.is_empty() => self.write_first(ctx, out),
+            ErrorClass::Retriable => self.retry_request(ctx, out),
+            // KIP-890: the application aborts the transaction that it could not commit, and continues.
+            ErrorClass::Abortable if self.commits_own_transaction() => {
+                self.request = None;
+                self.record_rejection();
+                self.fail_transaction(ctx, out);
+            }
+            ErrorClass::Abortable | ErrorClass::Fatal => {
+                // If the request was sent twice, the error may apply only to the second copy. INVALID_TXN_STATE is
+                // definite either way.
+                let definite = !self.resent || response.error == ErrorCode::InvalidTxnState;
+                self.on_end_rejected(ctx, definite, out);
+            }
+        }
+    }
+
+    fn on_registration_response(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        kind: RequestKind,
+        error: ErrorCode,
+        out: &mut Out,
+    ) {
+        match classify(Some(kind), error) {
+            ErrorClass::Retriable => self.retry_request(ctx, out),
+            ErrorClass::Fine => {
+                self.request = None;
+                self.attempt = 0;
+                self.resent = false;
+                self.registered_now(ctx, kind);
+                if kind == RequestKind::AddOffsetsToTxn && self.phase == Phase::InTransaction {
+                    self.start_request(ctx, RequestKind::TxnOffsetCommit);
+                    self.emit_request(ctx, out);
+                }
+                self.proceed(ctx, out);
+                self.abort_if_possible(ctx, out);
+            }
+            ErrorClass::Abortable => {
+                self.request = None;
+                // Losing the input to another member is no rejection of the producer.
+                if error == ErrorCode::TransactionAbortable || kind != RequestKind::TxnOffsetCommit
+                {
+                    self.record_rejection();
+                }
+                self.enter_abortable_error(ctx, out);
+            }
+            ErrorClass::Fatal => self.fatal(ctx, error, out),
+        }
+    }
+
+    fn registered_now(&mut self, ctx: &ClientContext<'_>, kind: RequestKind) {
+        match kind {
+            RequestKind::AddPartitionsToTxn => {
+                if let Some(super::Item::Send(p)) = self.current_item(ctx) {
+                    self.registered = self.registered.with(p);
+                }
+            }
+            RequestKind::AddOffsetsToTxn => {
+                self.registered = self.registered.with(ctx.offsets);
+            }
+            RequestKind::TxnOffsetCommit => self.item += 1,
+            RequestKind::InitProducerId | RequestKind::EndTxn | RequestKind::OffsetFetch => {}
+        }
+    }
+
+    fn offset_fetched(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        error: ErrorCode,
+        offset: Payload,
+        generation: Generation,
+        out: &mut Out,
+    ) {
+        match classify(Some(RequestKind::OffsetFetch), error) {
+            ErrorClass::Fine => {}
+            ErrorClass::Retriable => return self.retry_request(ctx, out),
+            ErrorClass::Abortable | ErrorClass::Fatal => return self.finish(Phase::Fatal),
+        }
+        self.request = None;
+        self.attempt = 0;
+        self.resent = false;
+        self.generation = Some(generation);
+        self.position = offset;
+        if offset.0 >= ctx.workload.inputs {
+            self.finish(Phase::Done);
+        } else {
+            self.item += 1;
+            self.proceed(ctx, out);
+            self.abort_if_possible(ctx, out);
+        }
+    }
+
+    fn on_batch_response(
+        &mut self,
+        ctx: &ClientContext<'_>,
+        at: usize,
+        error: ErrorCode,
+        out: &mut Out,
+    ) {
+        let batch = self.in_flight[at];
+        let is_idempotent = ctx.workload.transactional_id.is_none();
+        let earlier = self.in_flight[..at]
+            .iter()
+            .any(|b| b.partition == batch.partition)
+            || (self.needs_bump && is_idempotent);
+        let is_gap = error == ErrorCode::OutOfOrderSequenceNumber;
+        match classify(None, error) {
+            // A deleted topic does not return, so the retries would only end with the batch's expiry.
+            ErrorClass::Retriable if error == ErrorCode::UnknownTopicOrPartition => {
+                self.batch_failed(ctx, at, out);
+            }
+            ErrorClass::Retriable => self.repeat_batch(ctx, at, out),
+            ErrorClass::Abortable if is_gap && self.is_unresolved(ctx, batch.partition) => {
+                // Batches expire oldest first and responses arrive in order, so no earlier batch is in flight at a bump.
+                match !earlier && self.follows_expired_batch(ctx, &batch) {
+                    true => self.bump_locally(ctx, Some(batch.partition), out),
+                    false => self.repeat_batch(ctx, at, out),
+                }
+            }
+            // A sequence gap behind an unacknowledged batch closes once that batch completes.
+            ErrorClass::Abortable if is_gap && earlier => self.repeat_batch(ctx, at, out),
+            // KIP-360: an idempotent producer closes a gap by starting again under a new epoch. A batch that has been overtaken
+            // is retried until it expires (KAFKA-14359).
+            ErrorClass::Abortable if is_gap && is_idempotent && !self.is_overtaken(ctx, &batch) => {
+                self.record_rejection();
+                self.bump_locally(ctx, Some(batch.partition), out);
+            }
+            ErrorClass::Abortable if is_idempotent && !is_gap => {
+                self.in_flight.remove(at);
+                self.record_rejection();
+                self.idempotent_batch_rejected(ctx, batch.partition, out);
+            }
+            ErrorClass::Abortable => self.batch_failed(ctx, at, out),
+            ErrorClass::Fine => {
+                self.in_flight.remove(at);
+                if is_idempotent {
+                    self.idempotent_batch_acknowledged(ctx, &batch, out);
+                } else {
+                    self.proceed(ctx, out);
+                    self.abort_if_possible(ctx, out);
+                }
+            }
+            ErrorClass::Fatal => self.fatal(ctx, error, out),
+        }
+    }
+
+    /// Fails a send. A transaction must then abort, while an idempotent producer continues with its next record.
+    fn batch_failed(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
+        let batch = self.in_flight.remove(at);
+        self.record_rejection();
+        if ctx.workload.transactional_id.is_none() {
+            self.idempotent_batch_expired(ctx, batch.partition, out);
+        } else if self.has_missed_bump(ctx) {
+            self.fail_without_bump(ctx, batch, out);
+        } else {
+            self.needs_bump |= self.version == TransactionVersion::Tv1;
+            self.fail_transaction(ctx, out);
+        }
+    }
+
+    /// Records that a send in the current transaction was rejected.
+    fn record_rejection(&mut self) {
+        self.ghost_refused |= 1 << self.txn;
+    }
+
+    fn repeat_batch(&mut self, ctx: &ClientContext<'_>, at: usize, out: &mut Out) {
+        self.in_flight[at].answered = true;
+        self.emit_batch(ctx, at, out);
+    }
+
+    /// Handles a fatal error.
+    fn fatal(&mut self, ctx: &ClientContext<'_>, error: ErrorCode, out: &mut Out) {
+        let mapping = error == ErrorCode::InvalidProducerIdMapping;
+        if mapping && !ctx.rules.client.mapping_error_is_fatal {
+            // The bug of KAFKA-18019: a fenced instance obtains a new producer ID and epoch.
+            self.in_flight.clear();
+            self.set_outcome(Outcome::AbortTold);
+            self.txn += 1;
+            self.needs_bump = true;
+            self.request = None;
+            self.begin(ctx, out);
+            return;
+        }
+        self.finish(Phase::Fatal);
+    }
+
+    /// Resends the request after a retriable error.
+    fn retry_request(&mut self, ctx: &ClientContext<'_>, out: &mut Out) {
+        self.resent = true;
+        self.emit_request(ctx, out);
+    }
+}
+
+fn is_batch(
+    batch: &super::InFlight,
+    correlation: Correlation,
+    identity: Identity,
+    partition: PartitionIndex,
+    sequence: Sequence,
+) -> bool {
+    batch.partition == partition
+        && batch.sequence == sequence
+        && batch.identity == identity
+        && batch.attempt == correlation.attempt
+}

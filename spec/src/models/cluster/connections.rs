@@ -1,0 +1,41 @@
+//! What a client does when a leader closes its connection or never responds.
+
+use crate::actors::Out;
+use crate::protocol::message::Message;
+use crate::protocol::types::ProducerIndex;
+use crate::system::{State, World};
+
+/// The producer that sent a request or receives a response.
+pub(super) fn client_of(message: &Message) -> Option<ProducerIndex> {
+    let correlation = match message {
+        Message::InitProducerId(m) => m.correlation,
+        Message::AddPartitionsToTxn(m) | Message::AddOffsetsToTxn(m) => m.correlation,
+        Message::EndTxn(m) => m.correlation,
+        Message::Produce(m) => m.correlation,
+        Message::TxnOffsetCommit(m) => m.correlation,
+        Message::CoordinatorAnswer(m) => m.correlation,
+        Message::OffsetFetch(correlation)
+        | Message::ProduceAnswer { correlation, .. }
+        | Message::TxnOffsetCommitAnswer { correlation, .. }
+        | Message::OffsetFetchAnswer { correlation, .. } => *correlation,
+        Message::VerifyPartition(_)
+        | Message::VerifyAnswer { .. }
+        | Message::WriteTxnMarkers(_)
+        | Message::WriteTxnMarkersAnswer(_)
+        | Message::AppendTxnRecord(_)
+        | Message::AppendTxnRecordAnswer(_) => return None,
+    };
+    Some(correlation.producer)
+}
+
+/// Drops the responses to a producer, which retries its requests. A request that is still in flight stands for its retry.
+pub(super) fn disconnect(world: &World, state: &mut State, producer: ProducerIndex) {
+    let is_lost = |m: &Message| m.is_answer_to_producer() && client_of(m) == Some(producer);
+    state.network.retain(|m| !is_lost(m));
+    let mut out = Out::default();
+    let context = world.client_context(state, producer);
+    state.producers[usize::from(producer.0)].reconnect(&context, &mut out);
+    out.messages.retain(|m| !state.network.contains(m));
+    state.network.extend(out.messages);
+    state.network.sort_unstable();
+}

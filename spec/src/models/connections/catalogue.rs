@@ -1,0 +1,197 @@
+//! The scenarios of the connections model, with their known violations.
+
+use crate::protocol::property_id::Id::{self, S2};
+use crate::scenario::Profile;
+use crate::scenario::RuleSet::{self, Tv1};
+
+/// Which requests to one broker share a pool of connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Layout {
+    /// All of them, as in the Java client.
+    Shared,
+    /// Coordinator requests do not share one with writes, as in librdkafka.
+    SeparateWrites,
+    /// Another process commits, as Flink's committer may.
+    SeparateCommits,
+}
+
+/// After which transactions the producer bumps its epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Bumps {
+    Never,
+    AfterAbandonedWrite,
+    Always,
+}
+
+/// The budget of each fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Faults {
+    pub timeouts: u8,
+    pub abandoned_writes: u8,
+    pub elections: u8,
+    pub restarts: u8,
+}
+
+impl Faults {
+    pub(super) fn named(self) -> impl Iterator<Item = (&'static str, u8)> {
+        let all = [
+            ("resent-request", self.timeouts),
+            ("given-up-produce", self.abandoned_writes),
+            ("election", self.elections),
+            ("broker-restart", self.restarts),
+        ];
+        all.into_iter().filter(|(_, budget)| *budget > 0)
+    }
+}
+
+/// The bounds of a search. Each transaction writes a record and an offset, and then commits or aborts.
+#[derive(Clone, Copy, Debug)]
+pub struct Scenario {
+    /// The number of transactions.
+    pub transactions: u8,
+    /// One or two.
+    pub shards: usize,
+    /// The most connections in each of the client's pools.
+    pub pool_size: u8,
+    pub(super) layout: Layout,
+    pub(super) bumps: Bumps,
+    pub(super) faults: Faults,
+}
+
+impl Scenario {
+    /// The budget of each fault that has one.
+    pub fn faults(&self) -> impl Iterator<Item = (&'static str, u8)> + use<> {
+        self.faults.named()
+    }
+}
+
+/// A named scenario.
+#[derive(Clone, Copy, Debug)]
+pub struct Entry {
+    /// Its name.
+    pub name: &'static str,
+    /// What happens in it, which is also the cause of its known violations.
+    pub description: &'static str,
+    /// The smallest profile that has it.
+    pub profile: Profile,
+    /// The rule sets that it runs under, each with its known violations.
+    pub runs: &'static [(RuleSet, &'static [Id])],
+    pub(super) scenario: Scenario,
+}
+
+impl Entry {
+    /// The scenario with this name, in either letter case.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        let mut all = CATALOGUE.iter();
+        all.find(|entry| entry.name.eq_ignore_ascii_case(name))
+    }
+
+    const fn holding(name: &'static str, description: &'static str, scenario: Scenario) -> Self {
+        Self {
+            name,
+            description,
+            profile: Profile::Default,
+            runs: &[(Tv1, &[])],
+            scenario,
+        }
+    }
+}
+
+const TIMEOUT: Faults = Faults {
+    timeouts: 1,
+    abandoned_writes: 0,
+    elections: 0,
+    restarts: 0,
+};
+
+const ABANDONED_WRITE: Faults = Faults {
+    abandoned_writes: 1,
+    ..TIMEOUT
+};
+
+const RETRIES: Scenario = Scenario {
+    transactions: 2,
+    shards: 1,
+    pool_size: 1,
+    layout: Layout::Shared,
+    bumps: Bumps::Never,
+    faults: Faults {
+        timeouts: 2,
+        ..TIMEOUT
+    },
+};
+
+/// Every scenario.
+pub const CATALOGUE: &[Entry] = &[
+    Entry::holding(
+        "connections-retry",
+        "Fencepost's connection fence: a TV1 producer retries on a new connection, and the original arrives at any later time.",
+        Scenario {
+            layout: Layout::SeparateWrites,
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-pool",
+        "Fencepost's connection fence: a TV1 producer sends each request on either connection of a pool, so it may retry on the older one.",
+        Scenario {
+            pool_size: 2,
+            faults: TIMEOUT,
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-abandon",
+        "Fencepost's connection fence: a TV1 producer with one connection abandons a write, aborts and keeps its epoch. The broker may restart.",
+        Scenario {
+            faults: Faults {
+                restarts: 1,
+                ..ABANDONED_WRITE
+            },
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-bump",
+        "Fencepost's connection fence: a TV1 producer abandons a write to another shard, aborts and bumps its epoch.",
+        Scenario {
+            transactions: 3,
+            shards: 2,
+            bumps: Bumps::AfterAbandonedWrite,
+            faults: ABANDONED_WRITE,
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-committer",
+        "Fencepost's connection fence: as in Flink, each TV1 transaction has a new epoch, and another process commits it.",
+        Scenario {
+            layout: Layout::SeparateCommits,
+            bumps: Bumps::Always,
+            ..RETRIES
+        },
+    ),
+    Entry::holding(
+        "connections-elections",
+        "Fencepost's connection fence: on either of two shards, the leadership leaves a node and returns while a TV1 request to it is delayed.",
+        Scenario {
+            shards: 2,
+            faults: Faults {
+                elections: 2,
+                ..TIMEOUT
+            },
+            ..RETRIES
+        },
+    ),
+    Entry {
+        name: "connections-unprotected",
+        description: "A TV1 producer abandons a write, aborts on a connection that it has kept, and does not bump its epoch, so the write can join its next transaction.",
+        profile: Profile::Nightly,
+        runs: &[(Tv1, &[S2])],
+        scenario: Scenario {
+            layout: Layout::SeparateWrites,
+            faults: ABANDONED_WRITE,
+            ..RETRIES
+        },
+    },
+];

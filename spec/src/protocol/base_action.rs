@@ -1,0 +1,179 @@
+//! The model's actions.
+
+use crate::protocol::fault::Fault;
+use crate::protocol::message::{AppendTxnRecord, MarkerAnswer, Message, WriteTxnMarkers};
+use crate::protocol::types::*;
+
+/// One step of the world.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Action {
+    /// A message reaches its actor; a request to the coordinator role reaches one broker.
+    Deliver {
+        /// Which message.
+        message: Message,
+        /// Which broker, for requests to the coordinator role.
+        broker: Option<BrokerId>,
+    },
+    /// An append to the transaction-state log fails.
+    FailAppend(AppendTxnRecord),
+    /// A verification request times out at the partition leader after the coordinator has responded.
+    FailVerification(Message),
+    /// A marker is lost with its connection.
+    LoseMarker(WriteTxnMarkers),
+    /// A marker is written and its response is lost.
+    LoseMarkerAnswer(WriteTxnMarkers),
+    /// A request from an arbitrary client outside the scenario is handled and its response discarded. This covers
+    /// requests that the scenario's own clients never send.
+    Stranger {
+        /// Which request.
+        message: Message,
+        /// Which broker, for requests to the coordinator role.
+        broker: Option<BrokerId>,
+    },
+    /// A coordinator finds no leader for a partition that needs a marker.
+    FindNoLeader(WriteTxnMarkers),
+    /// An acknowledgement is counted and the completion test is missed.
+    SkipTest(MarkerAnswer),
+    /// The oldest appended record of the transaction-state log is replicated.
+    CommitRecord,
+    /// A producer starts.
+    Start(ProducerIndex),
+    /// The application commits or aborts.
+    End(ProducerIndex, TransactionResult),
+    /// The application flushes and prepares (KIP-939).
+    Prepare(ProducerIndex),
+    /// The external manager decides (KIP-939).
+    ManagerDecides(TransactionResult),
+    /// The manager's decision reaches the instance that prepared (KIP-939).
+    Decided(ProducerIndex),
+    /// A client sends its request again.
+    ResendRequest(ProducerIndex),
+    /// A client resends the in-flight batch at this index.
+    ResendBatch(ProducerIndex, u8),
+    /// A client gives up on the in-flight batch at this index.
+    GiveUp(ProducerIndex, u8),
+    /// A producer crashes and never restarts.
+    CrashProducer(ProducerIndex),
+    /// A coordinator sends a queued marker.
+    SendMarker(BrokerId, TransactionalId, PartitionIndex),
+    /// A coordinator sends a marker again.
+    ResendMarker(BrokerId, TransactionalId, PartitionIndex),
+    /// A transaction times out.
+    Timeout(BrokerId, TransactionalId),
+    /// A transactional id expires.
+    ExpireId(BrokerId, TransactionalId),
+    /// The transaction-state partition gets a new leader.
+    Elect(BrokerId),
+    /// A broker learns that it leads.
+    LearnElected(BrokerId),
+    /// A broker has read the log.
+    Load(BrokerId),
+    /// A broker learns that it no longer leads.
+    Resign(BrokerId),
+    /// The coordinator's broker restarts.
+    CrashCoordinator(BrokerId),
+    /// A coordinator's clock steps back.
+    StepClockBack(BrokerId),
+    /// A record reaches every replica of a partition.
+    Replicate(PartitionIndex),
+    /// A record is applied to the state that fetches read.
+    ApplyRecord(PartitionIndex),
+    /// A partition gets a new leader.
+    FailOver(PartitionIndex),
+    /// A partition's broker restarts.
+    Restart(PartitionIndex),
+    /// A partition's leader has rebuilt its producer state.
+    Recover(PartitionIndex),
+    /// A partition writes a snapshot.
+    TakeSnapshot(PartitionIndex),
+    /// A partition evicts the state of an idle producer.
+    Evict(PartitionIndex, ProducerId),
+    /// The cleaner takes a step.
+    Compact(PartitionIndex),
+    /// An out-of-sync replica fetches a record.
+    FollowerFetch(PartitionIndex),
+    /// A replica that was out of sync becomes the leader.
+    Promote(PartitionIndex),
+    /// A topic is deleted.
+    DeleteTopic(PartitionIndex),
+    /// A marker's offsets are applied.
+    Materialise,
+    /// A rebalance begins.
+    PrepareRebalance,
+    /// A rebalance ends: this member owns the input.
+    CompleteRebalance(ProducerIndex),
+    /// The session of the member that owns the input expires, and it leaves the group.
+    ExpireMember,
+    /// A member takes over the instance ID of the input's owner, and with it the input.
+    ReplaceStaticMember(ProducerIndex),
+    /// The group's offsets expire.
+    ExpireOffsets,
+    /// A consumer's fetch computes its upper bound.
+    TakeBound(u8),
+    /// A consumer's fetch reads its data.
+    TakeData(u8),
+    /// A consumer's fetch reads the aborted transactions, and the consumer delivers the records.
+    TakeAborted(u8),
+    /// The finalized `transaction.version` becomes 2.
+    Upgrade,
+    /// An operator writes an abort marker for a producer's open transaction.
+    OperatorMarker(PartitionIndex),
+}
+
+impl Action {
+    /// The fault whose budget it spends, if any.
+    pub(crate) fn fault(&self) -> Option<Fault> {
+        Some(match self {
+            Self::FailAppend(..) => Fault::FailedAppend,
+            Self::FailVerification(..) => Fault::FailedVerification,
+            Self::LoseMarker(..) => Fault::LoseMarker,
+            Self::LoseMarkerAnswer(..) => Fault::LoseMarkerAnswer,
+            Self::Stranger { .. } => Fault::Stranger,
+            Self::FindNoLeader(..) => Fault::Leaderless,
+            Self::SkipTest(..) => Fault::SkippedTest,
+            Self::ResendRequest(..) => Fault::ResendRequest,
+            Self::ResendBatch(..) => Fault::ResendBatch,
+            Self::GiveUp(..) => Fault::GiveUp,
+            Self::CrashProducer(..) => Fault::ProducerCrash,
+            Self::ResendMarker(..) => Fault::ResendMarker,
+            Self::Timeout(..) => Fault::Timer,
+            Self::ExpireId(..) => Fault::IdExpiry,
+            Self::Elect(..) => Fault::Election,
+            Self::CrashCoordinator(..) => Fault::CoordinatorCrash,
+            Self::StepClockBack(..) => Fault::ClockBack,
+            Self::FailOver(..) => Fault::FailOver,
+            Self::Restart(..) => Fault::Restart,
+            Self::TakeSnapshot(..) => Fault::Snapshot,
+            Self::Evict(..) => Fault::Eviction,
+            Self::Compact(..) => Fault::Compaction,
+            Self::Promote(..) => Fault::Promotion,
+            Self::DeleteTopic(..) => Fault::TopicDeletion,
+            Self::PrepareRebalance => Fault::Rebalance,
+            Self::ExpireMember => Fault::MemberExpiry,
+            Self::ReplaceStaticMember(..) => Fault::StaticReplacement,
+            Self::ExpireOffsets => Fault::OffsetExpiry,
+            Self::Upgrade => Fault::Upgrade,
+            Self::OperatorMarker(..) => Fault::OperatorMarker,
+            Self::Deliver { .. }
+            | Self::CommitRecord
+            | Self::Start(..)
+            | Self::End(..)
+            | Self::Prepare(..)
+            | Self::ManagerDecides(..)
+            | Self::Decided(..)
+            | Self::SendMarker(..)
+            | Self::LearnElected(..)
+            | Self::Load(..)
+            | Self::Resign(..)
+            | Self::Replicate(..)
+            | Self::ApplyRecord(..)
+            | Self::Recover(..)
+            | Self::FollowerFetch(..)
+            | Self::Materialise
+            | Self::CompleteRebalance(..)
+            | Self::TakeBound(..)
+            | Self::TakeData(..)
+            | Self::TakeAborted(..) => return None,
+        })
+    }
+}

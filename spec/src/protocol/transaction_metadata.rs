@@ -1,0 +1,239 @@
+//! The coordinator's metadata for one transactional ID, and its transitions. The same value is the record in
+//! `__transaction_state`.
+
+use crate::protocol::types::*;
+use serde::{Deserialize, Serialize};
+
+/// TransactionState, without Dead and PrepareEpochFence. Dead is modelled as a tombstone in flight
+/// ([`crate::actors::coordinator::Then::Expire`]), and PrepareEpochFence as the append of a fencing PrepareAbort.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum TransactionState {
+    /// 0: a producer ID and epoch are assigned, but no transaction has started.
+    Empty,
+    /// 1: a transaction with partitions.
+    Ongoing,
+    /// 2: the decision to commit is durable.
+    PrepareCommit,
+    /// 3: the decision to abort is durable.
+    PrepareAbort,
+    /// 4: every marker is written.
+    CompleteCommit,
+    /// 5: every marker is written.
+    CompleteAbort,
+}
+
+impl TransactionState {
+    /// Every state, in Kafka's order.
+    pub const ALL: [Self; 6] = [
+        Self::Empty,
+        Self::Ongoing,
+        Self::PrepareCommit,
+        Self::PrepareAbort,
+        Self::CompleteCommit,
+        Self::CompleteAbort,
+    ];
+
+    /// The result of a transaction that is prepared but not yet complete.
+    pub fn prepared(self) -> Option<TransactionResult> {
+        match self {
+            Self::PrepareCommit => Some(TransactionResult::Commit),
+            Self::PrepareAbort => Some(TransactionResult::Abort),
+            Self::Empty | Self::Ongoing | Self::CompleteCommit | Self::CompleteAbort => None,
+        }
+    }
+
+    /// Whether a transactional ID in this state may expire.
+    pub fn may_expire(self) -> bool {
+        match self {
+            Self::Empty | Self::CompleteCommit | Self::CompleteAbort => true,
+            Self::Ongoing | Self::PrepareCommit | Self::PrepareAbort => false,
+        }
+    }
+
+    /// Whether `next` may be the next record of one id.
+    /// Source: `TransactionState.validPreviousStates`; TV2 adds the empty abort.
+    pub fn may_become(self, next: Self) -> bool {
+        match next {
+            Self::Empty => matches!(
+                self,
+                Self::Empty | Self::CompleteCommit | Self::CompleteAbort
+            ),
+            Self::Ongoing => matches!(
+                self,
+                Self::Ongoing | Self::Empty | Self::CompleteCommit | Self::CompleteAbort
+            ),
+            Self::PrepareCommit => self == Self::Ongoing,
+            Self::PrepareAbort => matches!(
+                self,
+                Self::Ongoing | Self::Empty | Self::CompleteCommit | Self::CompleteAbort
+            ),
+            Self::CompleteCommit => self == Self::PrepareCommit,
+            Self::CompleteAbort => self == Self::PrepareAbort,
+        }
+    }
+}
+
+/// TransactionMetadata, and the value of its log record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct TransactionMetadata {
+    /// The transaction state.
+    pub state: TransactionState,
+    /// The producer id; while a transaction is open, the one that its markers carry.
+    pub producer_id: ProducerId,
+    /// Its epoch.
+    pub producer_epoch: ProducerEpoch,
+    /// The epoch before the last bump: a retry with it is recognised (KIP-360, KAFKA-20357).
+    pub last_producer_epoch: Option<ProducerEpoch>,
+    /// Kafka's PrevProducerId, or PreviousProducerId in the log's schema: the producer ID in the request that caused the last
+    /// transition. After an epoch overflow, it identifies a retry of that request (KIP-890, KIP-939).
+    #[doc(alias("PrevProducerId", "PreviousProducerId"))]
+    pub prev_producer_id: ProducerId,
+    /// Kafka's NextProducerId and NextProducerEpoch: the producer ID and epoch after completion, if they differ from the
+    /// marker's (KIP-890, KIP-939). While Ongoing: those of the client that took over a two-phase transaction.
+    #[doc(alias("NextProducerId", "NextProducerEpoch"))]
+    pub next: Option<Identity>,
+    /// The partitions of the transaction.
+    pub partitions: PartitionSet,
+    /// Two-phase: the timeout is `i32::MAX` (KIP-939).
+    pub two_phase: bool,
+    /// Kafka's clientTransactionVersion: the version the transaction is decided under.
+    pub client_version: TransactionVersion,
+    /// Which transaction this is.
+    pub ghost: Ghost,
+}
+
+impl TransactionMetadata {
+    /// The stored producer ID and epoch.
+    pub fn identity(&self) -> Identity {
+        Identity::new(self.producer_id, self.producer_epoch)
+    }
+
+    /// The client's producer ID and epoch: `next` if a two-phase transaction was taken over, otherwise the stored ones
+    /// (KIP-939).
+    pub fn client_identity(&self) -> Identity {
+        match (self.state, self.next) {
+            (TransactionState::Ongoing, Some(next)) => next,
+            (_, _) => self.identity(),
+        }
+    }
+
+    /// The initial metadata of a new transactional ID.
+    pub fn created(producer_id: ProducerId, two_phase: bool) -> Self {
+        Self {
+            state: TransactionState::Empty,
+            producer_id,
+            producer_epoch: ProducerEpoch::FIRST,
+            last_producer_epoch: None,
+            prev_producer_id: producer_id,
+            next: None,
+            partitions: PartitionSet::EMPTY,
+            two_phase,
+            client_version: TransactionVersion::Tv1,
+            ghost: Ghost::NONE,
+        }
+    }
+
+    /// Empty with a bumped epoch (incrementEpoch).
+    pub fn incremented(&self, last: Option<ProducerEpoch>) -> Self {
+        Self {
+            producer_epoch: self.producer_epoch.next(),
+            ..self.emptied(last)
+        }
+    }
+
+    /// Empty with the same epoch: a recognised retry of InitProducerId.
+    pub fn unincremented(&self) -> Self {
+        self.emptied(self.last_producer_epoch)
+    }
+
+    /// Empty under a fresh producer id (pidRotation).
+    pub fn rotated(&self, fresh: ProducerId, last: Option<ProducerEpoch>) -> Self {
+        Self {
+            producer_id: fresh,
+            producer_epoch: ProducerEpoch::FIRST,
+            ..self.emptied(last)
+        }
+    }
+
+    fn emptied(&self, last: Option<ProducerEpoch>) -> Self {
+        Self {
+            state: TransactionState::Empty,
+            last_producer_epoch: last,
+            prev_producer_id: self.producer_id,
+            next: None,
+            partitions: PartitionSet::EMPTY,
+            ghost: Ghost::NONE,
+            ..*self
+        }
+    }
+
+    /// Ongoing with one more partition (addPartitions).
+    pub fn with_partition(
+        &self,
+        partition: PartitionIndex,
+        version: TransactionVersion,
+        ghost: Ghost,
+    ) -> Self {
+        let ongoing = self.state == TransactionState::Ongoing;
+        Self {
+            state: TransactionState::Ongoing,
+            partitions: self.partitions.with(partition),
+            prev_producer_id: self.producer_id,
+            client_version: version,
+            ghost: if ongoing { self.ghost } else { ghost },
+            ..*self
+        }
+    }
+
+    /// Prepare* with the given marker epoch, and the producer ID and epoch to use after completion.
+    pub fn prepared(&self, result: TransactionResult, end: Prepared) -> Self {
+        Self {
+            state: match result {
+                TransactionResult::Commit => TransactionState::PrepareCommit,
+                TransactionResult::Abort => TransactionState::PrepareAbort,
+            },
+            producer_epoch: end.marker_epoch,
+            last_producer_epoch: end.last_producer_epoch,
+            prev_producer_id: end.prev_producer_id,
+            next: end.next,
+            client_version: end.version,
+            ..*self
+        }
+    }
+
+    /// Complete* (prepareComplete): `next`, if set, becomes the stored producer ID and epoch.
+    pub fn completed(&self, result: TransactionResult, clear_partitions: bool) -> Self {
+        let identity = self.next.unwrap_or_else(|| self.identity());
+        Self {
+            state: match result {
+                TransactionResult::Commit => TransactionState::CompleteCommit,
+                TransactionResult::Abort => TransactionState::CompleteAbort,
+            },
+            producer_id: identity.producer_id,
+            producer_epoch: identity.producer_epoch,
+            next: None,
+            partitions: if clear_partitions {
+                PartitionSet::EMPTY
+            } else {
+                self.partitions
+            },
+            ghost: Ghost::NONE,
+            ..*self
+        }
+    }
+}
+
+/// What a Prepare* transition changes besides the state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Prepared {
+    /// The epoch that the markers carry.
+    pub marker_epoch: ProducerEpoch,
+    /// The epoch that the client used.
+    pub last_producer_epoch: Option<ProducerEpoch>,
+    /// PrevProducerId: the producer ID that the client used.
+    pub prev_producer_id: ProducerId,
+    /// NextProducerId and its epoch, if they differ from the marker's.
+    pub next: Option<Identity>,
+    /// The transaction version under which the transaction ends.
+    pub version: TransactionVersion,
+}

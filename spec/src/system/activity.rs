@@ -1,0 +1,220 @@
+//! Which of a scenario's faults and actors took part in a search. A verdict says nothing about the others.
+
+use super::{Action, State, World};
+use crate::actors::producer::{Item, Outcome, Phase};
+use crate::protocol::fault::{AllBudgets, AnyFault, ExtendedFault, Fault};
+use crate::protocol::message::Message;
+use crate::protocol::types::*;
+use crate::scenario::seed::Seed;
+
+/// A set of events, as bits that threads can combine.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Activity(pub u64);
+
+#[derive(Clone, Copy)]
+enum Event {
+    Injected(AnyFault),
+    Started(ProducerIndex),
+    Wrote(ProducerIndex),
+    TookOver(ProducerIndex),
+    Fetched(u8),
+}
+
+impl Event {
+    fn bit(self) -> u64 {
+        1 << match self {
+            Self::Injected(fault) => fault.index(),
+            Self::Started(producer) => 48 + producer.0,
+            Self::Wrote(producer) => 52 + producer.0,
+            Self::TookOver(producer) => 56 + producer.0,
+            Self::Fetched(consumer) => 60 + consumer,
+        }
+    }
+}
+
+/// A fault or actor of the scenario that never acted.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub struct Idle {
+    /// `fault`, `producer`, `consumer`, `coordinator` or `partition`.
+    pub kind: &'static str,
+    /// Its name in scenarios and traces.
+    pub name: String,
+    /// What it never did, and what it would need.
+    pub description: String,
+}
+
+impl Activity {
+    /// The events of a step that leads to `next`.
+    #[inline]
+    pub fn of(action: &Action, next: &State) -> Self {
+        let event = match *action {
+            Action::Start(producer) => Some(Event::Started(producer)),
+            Action::TakeAborted(consumer) => Some(Event::Fetched(consumer)),
+            Action::Deliver { message, .. } => match message {
+                Message::Produce(it) => Some(Event::Wrote(it.correlation.producer)),
+                Message::TxnOffsetCommit(it) => Some(Event::Wrote(it.correlation.producer)),
+                Message::EndTxn(it) => {
+                    let sender = &next.producers[usize::from(it.correlation.producer.0)];
+                    (sender.takeover != Outcome::Open).then_some(Event::TookOver(sender.index))
+                }
+                _ => None,
+            },
+            _ => action.fault().map(|fault| Event::Injected(fault.into())),
+        };
+        Self(event.map_or(0, Event::bit))
+    }
+
+    pub(crate) fn of_faults(faults: impl Iterator<Item = AnyFault>) -> Self {
+        Self(faults.map(|fault| Event::Injected(fault).bit()).sum())
+    }
+
+    fn contains(self, event: Event) -> bool {
+        self.0 & event.bit() != 0
+    }
+
+    /// The faults and actors of `world` that took no part.
+    pub(crate) fn idle(self, world: &World, budgets: AllBudgets) -> Vec<Idle> {
+        let scenario = &world.scenario;
+        let mut idle = Vec::new();
+        let mut note = |kind, name: String, what: String| {
+            let description = format!("{kind} {name} {what}");
+            idle.push(Idle {
+                kind,
+                name,
+                description,
+            });
+        };
+        for (fault, _) in budgets.iter() {
+            if fault == Fault::Upgrade.into()
+                && world.rules.transaction_version == TransactionVersion::Tv2
+            {
+                note(
+                    "fault",
+                    fault.name().to_owned(),
+                    "has no effect under TV2".to_owned(),
+                );
+            } else if !self.contains(Event::Injected(fault)) {
+                let what = format!("was never injected: it needs {}", precondition(fault));
+                note("fault", fault.name().to_owned(), what);
+            }
+        }
+        for producer in (0..scenario.workloads.len() as u8).map(ProducerIndex) {
+            if let Some(what) = self.idle_producer(world, producer) {
+                note("producer", producer.to_string(), what);
+            }
+        }
+        for consumer in
+            (0..scenario.readers.len() as u8).filter(|it| !self.contains(Event::Fetched(*it)))
+        {
+            note(
+                "consumer",
+                format!("reader/{consumer}"),
+                "never had a record to read".to_owned(),
+            );
+        }
+        // A follower still responds NOT_COORDINATOR, but it never coordinates.
+        for broker in (1..scenario.brokers).filter(|_| scenario.budgets.left(Fault::Election) == 0)
+        {
+            note(
+                "coordinator",
+                broker.to_string(),
+                "was never elected: it needs the fault election".to_owned(),
+            );
+        }
+        let is_seeded = matches!(scenario.seed, Seed::SequenceAt(_) | Seed::TakenOver { .. });
+        for partition in (u8::from(is_seeded)..scenario.partitions).map(PartitionIndex) {
+            let is_used = scenario
+                .workloads
+                .iter()
+                .any(|it| it.sends_to(partition) > 0);
+            // Every scenario has one partition, even if it only commits offsets.
+            if !is_used && scenario.partitions > 1 && scenario.budgets.left(Fault::Stranger) == 0 {
+                note(
+                    "partition",
+                    format!("p{}", partition.0),
+                    "was never written: no script sends to it".to_owned(),
+                );
+            }
+        }
+        idle
+    }
+
+    fn idle_producer(self, world: &World, producer: ProducerIndex) -> Option<String> {
+        // Under symmetry reduction, one of several interchangeable producers stands for all.
+        let symmetries = world.symmetries();
+        let has = |event: fn(ProducerIndex) -> Event| {
+            let images = symmetries.iter().map(|it| it.producer(producer));
+            images.chain([producer]).any(|it| self.contains(event(it)))
+        };
+        let workload = world.workload(producer);
+        if world.initial().producers[usize::from(producer.0)].phase == Phase::Crashed {
+            let is_alone = world.scenario.workloads.len() == 1;
+            return is_alone
+                .then(|| "never started: in this initial state it has crashed".to_owned());
+        }
+        if !has(Event::Started) {
+            let why = workload
+                .starts_after_crash_of
+                .map(|it| format!(": it waits for {it} to crash"));
+            return Some(format!("never started{}", why.unwrap_or_default()));
+        }
+        if workload.takes_over.is_some() && !has(Event::TookOver) {
+            return Some("never took over a transaction".to_owned());
+        }
+        let why = match (workload.items.contains(&Item::FetchOffset), workload.inputs) {
+            _ if has(Event::Wrote)
+                || workload.takes_over.is_some() && workload.transactions == 0 =>
+            {
+                return None;
+            }
+            _ if !workload.writes() || workload.transactions == 0 => ": its script sends nothing",
+            (true, 0) => ": it fetches the offset, but has no `1 input`",
+            (true, _) => ": P owns the input until a rebalance",
+            (false, _) => "",
+        };
+        Some(format!("never wrote{why}"))
+    }
+}
+
+fn precondition(fault: AnyFault) -> &'static str {
+    use ExtendedFault::*;
+    let fault = match fault {
+        AnyFault::Base(fault) => fault,
+        AnyFault::Extended(UnreplicatedTail) => return "an election or restart during an append",
+        AnyFault::Extended(PausedHandler) => return "a transaction that ends",
+        AnyFault::Extended(LateCallback) => return "an election",
+        AnyFault::Extended(OffsetsFailOver) => return "a group",
+        AnyFault::Extended(UnexpectedError) => return "an append, a marker or a load",
+    };
+    match fault {
+        Fault::ResendRequest => "a request of the kind that `resend` allows",
+        Fault::ResendBatch | Fault::GiveUp => "a write in flight",
+        Fault::ResendMarker | Fault::LoseMarker | Fault::Leaderless => {
+            "a transaction that ends with a marker"
+        }
+        Fault::LoseMarkerAnswer | Fault::TopicDeletion | Fault::OperatorMarker => {
+            "a transaction with a record"
+        }
+        Fault::Timer => "an open transaction that is not two-phase",
+        Fault::Election => "a second broker",
+        Fault::ProducerCrash => "a running producer",
+        Fault::FailedAppend | Fault::IdExpiry => "a producer with a transactional ID",
+        Fault::FailedVerification => "a transactional write that the leader verifies",
+        Fault::Eviction => "a producer that has written and has no open transaction",
+        Fault::Snapshot => "a record in a data partition",
+        Fault::Promotion => "`follower: yes`",
+        Fault::Compaction => "an aborted record",
+        Fault::OffsetExpiry => "a committed offset",
+        Fault::Rebalance | Fault::MemberExpiry => "a group",
+        Fault::StaticReplacement => "a group and a second producer",
+        Fault::SkippedTest => "`rule: markers.test_after_every_ack=off`",
+        Fault::Stranger => "a transactional ID",
+        Fault::CoordinatorCrash
+        | Fault::Restart
+        | Fault::FailOver
+        | Fault::ClockBack
+        | Fault::Upgrade => "a longer search",
+    }
+}

@@ -1,0 +1,206 @@
+//! State serialization, for a search frontier stored on disk.
+
+use super::{Manager, Part, State};
+use crate::actors::consumer::Reader;
+use crate::protocol::fault::Budgets;
+use crate::protocol::types::{List, ProducerIndex, TransactionVersion};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::hash::Hash;
+
+/// The fields of a state other than its actors and messages.
+type Rest = (
+    Budgets,
+    [Option<ProducerIndex>; 2],
+    u32,
+    TransactionVersion,
+    Manager,
+    List<Reader, 2>,
+);
+
+impl State {
+    /// Appends the state's encoding, which only this build can decode.
+    pub fn encode(&self, bytes: &mut Vec<u8>) {
+        put(self, bytes);
+    }
+
+    /// Decodes exactly one state; `None` if the bytes are invalid or have trailing data.
+    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let mut state: Self = take(&mut bytes)?;
+        state.seal();
+        bytes.is_empty().then_some(state)
+    }
+
+    /// Appends the encoding of several states of one world. Neighbours in a search share most actors' states and messages, and
+    /// each of those is encoded once.
+    pub fn encode_all(states: &[&Self], bytes: &mut Vec<u8>) {
+        put(&states.len(), bytes);
+        let Some((first, others)) = states.split_first() else {
+            return;
+        };
+        put(first, bytes);
+        let others = || others.iter();
+        put_parts(others().flat_map(|it| &it.producers), bytes);
+        put_parts(others().flat_map(|it| &it.coordinators), bytes);
+        put_parts(others().map(|it| &it.log), bytes);
+        put_parts(others().flat_map(|it| &it.partitions), bytes);
+        put_parts(others().flat_map(|it| &it.group), bytes);
+        let (mut messages, mut rests) = (Vec::new(), Vec::new());
+        for state in others() {
+            let Self {
+                producers: _,
+                coordinators: _,
+                log: _,
+                partitions: _,
+                group: _,
+                readers,
+                manager,
+                network,
+                version,
+                budgets,
+                ghost_newest,
+                ghost_broken,
+            } = state;
+            put_index(network.len(), bytes);
+            for message in network {
+                put_shared(*message, &mut messages, PartialEq::eq, bytes);
+            }
+            let rest = (
+                budgets,
+                ghost_newest,
+                ghost_broken,
+                version,
+                manager,
+                readers,
+            );
+            put_shared(rest, &mut rests, PartialEq::eq, bytes);
+        }
+    }
+
+    /// Decodes the output of [`Self::encode_all`] over the start of `slots`, which holds any states of the same world and grows
+    /// if necessary. Returns the number of states; `None` if the bytes are invalid or have trailing data.
+    pub fn decode_all(bytes: &[u8], slots: &mut Vec<Self>) -> Option<usize> {
+        Self::decode_within(bytes, slots, |state| state, |state| state)
+    }
+
+    /// The same for slots that each contain a state.
+    pub(crate) fn decode_within<S>(
+        mut bytes: &[u8],
+        slots: &mut Vec<S>,
+        wrap: impl Fn(Self) -> S,
+        inner: impl Fn(&mut S) -> &mut Self,
+    ) -> Option<usize> {
+        let bytes = &mut bytes;
+        let count = take(bytes).filter(|count| *count <= bytes.len())?;
+        if count == 0 {
+            return bytes.is_empty().then_some(0);
+        }
+        let mut first: Self = take(bytes)?;
+        first.seal();
+        slots.resize_with(slots.len().max(count), || wrap(first.clone()));
+        slots[0] = wrap(first);
+        let mut others = Vec::from_iter(slots[1..count].iter_mut().map(inner));
+        take_parts(others.iter_mut().flat_map(|it| &mut it.producers), bytes)?;
+        take_parts(others.iter_mut().flat_map(|it| &mut it.coordinators), bytes)?;
+        take_parts(others.iter_mut().map(|it| &mut it.log), bytes)?;
+        take_parts(others.iter_mut().flat_map(|it| &mut it.partitions), bytes)?;
+        take_parts(others.iter_mut().flat_map(|it| &mut it.group), bytes)?;
+        let (mut messages, mut rests) = (Vec::new(), Vec::<Rest>::new());
+        for it in others {
+            it.network.clear();
+            for _ in 0..take_index(bytes)? {
+                it.network.push(*take_shared(&mut messages, bytes)?);
+            }
+            let (budgets, newest, broken, version, manager, readers) =
+                take_shared(&mut rests, bytes)?;
+            (it.budgets, it.ghost_newest, it.ghost_broken) = (*budgets, *newest, *broken);
+            (it.version, it.manager) = (*version, *manager);
+            it.readers.clone_from(readers);
+        }
+        bytes.is_empty().then_some(count)
+    }
+}
+
+fn put(value: &impl Serialize, bytes: &mut Vec<u8>) {
+    *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("memory is writable");
+}
+
+fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
+    let (value, rest) = postcard::take_from_bytes(bytes).ok()?;
+    *bytes = rest;
+    Some(value)
+}
+
+/// As [`put`], but without a serializer for the usual one-byte varint.
+#[inline]
+fn put_index(index: usize, bytes: &mut Vec<u8>) {
+    match u8::try_from(index) {
+        Ok(byte @ ..0x80) => bytes.push(byte),
+        Ok(_) | Err(_) => put(&index, bytes),
+    }
+}
+
+#[inline]
+fn take_index(bytes: &mut &[u8]) -> Option<usize> {
+    match bytes.first()? {
+        ..0x80 => bytes.split_off_first().map(|byte| usize::from(*byte)),
+        0x80.. => take(bytes),
+    }
+}
+
+/// Writes a value as its index among the `distinct` ones, followed by the value at its first occurrence.
+fn put_shared<T: Serialize>(
+    value: T,
+    distinct: &mut Vec<T>,
+    same: impl Fn(&T, &T) -> bool,
+    bytes: &mut Vec<u8>,
+) {
+    let known = distinct.iter().rposition(|it| same(it, &value));
+    put_index(known.unwrap_or(distinct.len()), bytes);
+    if known.is_none() {
+        put(&value, bytes);
+        distinct.push(value);
+    }
+}
+
+fn take_shared<'a, T: DeserializeOwned>(
+    distinct: &'a mut Vec<T>,
+    bytes: &mut &[u8],
+) -> Option<&'a T> {
+    let index = take_index(bytes)?;
+    if index == distinct.len() {
+        distinct.push(take(bytes)?);
+    }
+    distinct.get(index)
+}
+
+fn put_parts<'a, T: Serialize + 'a>(parts: impl Iterator<Item = &'a Part<T>>, bytes: &mut Vec<u8>) {
+    let mut distinct = Vec::new();
+    for part in parts {
+        put_shared(
+            part,
+            &mut distinct,
+            |one, other| !one.may_differ(other),
+            bytes,
+        );
+    }
+}
+
+/// As [`take_shared`], but in place, and sealing each distinct part once.
+fn take_parts<'a, T: DeserializeOwned + Clone + Hash + 'a>(
+    parts: impl Iterator<Item = &'a mut Part<T>>,
+    bytes: &mut &[u8],
+) -> Option<()> {
+    let mut distinct: Vec<&Part<T>> = Vec::new();
+    for part in parts {
+        let index = take_index(bytes)?;
+        if index == distinct.len() {
+            *part = take(bytes)?;
+            part.seal();
+            distinct.push(part);
+        } else {
+            part.clone_from(distinct.get(index)?);
+        }
+    }
+    Some(())
+}

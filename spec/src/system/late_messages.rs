@@ -1,0 +1,95 @@
+//! Messages that arrive after their transaction has ended. TV1 cannot recognize them, which causes most of its known violations.
+
+use super::{State, World};
+use crate::actors::partition::ParkedRequest;
+use crate::actors::producer::Outcome;
+use crate::protocol::message::{Message, TxnOffsetCommit};
+use crate::protocol::types::Ghost;
+use crate::protocol::types::TransactionVersion::Tv1;
+
+/// A kind of late message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Late {
+    CoordinatorRequest,
+    Write,
+    Marker,
+}
+
+impl World {
+    /// Whether `repair.connection_fence` drops the message. This is what [`crate::models::connections`] shows that the fence achieves.
+    pub(crate) fn is_fenced(&self, state: &State, message: &Message) -> bool {
+        if !self.rules.repairs().connection_fence {
+            return false;
+        }
+        // An abandoned write has no retry that would retire its connection.
+        let is_retried = |request: TxnOffsetCommit| {
+            let sender = state
+                .producers
+                .get(usize::from(request.correlation.producer.0));
+            request.version == Tv1 && sender.is_some_and(|producer| !producer.ghost_gave_up)
+        };
+        let is_covered = match (*message, awaiting_write(state, message)) {
+            (Message::EndTxn(request), _) => request.version == Tv1,
+            (Message::AddPartitionsToTxn(_) | Message::AddOffsetsToTxn(_), _) => true,
+            (Message::TxnOffsetCommit(request), _) => is_retried(request),
+            // Nor can a copy wait until the next transaction, because our broker lets no marker overtake its verification.
+            (_, Some(ParkedRequest::TxnOffsetCommit(request))) => is_retried(request),
+            (_, _) => false,
+        };
+        is_covered && self.lateness(state, message).is_some()
+    }
+
+    /// `None` if the message is in time.
+    pub(crate) fn lateness(&self, state: &State, message: &Message) -> Option<Late> {
+        let sender = |ghost: Ghost| {
+            let (producer, txn) = ghost.ghost_reveal(self.scenario.ghost_key)?;
+            Some((state.producers.get(usize::from(producer.0))?, txn))
+        };
+        let is_finished = |ghost| sender(ghost).is_some_and(|(producer, txn)| producer.txn > txn);
+        let is_ending = |ghost| {
+            sender(ghost)
+                .is_some_and(|(producer, txn)| producer.outcome[usize::from(txn)] != Outcome::Open)
+        };
+        let (kind, is_late) = match message {
+            Message::EndTxn(request) => (Late::CoordinatorRequest, is_finished(request.ghost)),
+            Message::AddPartitionsToTxn(request) | Message::AddOffsetsToTxn(request) => {
+                (Late::CoordinatorRequest, is_ending(request.ghost))
+            }
+            Message::Produce(request) => (Late::Write, is_ending(request.ghost)),
+            Message::TxnOffsetCommit(request) => (Late::Write, is_ending(request.ghost)),
+            // The write that waits for this response would be appended now.
+            Message::VerifyAnswer { .. } => {
+                let ghost = match awaiting_write(state, message)? {
+                    ParkedRequest::Produce(request) => request.ghost,
+                    ParkedRequest::TxnOffsetCommit(request) => request.ghost,
+                };
+                (Late::Write, is_ending(ghost))
+            }
+            Message::WriteTxnMarkers(marker) => {
+                let logged = state.log.committed[usize::from(marker.transactional_id.0)];
+                (
+                    Late::Marker,
+                    logged.is_none_or(|logged| logged.ghost != marker.ghost),
+                )
+            }
+            _ => return None,
+        };
+        is_late.then_some(kind)
+    }
+}
+
+/// The write that waits for this message, if that is a verification response.
+fn awaiting_write(state: &State, message: &Message) -> Option<ParkedRequest> {
+    let Message::VerifyAnswer {
+        partition,
+        identity,
+        sequence,
+        ..
+    } = *message
+    else {
+        return None;
+    };
+    let parked = &state.partitions[usize::from(partition.0)].parked;
+    let mut writes = parked.iter().map(|parked| parked.request);
+    writes.find(|write| (write.identity(), write.sequence()) == (identity, sequence))
+}

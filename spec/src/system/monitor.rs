@@ -1,0 +1,296 @@
+//! Action properties, which apply to steps rather than states. A violation sets the property's bit in the next state. A
+//! run without violations sets no bit, so these monitors do not change its state count.
+
+use super::exemptions::spent;
+use super::rejection::Rejection;
+use super::{Action, State, World};
+use crate::actors::coordinator::{Stage, Then, TransactionMetadata, TransactionState};
+use crate::actors::partition::{Partition, ProducerEntry, Record, RecordKind, decided};
+use crate::protocol::fault::Fault;
+use crate::protocol::message::Message;
+use crate::protocol::property_id::Id;
+use crate::protocol::types::*;
+
+impl World {
+    /// Records a step's violations in its successor state.
+    pub(super) fn monitor(&self, before: &State, action: Option<&Action>, after: &mut State) {
+        after.ghost_broken |= match action {
+            Some(action) => self.broken_by(before, action, after),
+            None => self.broken_by_thread(before, after),
+        };
+    }
+
+    /// The properties that the step from `before` to `after` violates, as a bit mask.
+    pub fn broken_by(&self, before: &State, action: &Action, after: &State) -> u32 {
+        let mut broken = self.broken_between(before, after);
+        match action {
+            Action::Timeout(b, id) => {
+                let slot = &before.coordinators[usize::from(b.0)].slots[usize::from(id.0)];
+                if slot.metadata.is_some_and(|m| m.two_phase) {
+                    broken |= Id::S13.bit();
+                }
+            }
+            Action::Materialise if publishes_anothers(before, after) => broken |= Id::S4.bit(),
+            Action::Recover(p) if self.recovery_differs(after, *p) => broken |= Id::S9.bit(),
+            _ => {}
+        }
+        broken
+    }
+
+    /// The same for a step that completes an earlier action, and may find another transaction than that did.
+    pub(crate) fn broken_by_thread(&self, before: &State, after: &State) -> u32 {
+        let mut slots = after
+            .coordinators
+            .iter()
+            .flat_map(|coordinator| &coordinator.slots);
+        let times_out_two_phase = slots.any(|slot| {
+            slot.pending
+                .is_some_and(|pending| pending.stage == Stage::Appending(Then::Timeout))
+                && slot.metadata.is_some_and(|metadata| metadata.two_phase)
+        });
+        self.broken_between(before, after)
+            | if times_out_two_phase {
+                Id::S13.bit()
+            } else {
+                0
+            }
+    }
+
+    /// The part of [`World::broken_by`] that does not depend on the action.
+    #[inline]
+    pub(crate) fn broken_between(&self, before: &State, after: &State) -> u32 {
+        let mut broken = 0;
+        for (old, new) in before.partitions.iter().zip(&after.partitions) {
+            if !new.may_differ(old) {
+                continue;
+            }
+            if self.appends_for_fenced(before, old, new) {
+                broken |= Id::S5.bit();
+            }
+            if self.stable_offset_went_back(old, new) {
+                broken |= Id::S10.bit();
+            }
+        }
+        for reader in &after.readers {
+            let partition = &after.partitions[usize::from(reader.partition.0)];
+            if reader.position > partition.log_end && !partition.deleted {
+                broken |= Id::S10.bit();
+            }
+        }
+        if after.log.may_differ(&before.log) {
+            broken |= self.record_broken(before, after);
+        }
+        broken
+    }
+
+    /// S7 and S5: checks the error of a response that `producer` has just handled, and records which instance is now
+    /// the newest. `before` is its first producer ID and epoch before the response.
+    #[inline]
+    pub(super) fn monitor_response(
+        &self,
+        state: &mut State,
+        producer: ProducerIndex,
+        before: Option<Identity>,
+        rejection: Option<Rejection>,
+    ) {
+        if rejection.is_some_and(|it| it.has_wrong_error(self, state)) {
+            state.ghost_broken |= Id::S7.bit();
+        }
+        let after = state.producers[usize::from(producer.0)].first_identity;
+        if before.is_none()
+            && let Some(issued) = after
+            && let Some(id) = self.workload(producer).transactional_id
+        {
+            let newest = state.ghost_newest[usize::from(id.0)];
+            let newest = newest.and_then(|q| state.producers[usize::from(q.0)].first_identity);
+            if newest.is_none_or(|newest| self.issued_after(state, id, issued, newest)) {
+                state.ghost_newest[usize::from(id.0)] = Some(producer);
+            }
+        }
+    }
+
+    /// The same from the states around the delivery of `response`.
+    pub(crate) fn monitor_delivered_response(
+        &self,
+        before: &State,
+        producer: ProducerIndex,
+        response: &Message,
+        after: &mut State,
+    ) {
+        let recipient = &before.producers[usize::from(producer.0)];
+        let rejection = Rejection::of(recipient, response);
+        self.monitor_response(after, producer, recipient.first_identity, rejection);
+    }
+
+    /// S5: an instance's data or offset is appended after a newer instance got its producer ID and epoch.
+    fn appends_for_fenced(&self, before: &State, old: &Partition, new: &Partition) -> bool {
+        if new.log.len() <= old.log.len() {
+            return false;
+        }
+        let Some(record) = new.log.last() else {
+            return false;
+        };
+        let Some((producer, _)) = record.ghost.ghost_reveal(self.scenario.ghost_key) else {
+            return false;
+        };
+        if record.kind != RecordKind::Data {
+            return false;
+        }
+        let Some(id) = self.workload(producer).transactional_id else {
+            return false;
+        };
+        before.ghost_newest[usize::from(id.0)].is_some_and(|newest| {
+            // KIP-939: a transaction that was taken over still belongs to the older instance.
+            let taken_over = self.workload(newest).takes_over.is_some()
+                && before.log.committed[usize::from(id.0)].is_some_and(|m| m.ghost == record.ghost);
+            newest != producer && !taken_over
+        })
+    }
+
+    /// S5: an instance's commit is decided after a newer instance got its producer ID and epoch.
+    fn commits_for_fenced(&self, before: &State, record: &TransactionMetadata) -> bool {
+        let Some((producer, _)) = record.ghost.ghost_reveal(self.scenario.ghost_key) else {
+            return false;
+        };
+        let Some(id) = self.workload(producer).transactional_id else {
+            return false;
+        };
+        record.state == TransactionState::PrepareCommit
+            && before.ghost_newest[usize::from(id.0)].is_some_and(|newest| {
+                newest != producer && self.workload(newest).takes_over.is_none()
+            })
+    }
+
+    /// S12: every record of an id follows from the one before, and a decision is written once.
+    fn record_broken(&self, before: &State, after: &State) -> u32 {
+        let pairs = before.log.committed.iter().zip(&after.log.committed);
+        let mut broken = 0;
+        for (old, new) in pairs {
+            if old == new {
+                continue;
+            }
+            broken |= match (old, new) {
+                (Some(old), Some(new)) if !self.may_follow(old, new) => Id::S12.bit(),
+                // A tombstone may remove only a transactional ID with no open or prepared transaction.
+                (Some(old), None) if !old.state.may_expire() => Id::S12.bit(),
+                (_, Some(new)) if self.commits_for_fenced(before, new) => Id::S5.bit(),
+                (_, _) => 0,
+            };
+        }
+        broken
+    }
+
+    pub(crate) fn may_follow(&self, old: &TransactionMetadata, new: &TransactionMetadata) -> bool {
+        // KAFKA-21181 allows an empty commit wherever an empty abort is allowed.
+        let is_empty_commit = || {
+            new.state == TransactionState::PrepareCommit
+                && old.state.may_become(TransactionState::PrepareAbort)
+                && self.rules.repairs().empty_commit
+        };
+        old.state.may_become(new.state) || is_empty_commit()
+    }
+
+    /// S9: the recovered producer state differs from a replay of the whole log. A snapshot has only the last batch of
+    /// each producer, so older batches may be missing.
+    fn recovery_differs(&self, state: &State, partition: PartitionIndex) -> bool {
+        let partition = &state.partitions[usize::from(partition.0)];
+        let replayed = Partition::replayed(&self.rules, partition);
+        let (rebuilt, whole) = (&partition.producers, &replayed.producers);
+        // A snapshot omits producers that have expired, and outlasts records that are compacted. Neither affects open transactions.
+        let has_forgotten =
+            spent(self, state, Fault::Eviction) || spent(self, state, Fault::Compaction);
+        if has_forgotten && partition.snapshot.is_some() {
+            let open = |it: &ProducerEntry| Some((it.producer_id, it.epoch, it.open?));
+            return rebuilt
+                .iter()
+                .filter_map(open)
+                .ne(whole.iter().filter_map(open));
+        }
+        rebuilt.len() != whole.len()
+            || rebuilt.iter().zip(whole).any(|(one, other)| {
+                let last = one.batches.last() == other.batches.last();
+                let forgot = last && other.batches.ends_with(&one.batches);
+                let batches = other.batches.clone();
+                !forgot
+                    || ProducerEntry {
+                        batches,
+                        ..one.clone()
+                    } != *other
+            })
+    }
+
+    /// S10: neither the last stable offset nor the bound of a read_committed fetch decreases at a serving leader.
+    ///
+    /// When the leader stops, its offsets are compared immediately with those after recovery, because recovery's inputs
+    /// cannot change in between.
+    fn stable_offset_went_back(&self, old: &Partition, new: &Partition) -> bool {
+        let Some(before) = self.served(old) else {
+            return false;
+        };
+        let recovered = new.recovering.then(|| {
+            let mut recovered = new.clone();
+            recovered.recover(&self.rules);
+            recovered
+        });
+        [Some(new), recovered.as_ref()]
+            .into_iter()
+            .flatten()
+            .filter_map(|partition| self.served(partition))
+            .any(|after| after.0 < before.0 || after.1 < before.1)
+    }
+
+    /// The last stable offset and the bound of a read_committed fetch; `None` while the leader does not serve.
+    fn served(&self, partition: &Partition) -> Option<(Offset, Offset)> {
+        let bound = partition.fetch_bound(&self.rules.fetch, IsolationLevel::ReadCommitted)?;
+        Some((partition.last_stable_offset(), bound.upper))
+    }
+
+    /// S2, S1, S10: checks the records delivered to a stepwise consumer against the outcomes in the log.
+    pub(crate) fn check_delivery(
+        &self,
+        state: &mut State,
+        reader: usize,
+        isolation: IsolationLevel,
+        (from, upper): (Offset, Offset),
+        delivered: &[Record],
+    ) {
+        let partition = &state.partitions[usize::from(state.readers[reader].partition.0)];
+        let mut broken = 0;
+        if upper > partition.high_watermark && !partition.deleted {
+            broken |= Id::S11.bit();
+        }
+        let in_range =
+            |r: &&Record| r.kind == RecordKind::Data && r.offset >= from && r.offset < upper;
+        for record in partition.log.iter().filter(in_range) {
+            let given = delivered.iter().any(|d| d.offset == record.offset);
+            let verdict = decided(&partition.log, record);
+            broken |= match (isolation, verdict, given) {
+                (IsolationLevel::ReadCommitted, Some(TransactionResult::Commit), false) => {
+                    Id::S1.bit()
+                }
+                (IsolationLevel::ReadCommitted, Some(TransactionResult::Abort), true) => {
+                    Id::S2.bit()
+                }
+                (IsolationLevel::ReadCommitted, None, true) => Id::S2.bit(),
+                (IsolationLevel::ReadUncommitted, _, false) => Id::S1.bit(),
+                (IsolationLevel::ReadCommitted, _, _) | (IsolationLevel::ReadUncommitted, _, _) => {
+                    0
+                }
+            };
+        }
+        state.ghost_broken |= broken;
+    }
+}
+
+/// S4: a marker has committed another transaction's pending offset.
+fn publishes_anothers(before: &State, after: &State) -> bool {
+    let (Some(old), Some(new)) = (&before.group, &after.group) else {
+        return false;
+    };
+    let Some(marker) = old.unapplied.first() else {
+        return false;
+    };
+    new.ghost_published
+        .iter()
+        .any(|ghost| !old.ghost_published.contains(ghost) && *ghost != marker.ghost)
+}

@@ -1,0 +1,146 @@
+//! Normalisation after a step: drops messages that no actor awaits and, under E2, makes the deliveries that commute
+//! with all other steps.
+
+use super::{State, World};
+use crate::actors::coordinator::{Coordinator, Stage};
+use crate::actors::partition::{Record, RecordKind, decided};
+use crate::actors::{Out, Step};
+use crate::protocol::error_code::ErrorCode;
+use crate::protocol::message::{Message, WriteTxnMarkers};
+use crate::protocol::types::*;
+use crate::scenario::Granularity;
+
+impl World {
+    /// Normalises a state for comparison.
+    pub(super) fn settle(&self, state: &mut State) {
+        if self.scenario.granularity == Granularity::E2 {
+            while self.settle_one(state) {}
+        }
+        if self.scenario.prune {
+            // Most steps leave nothing to drop.
+            while let Some(at) = state.network.iter().position(|m| !is_alive(state, m)) {
+                state.network.remove(at);
+            }
+        }
+        state.network.sort_unstable();
+    }
+
+    /// Sends one queued marker, or delivers one response to a producer or one WriteTxnMarkers response.
+    fn settle_one(&self, state: &mut State) -> bool {
+        let mut out = Out::default();
+        if self.send_queued(state, &mut out) {
+            state.network.extend(out.messages);
+            return true;
+        }
+        let Some(at) = state.network.iter().position(|m| {
+            m.is_answer_to_producer() || matches!(m, Message::WriteTxnMarkersAnswer(_))
+        }) else {
+            return false;
+        };
+        let message = state.network.remove(at);
+        let ctx = self.context(state.version);
+        self.deliver(&ctx, state, &message, None, &mut out);
+        state.network.extend(out.messages);
+        true
+    }
+
+    fn send_queued(&self, state: &mut State, out: &mut Out) -> bool {
+        for coordinator in &mut state.coordinators {
+            if let Some((id, partition)) = first_queued(coordinator) {
+                return coordinator.send_marker(id, partition, out) == Step::Handled;
+            }
+        }
+        false
+    }
+
+    /// Whether a marker can be lost without a budget. E2 sends markers at once, but a coordinator that resigns or abandons a
+    /// completion discards those that it has not sent, so liveness must not depend on them.
+    ///
+    /// That makes a difference only once the current coordinator has left the marker's records undecided too. Waiting for that
+    /// adds no states to a correct protocol.
+    pub(super) fn may_be_unsent(&self, state: &State, marker: &WriteTxnMarkers) -> bool {
+        let has_stopped = |leader: &Coordinator| {
+            let slot = &leader.slots[usize::from(marker.transactional_id.0)];
+            slot.pending.is_none_or(|it| it.stage == Stage::Abandoned)
+                && slot
+                    .metadata
+                    .is_some_and(|it| it.state.prepared().is_some())
+        };
+        let log = &state.partitions[usize::from(marker.partition.0)].log;
+        let is_undecided = |it: &Record| {
+            it.kind == RecordKind::Data && it.ghost == marker.ghost && decided(log, it).is_none()
+        };
+        self.scenario.granularity == Granularity::E2
+            && state.leader().is_some_and(has_stopped)
+            && log.iter().any(is_undecided)
+    }
+}
+
+fn first_queued(coordinator: &Coordinator) -> Option<(TransactionalId, PartitionIndex)> {
+    coordinator
+        .slots
+        .iter()
+        .enumerate()
+        .find_map(|(i, slot)| match slot.pending.map(|p| p.stage) {
+            Some(Stage::WritingMarkers { queued, .. }) => {
+                queued.iter().next().map(|p| (TransactionalId(i as u8), p))
+            }
+            Some(Stage::Appending(_) | Stage::Abandoned) | None => None,
+        })
+}
+
+/// Whether a message can still change anything.
+fn is_alive(state: &State, message: &Message) -> bool {
+    match message {
+        Message::CoordinatorAnswer(m) => awaited(state, m.correlation.producer, message),
+        Message::ProduceAnswer { correlation, .. }
+        | Message::TxnOffsetCommitAnswer { correlation, .. }
+        | Message::OffsetFetchAnswer { correlation, .. } => {
+            awaited(state, correlation.producer, message)
+        }
+        Message::VerifyAnswer {
+            partition,
+            identity,
+            sequence,
+            ..
+        } => state.partitions[usize::from(partition.0)]
+            .parked
+            .iter()
+            .any(|p| p.request.identity() == *identity && p.request.sequence() == *sequence),
+        Message::WriteTxnMarkersAnswer(m) => {
+            let c = &state.coordinators[usize::from(m.broker.0)];
+            let slot = &c.slots[usize::from(m.transactional_id.0)];
+            // A fencing error abandons the whole completion, whichever partitions are still outstanding.
+            let gives_up = matches!(
+                m.error,
+                ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced
+            );
+            let writing = matches!(
+                slot.pending.map(|p| p.stage),
+                Some(Stage::WritingMarkers { awaiting, .. })
+                    if gives_up || awaiting.contains(m.partition)
+            );
+            c.leads_at(m.coordinator_epoch) && slot.round == m.round && writing
+        }
+        Message::AppendTxnRecordAnswer(m) => {
+            state.coordinators[usize::from(m.broker.0)].leads_at(m.coordinator_epoch)
+        }
+        Message::InitProducerId(_)
+        | Message::AddPartitionsToTxn(_)
+        | Message::AddOffsetsToTxn(_)
+        | Message::EndTxn(_)
+        | Message::Produce(_)
+        | Message::TxnOffsetCommit(_)
+        | Message::OffsetFetch(_)
+        | Message::VerifyPartition(_)
+        | Message::WriteTxnMarkers(_)
+        | Message::AppendTxnRecord(_) => true,
+    }
+}
+
+fn awaited(state: &State, producer: ProducerIndex, message: &Message) -> bool {
+    state
+        .producers
+        .get(usize::from(producer.0))
+        .is_some_and(|p| p.awaits(message))
+}
